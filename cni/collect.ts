@@ -45,7 +45,7 @@ async function staleOwners(
 ): Promise<readonly AddressOwner[]> {
   const tag = recordTag(network);
   return (await overlay.attachments())
-    .filter((one) => one.network === tag)
+    .filter((one) => one.tag === tag)
     .map((one) => ({ container: one.containerId, interface: one.interface }))
     .filter((owner) => !valid.has(owner));
 }

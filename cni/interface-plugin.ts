@@ -151,7 +151,7 @@ function joiningOf(
   const extras = {
     mac: network.wanted.mac,
     allowed: network.allowed,
-    network: recordTag(networkName),
+    tag: recordTag(networkName),
     pod: podTag(given.get("K8S_POD_UID")),
     labelled: network.wanted.labels && {
       namespace: given.get("K8S_POD_NAMESPACE") ?? "default",

@@ -10,7 +10,7 @@ const settled = () => new Promise<void>((resolve) => void setImmediate(resolve))
 
 function bears(containerId: string, ...addresses: string[]): Attachment {
   const parsed = addresses.map((text) => parseAddressWithPrefix(text) as Cidr);
-  return { containerId, interface: "ethwe", hostInterface: "v", mac: "m", addresses: parsed, ipv6: [] };
+  return { containerId, interface: "ethwe", hostInterface: "v", network: 0, mac: "m", addresses: parsed, ipv6: [] };
 }
 
 /** Address management that refuses what `refuse` names. */

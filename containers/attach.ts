@@ -29,10 +29,11 @@ import {
   randomMac,
 } from "../host/attach.ts";
 import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../host/attachment.ts";
-import { linkLocalAddress, overlayBridge } from "../host/bridge.ts";
+import { linkLocalAddress } from "../host/bridge.ts";
 import { type Container, resolveContainer } from "../host/container.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
 import { showLink } from "../host/link.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { assureAntiSpoofing } from "../host/spoof.ts";
 import { atMost, queuesByName } from "../host/turns.ts";
@@ -148,15 +149,15 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const due = ipv6For(prefix, addresses).join();
     const owner = { container: containerId, interface: name };
     // Who attached it by CNI said what it gets.
-    if (attachment.network !== undefined) return;
+    if (attachment.tag !== undefined) return;
     if (due === "" || due === ipv6.join() || ipv6Tried.get(nameOf(owner)) === due) return;
     ipv6Tried.set(nameOf(owner), due);
     await oneAtATime(containerId, async () => {
       const { netns } = await resolveContainer(containerId);
-      const now = (await listAttached(overlayBridge)).find((one) => isOf(one, owner));
+      const now = (await listAttached()).find((one) => isOf(one, owner));
       const mtu = (await showLink(name, netns))?.mtu ?? options.mtu;
       if (now === undefined) return;
-      await attachContainer({ ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu, bridge: overlayBridge });
+      await attachContainer({ ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu });
       ports.event(event("info", "ipv6-given", { container: containerId, interface: name }));
     }).catch((error: Error) => {
       ports.event(event("info", "ipv6-not-given", { container: containerId, interface: name, reason: error.message }));
@@ -172,7 +173,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       // Of most containers there is nothing yet, which the kernel need not be asked for.
       const isKnown = known.length > 0 || swept.some((one) => isOf(one, owner));
       const name = { containerId: id, interface: owner.interface };
-      const existing = isKnown ? await findAttachment(name, overlayBridge) : undefined;
+      const existing = isKnown ? await findAttachment(name) : undefined;
       if (existing !== undefined) await claimBorne(ports, owner, existing.addresses, signal);
       const before = existing === undefined ? known : await heldBy(ports.request, owner);
       const present = distinct([...(existing?.addresses ?? []), ...before]);
@@ -191,7 +192,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         if (isAbandoned()) throw apiError("API_TIMEOUT", "the caller went away");
         const addresses = distinct([...(existing?.addresses ?? []), ...wanted]);
         const request = {
-          network: existing?.network,
+          tag: existing?.tag,
           masquerade: existing?.masquerade,
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
@@ -200,7 +201,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           netns,
           ...name,
           mtu: joining.mtu ?? options.mtu,
-          bridge: overlayBridge,
+          network: defaultNetwork,
           ...placeOf(ports.ipam(), addresses, joining.ipv6),
         };
         await ports.prepare(request, signal);
@@ -256,7 +257,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     join,
 
     async detach(text, interfaceName) {
-      const id = await idOf(text, await listAttached(overlayBridge), ports.ipam());
+      const id = await idOf(text, await listAttached(), ports.ipam());
       if (id.startsWith(hostsPrefix)) {
         const reason = `${id} is this host, not a container; weave hide removes its addresses`;
         throw apiError("EXPOSE_REFUSED", reason, { container: id });
@@ -265,7 +266,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         const isMeant = (container: string, name: string) =>
           container === id && (interfaceName === undefined || name === interfaceName);
         // Read in our turn: an attach may have been under way when we were asked.
-        const interfaces = (await listAttached(overlayBridge))
+        const interfaces = (await listAttached())
           .filter((one) => isMeant(one.containerId, one.interface))
           .map((one) => one.interface);
         const owned = ports.ipam().allocations.filter(({ owner }) => isMeant(owner.container, owner.interface));
@@ -282,13 +283,13 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     unplug: (owner) => oneAtATime(owner.container, () => unplug(owner)),
     releaseIfGone: (owner) =>
       oneAtATime(owner.container, async () => {
-        if (isIn(await listAttached(overlayBridge), owner)) return;
+        if (isIn(await listAttached(), owner)) return;
         await remove(owner);
         ports.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
       }),
 
     async list() {
-      const attached = await listAttached(overlayBridge);
+      const attached = await listAttached();
       const gone = ports.ipam().allocations.filter(({ owner }) => !attached.some((one) => isOf(one, owner)));
       return [...attached.map(viewOf), ...gone.map((one) => viewOfHeld(one, options.mac))];
     },
@@ -304,7 +305,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       // Again when one left meanwhile: its address would be claimed for a container that is gone.
       for (let seen = -1, left = 5; changed.interfaces && seen !== departures && left > 0; left--) {
         seen = departures;
-        swept = await listAttached(overlayBridge);
+        swept = await listAttached();
       }
       if ((changed.interfaces || changed.rules) && !(await assureAntiSpoofing()))
         ports.event(event("warn", "anti-spoofing-restored", { containers: swept.length }));

@@ -3,7 +3,6 @@ import { apiError } from "../api/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { changeMac } from "../host/attach.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import type { AddressOwner } from "../ipam-crdt/ipam-types.ts";
 
 interface OtherMacPorts {
@@ -18,7 +17,7 @@ export async function takeMac(
   { container, interface: name }: AddressOwner,
   mac: string,
 ): Promise<void> {
-  const attached = await listAttached(overlayBridge);
+  const attached = await listAttached();
   const own = attached.find((one) => one.containerId === container && one.interface === name);
   if (own === undefined) throw apiError("CONTAINER_UNKNOWN", `${container} has no interface ${name}`, { container });
   if (own.mac === mac) return;

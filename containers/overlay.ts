@@ -5,7 +5,6 @@ import type { ReadyView } from "../api/readiness.ts";
 import type { Cidr } from "../base/address.ts";
 import { ipv6Of } from "../base/ipv6.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { carriesIpv6 } from "../host/sysctl.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import { granted, type RequestIpam } from "./address-requests.ts";
@@ -78,7 +77,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     leave: (owner) => containers.leave(owner),
     unplug: (owner) => containers.unplug(owner),
     releaseIfGone: (owner) => containers.releaseIfGone(owner),
-    attachments: () => listAttached(overlayBridge),
+    attachments: () => listAttached(),
     gateway: (requested, masquerade) => exposure.gateway(requested, masquerade),
     async allocate(owner, requested, signal) {
       const [first] = await granted(request, owner, requested, signal);

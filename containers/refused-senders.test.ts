@@ -9,6 +9,7 @@ const web: Attachment = {
   containerId: "web",
   interface: "ethwe",
   hostInterface: "v1",
+  network: 0,
   mac,
   addresses: [{ address: 0x0a20_0001, prefixLength: 12 }],
   ipv6: ["fd00::a20:1/96"],
@@ -28,7 +29,7 @@ test.each([
     { mac, address: "fd00::9" },
     "--allow-address fd00::9 --interface eth1 web",
   ],
-  ["a pod", { network: "a" }, { mac, address: "10.32.0.9" }, '"allowAddresses": ["10.32.0.9"]'],
+  ["a pod", { tag: "a" }, { mac, address: "10.32.0.9" }, '"allowAddresses": ["10.32.0.9"]'],
   ["a router", {}, { mac, address: linkLocalOfMac(mac) }, "--allow-address ::/0 web"],
   ["a DHCP server", {}, { mac, address: "10.32.0.1" }, "--allow-address 0.0.0.0/0 web"],
 ])("%s is named with the remedy", (_what, more, sent, remedy) => {

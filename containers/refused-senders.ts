@@ -9,7 +9,6 @@ import type { Millis } from "../base/time.ts";
 import { isAllowed } from "../host/allowed-address.ts";
 import { containerInterface } from "../host/attach.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { sameAddress } from "../host/inside.ts";
 import type { Task } from "../host/periodic.ts";
 import { type RefusedSender, readPortDrops } from "../host/spoof.ts";
@@ -62,10 +61,9 @@ function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
   );
 }
 
-function remedy({ containerId, interface: name, network }: Attachment, allowed: string): string {
+function remedy({ containerId, interface: name, tag }: Attachment, allowed: string): string {
   if (isDockers({ container: containerId })) return "";
-  if (network !== undefined)
-    return `. To allow them, add "allowAddresses": ["${allowed}"] to its network's configuration`;
+  if (tag !== undefined) return `. To allow them, add "allowAddresses": ["${allowed}"] to its network's configuration`;
   const flag = name === containerInterface ? "" : ` --interface ${name}`;
   return `. To allow them: weave attach --allow-address ${allowed}${flag} ${containerId}`;
 }
@@ -88,7 +86,7 @@ export class RefusedSenders {
 
   /** Reads the host's interfaces only when there is something to say. */
   async refusals(refused: readonly RefusedSender[]): Promise<readonly Refusal[]> {
-    const refusals = refused.length === 0 ? [] : refusalsAmong(await listAttached(overlayBridge), refused);
+    const refusals = refused.length === 0 ? [] : refusalsAmong(await listAttached(), refused);
     for (const { container, interface: name, mac, address, text } of refusals)
       if (!this.#told.has(text))
         this.#event(event("warn", "sender-refused", { container, interface: name, mac, address }));

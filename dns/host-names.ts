@@ -13,7 +13,6 @@ import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { isShareable, type SharedValuesView } from "../gossip/shared-values.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import type { Container } from "../host/container.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
 import type { Task } from "../host/periodic.ts";
@@ -114,7 +113,7 @@ export class HostNames {
   }
 
   async #look({ interfaces }: KernelChanges): Promise<void> {
-    if (interfaces) await this.keep(() => listAttached(overlayBridge));
+    if (interfaces) await this.keep(() => listAttached());
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));

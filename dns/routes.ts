@@ -6,7 +6,6 @@ import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../api/nam
 import type { Handlers } from "../api/routes.ts";
 import type { Parsed } from "../api/schema.ts";
 import { listAttached } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { resolveContainer } from "../host/container.ts";
 import { checkedAddress, checkedService, type HostNames } from "./host-names.ts";
 import type { Registration } from "./registration.ts";
@@ -75,7 +74,7 @@ async function ownerOf(container: string | undefined, containers: Parts["contain
   if (runtime !== "docker") return { owner: id, name };
   // An interface that Docker asked for is recorded under an id that the router made up.
   const mac = (await containers.list()).find((one) => one.id === id)?.mac;
-  const recorded = (await listAttached(overlayBridge)).find((one) => one.mac === mac);
+  const recorded = (await listAttached()).find((one) => one.mac === mac);
   return { owner: recorded?.containerId ?? id, id, name };
 }
 

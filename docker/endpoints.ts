@@ -59,7 +59,7 @@ export async function createEndpoint(request: Fields, overlay: Overlay, signal: 
       interface: owner.interface,
       addressRequests: [{ kind: "exact", address }],
       extras: {
-        network: recordTag(endpointOf(request)),
+        tag: recordTag(endpointOf(request)),
         waitsAs: waitingName(owner),
         mac: mac?.toLowerCase(),
       },
@@ -108,7 +108,7 @@ export async function endpointInfo(request: Fields, overlay: Overlay): Promise<o
 
 async function attachmentOf(request: Fields, overlay: Overlay): Promise<Attachment | undefined> {
   const tag = recordTag(endpointOf(request));
-  return (await overlay.attachments()).find((one) => one.network === tag && isDockers(ownerBy(one)));
+  return (await overlay.attachments()).find((one) => one.tag === tag && isDockers(ownerBy(one)));
 }
 
 /** Docker may repeat a call that failed without its body, which must not look done. @throws CNI_CONFIG_INVALID */

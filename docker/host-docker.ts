@@ -7,7 +7,6 @@ import { type Fields, fieldsAt } from "../base/fields.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { dockerPid, followDocker } from "../host/docker.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "../host/docker-dns.ts";
 import { removeDockerNetwork } from "../host/docker-network.ts";
@@ -158,7 +157,7 @@ export class HostDocker {
     if (rules) this.#redirected = "";
     // A container that was prepared a moment ago may not have its interface yet.
     const isSettled = interfaces && performance.now() - usedAt > sweepMs;
-    const isUnused = isSettled && !(await listAttached(overlayBridge)).some(isOfDocker);
+    const isUnused = isSettled && !(await listAttached()).some(isOfDocker);
     if (!isUnused || this.#usedAt !== usedAt) return this.#redirect();
     this.#usedAt = undefined;
     this.#redirected = "";

@@ -2,7 +2,6 @@
 import { type Fields, fieldsAt, isFields } from "../base/fields.ts";
 import { isDockers } from "../containers/owners.ts";
 import { type Attachment, hasAttachments, listAttached, recordTag } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { askDocker } from "../host/docker.ts";
 
 export interface NamedEndpoint {
@@ -23,7 +22,7 @@ export async function namedEndpointsOf(id: string): Promise<readonly NamedEndpoi
   const name = container["Name"].replace(/^\//, "");
   // Docker adds the short id as an alias.
   const isAlias = (text: unknown): text is string => typeof text === "string" && text !== id.slice(0, 12);
-  return endpointsOf(container, await listAttached(overlayBridge)).map(({ attachment, aliases }) => ({
+  return endpointsOf(container, await listAttached()).map(({ attachment, aliases }) => ({
     attachment,
     names: [name, ...(Array.isArray(aliases) ? aliases.filter(isAlias).slice(0, aliasesMax) : [])],
   }));
@@ -32,7 +31,7 @@ export async function namedEndpointsOf(id: string): Promise<readonly NamedEndpoi
 /** Ids of the running containers that are on a network of weave. */
 export async function containersOnMesh(): Promise<readonly string[]> {
   if (!hasAttachments()) return [];
-  const [listed, attached] = await Promise.all([ask("/containers/json"), listAttached(overlayBridge)]);
+  const [listed, attached] = await Promise.all([ask("/containers/json"), listAttached()]);
   const containers = Array.isArray(listed) ? listed.filter(isFields) : [];
   return containers.filter((one) => endpointsOf(one, attached).length > 0).map((one) => String(one["Id"]));
 }
@@ -41,7 +40,7 @@ function endpointsOf(container: Fields, attached: readonly Attachment[]) {
   const networks = Object.values(fieldsAt(fieldsAt(container, "NetworkSettings"), "Networks")).filter(isFields);
   return networks.flatMap(({ EndpointID: endpoint, Aliases: aliases }) => {
     const tag = recordTag(String(endpoint));
-    const attachment = attached.find((one) => one.network === tag && isDockers({ container: one.containerId }));
+    const attachment = attached.find((one) => one.tag === tag && isDockers({ container: one.containerId }));
     return attachment === undefined ? [] : [{ attachment, aliases }];
   });
 }

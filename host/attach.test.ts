@@ -39,7 +39,7 @@ function requestFor(container: ScratchNamespace, last: number, more: Partial<Att
     addresses: [parseAddressWithPrefix(`10.32.0.${last}/12`) as Cidr],
     ipv6: [`fd00:77::a20:${last}/96`],
     mtu: 1400,
-    bridge: overlayBridge,
+    network: 0,
     ...more,
   };
 }
@@ -80,7 +80,7 @@ test("attaching again changes nothing; with other addresses it adds and removes 
   expect(addresses).toContain("10.33.0.9/24");
   expect(addresses).not.toContain("10.32.0.1");
   expect(addresses).not.toContain("fd00:77");
-  expect(await listAttached(overlayBridge, host.path)).toEqual([{ ...first, addresses: two.slice(1), ipv6: [] }]);
+  expect(await listAttached(host.path)).toEqual([{ ...first, addresses: two.slice(1), ipv6: [] }]);
 });
 
 test("who asks again and is gone, his path to the namespace with him, takes nothing away", async () => {
@@ -111,8 +111,8 @@ test("a router that comes back finds what is attached, and removes what an inter
   const half = hostInterfaceName(b.name, "ethwe");
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
   await host.run("nft", "flush", "ruleset");
-  expect((await findAttachments(overlayBridge, host.path)).halfMade).toEqual([half]);
-  expect(await reconcileAttachments(overlayBridge, host.path)).toEqual([attached]);
+  expect((await findAttachments(host.path)).halfMade).toEqual([half]);
+  expect(await reconcileAttachments(host.path)).toEqual([attached]);
   expect(await showLink(half, host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain(attached.mac);
   // And an attach of the half-made one works, without a router in between too.
@@ -131,9 +131,9 @@ test("containers come back when their bridge was deleted and is made anew", asyn
   ];
   await host.run("ip", "link", "del", overlayBridge);
   // They are not gone: their addresses are not assigned again.
-  expect(await listAttached(overlayBridge, host.path)).toEqual(attached);
+  expect(await listAttached(host.path)).toEqual(attached);
   await ensureBridge({ name: overlayBridge, mac: bridgeMac, mtu: 1400, gsoMaxSize: 62_400 }, host.path);
-  expect(await reconcileAttachments(overlayBridge, host.path)).toEqual(attached);
+  expect(await reconcileAttachments(host.path)).toEqual(attached);
   expect((await ping(a, "10.32.0.2")).status).toBe(0);
 });
 
@@ -143,7 +143,7 @@ test("an inner end that a runtime takes itself waits in the host's namespace, an
   await using b = await scratchNamespace("b");
   await attachContainer(requestFor(b, 2), host.path);
   const attached = await attachContainer(requestFor(a, 1, { netns: host.path, waitsAs: "wt-waits" }), host.path);
-  const waiting = async () => (await listAttached(overlayBridge, host.path)).filter((one) => one.waits === true);
+  const waiting = async () => (await listAttached(host.path)).filter((one) => one.waits === true);
   expect(await waiting()).toEqual([{ ...attached, waits: true }]);
   expect((await host.run("ip", "addr", "show", "wt-waits")).stdout).not.toContain("inet");
   await host.run("ip", "link", "set", "wt-waits", "netns", a.name, "name", "eth0");
@@ -200,7 +200,7 @@ test("detaching removes the pair, and may be repeated, also after the container'
   await attachContainer(requestFor(a, 1), host.path);
   await a[Symbol.asyncDispose]();
   await detachContainer(who, host.path);
-  expect(await listAttached(overlayBridge, host.path)).toEqual([]);
+  expect(await listAttached(host.path)).toEqual([]);
 });
 
 test("a second container of a network namespace is refused with the name of the first, which stays attached", async () => {
@@ -211,7 +211,7 @@ test("a second container of a network namespace is refused with the name of the 
     code: "HOST_INTERFACE_TAKEN",
     message: expect.stringContaining("second shares the network of first"),
   });
-  expect(await listAttached(overlayBridge, host.path)).toEqual([attached]);
+  expect(await listAttached(host.path)).toEqual([attached]);
 });
 
 test("an interface that weave did not make is left alone", async () => {
@@ -306,6 +306,7 @@ except TimeoutError:
 
 test("the record in the alias reads back as it was written, and refuses what does not fit", () => {
   const record = {
+    network: 0,
     containerId: "0123456789abcdef".repeat(4),
     interface: "ethwe",
     mac: "02:00:00:00:00:02",
@@ -313,7 +314,7 @@ test("the record in the alias reads back as it was written, and refuses what doe
     ipv6: ["fd00:1234:5678:9abc:def0:1234:a20:1/96"],
   };
   expect(decodeAlias(encodeAlias(record))).toEqual(record);
-  const ofPod = { ...record, network: "01234567", pod: "89abcdef", masquerade: true };
+  const ofPod = { ...record, tag: "01234567", pod: "89abcdef", masquerade: true };
   expect(decodeAlias(encodeAlias(ofPod))).toEqual(ofPod);
   expect(decodeAlias('{"c":1}')).toBeUndefined();
   expect(decodeAlias("{nonsense")).toBeUndefined();
@@ -325,6 +326,7 @@ test("the record in the alias reads back as it was written, and refuses what doe
 test("five addresses fit a record at least, with an IPv6 address each, and a sixth that may not is refused before", () => {
   const last = [251, 252, 253, 254, 255];
   const record = {
+    network: 0,
     containerId: "0123456789abcdef".repeat(4),
     interface: "ethwe",
     mac: "02:00:00:00:00:02",

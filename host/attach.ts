@@ -28,14 +28,15 @@ import {
   showLinks,
 } from "./link.ts";
 import { netnsIdentity } from "./netns.ts";
+import { bridgeOf } from "./network-devices.ts";
 import { run } from "./run.ts";
 import { allowPort, forgetPort, isPortAllowed, type PortIdentity, restorePorts } from "./spoof.ts";
 import { carriesIpv6, switchOffIpv6 } from "./sysctl.ts";
 
 /** What a CNI plugin asks for besides. */
 export interface AttachExtras {
-  /** The tag of its network. */
-  readonly network?: string | undefined;
+  /** Of its CNI network or Docker endpoint. */
+  readonly tag?: string | undefined;
   /** The tag of the Kubernetes pod's id. */
   readonly pod?: string | undefined;
   /** Only recorded here: `gateway.ts` has the rules. */
@@ -63,7 +64,8 @@ export interface AttachRequest extends AttachExtras {
   /** When absent that of an earlier attach, or a random one, locally administered. */
   readonly mac?: string | undefined;
   readonly mtu: number;
-  readonly bridge: string;
+  /** The number of the network, whose bridge exists. */
+  readonly network: number;
   /** In a mesh that routes: the way to `range`, of which nothing is on the container's own segment. */
   readonly gateway?: { readonly address: string; readonly range: Cidr } | undefined;
 }
@@ -140,17 +142,18 @@ export async function detachContainer(
  * attaches left, puts back on the bridge what was there before the bridge was deleted, and returns the attachments, to be
  * claimed.
  */
-export async function reconcileAttachments(bridge: string, hostNetns?: string): Promise<readonly Attachment[]> {
-  const { complete, loose, halfMade } = await findAttachments(bridge, hostNetns);
+export async function reconcileAttachments(hostNetns?: string): Promise<readonly Attachment[]> {
+  const { complete, loose, halfMade } = await findAttachments(hostNetns);
   // Before any port is put on the bridge.
   await restorePorts(
     new Map(complete.map((attachment) => [attachment.hostInterface, portIdentityOf(attachment)])),
     hostNetns,
   );
   for (const name of halfMade) await deleteLink(name, hostNetns);
-  const learning = new Set(complete.filter(hasOtherMacs).map(({ hostInterface }) => hostInterface));
-  for (const name of loose)
-    await addBridgePort(bridge, name, { isolated: false, learning: learning.has(name) }, hostNetns);
+  for (const one of complete.filter(({ hostInterface }) => loose.includes(hostInterface))) {
+    const options = { isolated: false, learning: hasOtherMacs(one) };
+    await addBridgePort(bridgeOf(one.network), one.hostInterface, options, hostNetns);
+  }
   await switchOffIpv6(
     complete.map(({ hostInterface }) => hostInterface),
     hostNetns,
@@ -176,9 +179,9 @@ export async function changeMac(attachment: Attachment, mac: string, hostNetns?:
   return changed;
 }
 
-/** Removes every attachment to the bridge: `weave reset`. */
-export async function removeAttachments(bridge: string, hostNetns?: string): Promise<void> {
-  const { complete, halfMade } = await findAttachments(bridge, hostNetns);
+/** Removes every attachment: `weave reset`. */
+export async function removeAttachments(hostNetns?: string): Promise<void> {
+  const { complete, halfMade } = await findAttachments(hostNetns);
   const names = [...complete.map((attachment) => attachment.hostInterface), ...halfMade];
   for (const name of names) await deleteLink(name, hostNetns);
 }
@@ -191,12 +194,13 @@ async function carryOut(
   hostNetns: string | undefined,
 ): Promise<Attachment> {
   const { interface: name, mtu, waitsAs } = request;
+  const bridge = bridgeOf(request.network);
   const lines = [
     ...first,
     ...(carriesIpv6(mtu) ? [] : ["withoutIpv6"]),
     ...(waitsAs === undefined ? [] : ["waits"]),
     ...(hasOtherMacs(attachment) ? ["learns"] : []),
-    `bridge ${request.bridge}`,
+    `bridge ${bridge}`,
     `outside ${attachment.hostInterface}`,
     `inside ${waitsAs ?? name}`,
     `netns ${request.netns}`,
@@ -213,8 +217,8 @@ async function carryOut(
     return { ...attachment, hostMac: await carryOutAttach(lines, hostNetns) };
   } catch (error) {
     if (!/find the bridge/.test((error as Error).message)) throw error;
-    const text = `there is no bridge ${request.bridge} on this host; run weave launch first`;
-    throw hostError("HOST_BRIDGE_MISSING", text, { bridge: request.bridge }, error);
+    const text = `there is no bridge ${bridge} on this host; run weave launch first`;
+    throw hostError("HOST_BRIDGE_MISSING", text, { bridge }, error);
   }
 }
 
@@ -279,7 +283,7 @@ async function existingPair(
 ): Promise<{ readonly inside: LinkRecord } | undefined> {
   if (inside === undefined) return undefined;
   if (outside === undefined || !arePair(outside, inside)) throw await interfaceTaken(request, inside, hostNetns);
-  return outside.ifalias !== undefined && outside.master === request.bridge ? { inside } : undefined;
+  return outside.ifalias !== undefined && outside.master === bridgeOf(request.network) ? { inside } : undefined;
 }
 
 function arePair(outside: LinkRecord, inside: LinkRecord): boolean {
@@ -335,9 +339,9 @@ function hasOtherMacs({ allowed = [] }: Pick<Attachment, "allowed">): boolean {
 }
 
 function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostInterface"> {
-  const { containerId, interface: name, addresses, ipv6, allowed, network, pod, masquerade } = request;
+  const { containerId, interface: name, network, addresses, ipv6, allowed, tag, pod, masquerade } = request;
   const carried = carriesIpv6(request.mtu) ? ipv6 : [];
-  return { containerId, interface: name, mac, addresses, ipv6: carried, allowed, network, pod, masquerade };
+  return { containerId, interface: name, network, mac, addresses, ipv6: carried, allowed, tag, pod, masquerade };
 }
 
 /** Locally administered. */
@@ -351,7 +355,7 @@ export function randomMac(): string {
 function check(request: AttachRequest): void {
   const invalid = (text: string) =>
     hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(text)} is not valid here`, { text });
-  for (const name of [request.interface, request.bridge, request.waitsAs ?? request.interface])
+  for (const name of [request.interface, request.waitsAs ?? request.interface])
     if (!interfaceNamePattern.test(name)) throw invalid(name);
   if (!/^\/[^\s'"\\#]+$/.test(request.netns)) throw invalid(request.netns);
   if (request.mac !== undefined && !/^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(request.mac)) throw invalid(request.mac);

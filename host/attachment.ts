@@ -11,12 +11,15 @@ import { type Cidr, formatCidr, parseAddressWithPrefix } from "../base/address.t
 import { formatIpv6Groups, ipv6Groups } from "../base/ipv6.ts";
 import { hostError } from "./error.ts";
 import { type LinkRecord, showLink, showLinks } from "./link.ts";
+import { bridgeOf, defaultNetwork, networkOfBridge } from "./network-devices.ts";
 
 export interface Attachment {
   readonly containerId: string;
   /** The interface's name inside the container. */
   readonly interface: string;
   readonly hostInterface: string;
+  /** The number of its network (network-devices.ts). */
+  readonly network: number;
   /** Of the host's end; the container's is `mac`. */
   readonly hostMac?: string | undefined;
   readonly mac: string;
@@ -25,8 +28,8 @@ export interface Attachment {
   readonly ipv6: readonly string[];
   /** What it may send from besides (`allowed-address.ts`); nothing when absent. */
   readonly allowed?: readonly string[] | undefined;
-  /** The tag of the CNI network that it belongs to (`recordTag`); undefined when no runtime's plugin made it. */
-  readonly network?: string | undefined;
+  /** Of its CNI network or Docker endpoint (`recordTag`); undefined when no runtime's plugin made it. */
+  readonly tag?: string | undefined;
   /** The tag of the Kubernetes pod's id; undefined when it is no pod, or a static one. */
   readonly pod?: string | undefined;
   /** What leaves the host from its subnet bears the host's address. */
@@ -42,6 +45,8 @@ export interface AttachmentsFound {
   /** Names of host-side veths that an interrupted attach left behind. */
   readonly halfMade: readonly string[];
 }
+
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q";
 
 /** Of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -107,10 +112,12 @@ export function assertRoomForAddresses(
   containerInterface: string,
   addresses: readonly string[],
   allowed: readonly string[] = [],
+  network = defaultNetwork,
 ): void {
   const mac = "00:00:00:00:00:00";
   const prefix = "0".repeat(24);
-  const bytes = recordText({ containerId, interface: containerInterface, mac, addresses, prefix, allowed }).length;
+  const record = { containerId, interface: containerInterface, network, mac, addresses, prefix, allowed };
+  const bytes = recordText(record).length;
   if (bytes > aliasBytesMax) throw tooManyAddresses(containerId, containerInterface, bytes);
 }
 
@@ -122,13 +129,15 @@ function recordText(record: {
   /** 12 bytes in hex: the IPv6 addresses are these and the IPv4 addresses. */
   readonly prefix: string | undefined;
   readonly allowed?: readonly string[] | undefined;
-  readonly network?: string | undefined;
+  readonly network?: number;
+  readonly tag?: string | undefined;
   readonly pod?: string | undefined;
   readonly masquerade?: boolean | undefined;
 }): string {
-  const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, network: n, pod: k, masquerade } = record;
+  const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, tag: n, pod: k, masquerade } = record;
   const s = record.allowed?.length ? record.allowed : undefined;
-  return JSON.stringify({ c, i, m, a, p, s, n, k, q: masquerade === true ? 1 : undefined });
+  const w = record.network === defaultNetwork ? undefined : record.network;
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, q: masquerade === true ? 1 : undefined });
 }
 
 /** The 12 bytes that all IPv6 addresses begin with, when the IPv4 addresses tell the rest: one record holds more so. */
@@ -160,9 +169,11 @@ function tooManyAddresses(containerId: string, interfaceName: string, bytes: num
 export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostInterface"> | undefined {
   if (alias === undefined || !alias.startsWith("{")) return undefined;
   try {
-    const record = JSON.parse(alias) as Readonly<Record<"c" | "i" | "m" | "a" | "p" | "s" | "n" | "k" | "q", unknown>>;
+    const record = JSON.parse(alias) as Readonly<Record<RecordKey, unknown>>;
     if (typeof record.c !== "string" || typeof record.i !== "string" || typeof record.m !== "string") return undefined;
     if (!Array.isArray(record.a)) return undefined;
+    const network = record.w ?? defaultNetwork;
+    if (typeof network !== "number" || networkOfBridge(bridgeOf(network)) !== network) return undefined;
     const textsIn = (list: readonly unknown[]) => list.filter((text) => typeof text === "string");
     const texts = textsIn(record.a);
     const addresses = texts.map(parseAddressWithPrefix).filter((cidr) => cidr !== undefined);
@@ -170,11 +181,12 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
     return {
       containerId: record.c,
       interface: record.i,
+      network,
       mac: record.m,
       addresses,
       ipv6: hasPrefix ? derivedIpv6(record.p as string, addresses) : texts.filter((text) => text.includes(":")),
       ...(Array.isArray(record.s) && { allowed: textsIn(record.s) }),
-      ...(typeof record.n === "string" && { network: record.n }),
+      ...(typeof record.n === "string" && { tag: record.n }),
       ...(typeof record.k === "string" && { pod: record.k }),
       ...(record.q === 1 && { masquerade: true }),
     };
@@ -183,13 +195,13 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
   }
 }
 
-/** All attachments to a bridge, and what is left of interrupted ones. Reads the kernel's list once: O(veths). */
-export async function findAttachments(bridge: string, netns?: string): Promise<AttachmentsFound> {
+/** The attachments of all networks, and what is left of interrupted ones. Reads the kernel's list once: O(veths). */
+export async function findAttachments(netns?: string): Promise<AttachmentsFound> {
   const complete: Attachment[] = [];
   const loose: string[] = [];
   const halfMade: string[] = [];
   for (const link of await showLinks(["type", "veth"], netns)) {
-    if (!isOurs(link, bridge)) continue;
+    if (!isOurs(link)) continue;
     const record = decodeAlias(link.ifalias);
     if (record === undefined) halfMade.push(link.ifname);
     else complete.push(attachmentOf(link, record));
@@ -203,23 +215,22 @@ function attachmentOf(link: LinkRecord, record: Omit<Attachment, "hostInterface"
   return { ...record, hostInterface: link.ifname, hostMac: link.address, ...(isInHost && { waits: true }) };
 }
 
-/** The complete attachments to a bridge, in the kernel's order. */
-export async function listAttached(bridge: string, netns?: string): Promise<readonly Attachment[]> {
-  return (await findAttachments(bridge, netns)).complete;
+/** The complete attachments of all networks, in the kernel's order. */
+export async function listAttached(netns?: string): Promise<readonly Attachment[]> {
+  return (await findAttachments(netns)).complete;
 }
 
 /** One attachment, by what it is named after; undefined when there is none, or a half-made one. */
 export async function findAttachment(
   container: { readonly containerId: string; readonly interface: string },
-  bridge: string,
   netns?: string,
 ): Promise<Attachment | undefined> {
   const link = await showLink(hostInterfaceName(container.containerId, container.interface), netns);
   const record = decodeAlias(link?.ifalias);
-  if (link === undefined || record === undefined || link.master !== bridge) return undefined;
+  if (link === undefined || record === undefined || link.master !== bridgeOf(record.network)) return undefined;
   return attachmentOf(link, record);
 }
 
-function isOurs(link: LinkRecord, bridge: string): boolean {
-  return link.ifname.startsWith(namePrefix) && (link.master === undefined || link.master === bridge);
+function isOurs({ ifname, master }: LinkRecord): boolean {
+  return ifname.startsWith(namePrefix) && (master === undefined || networkOfBridge(master) !== undefined);
 }

@@ -35,7 +35,7 @@ function attach(
     addresses: [parseAddressWithPrefix(`10.32.0.${last}/12`) as Cidr],
     ipv6: [`fd00:77::a20:${last}/96`],
     mtu: 1400,
-    bridge: overlayBridge,
+    network: 0,
   };
   return attachContainer({ ...request, ...more }, host.path);
 }
@@ -126,7 +126,7 @@ test("what a router advertisement left on a port before is taken away at launch"
   await send(a, `[ipv6(lldp, "${linkLocalOfMac(mac)}", "ff02::1", 58, router("${linkLocalOfMac(mac)}"))]`);
   await sleep(200);
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toContain(hostInterface);
-  await reconcileAttachments(overlayBridge, host.path);
+  await reconcileAttachments(host.path);
   expect((await host.run("ip", "-6", "route", "show", "default")).stdout).toBe("");
   expect((await host.run("ip", "addr", "show", "dev", hostInterface)).stdout).not.toContain("inet6");
 });
@@ -309,7 +309,7 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
     expect((await a.run("ip", "addr", "show", "dev", "ethwe")).stdout).toContain(floating[0]);
     await takeThem();
     expect(await reach(), allowed.join()).toEqual([0, 0]);
-    await reconcileAttachments(overlayBridge, host.path);
+    await reconcileAttachments(host.path);
     expect(await assureAntiSpoofing(host.path), allowed.join()).toBe(true);
   }
   // Who may have any address can be a DHCP server and a router.
@@ -328,7 +328,7 @@ test("allowed addresses made with the port are as good as those of a second atta
   await using a = await scratchNamespace("a");
   // Also where one network lies in another.
   const allowed = ["10.40.1.1", "10.40.0.0/16", "10.40.0.0/24", "fd00:77::/64", "fd00:77::/64", "02:00:5e:00:01:33"];
-  await reconcileAttachments(overlayBridge, host.path);
+  await reconcileAttachments(host.path);
   await attach(a, host, 1, { allowed });
   expect(await assureAntiSpoofing(host.path)).toBe(true);
 });
@@ -346,7 +346,7 @@ test("no forged frame passes while the rules are written again", async () => {
   const sending = send(a, `[${frames.join(", ")}] * 20000`).finally(() => {
     isSending = false;
   });
-  while (isSending) await reconcileAttachments(overlayBridge, host.path);
+  while (isSending) await reconcileAttachments(host.path);
   await sending;
   const { stdout } = await b.run("nft", "list", "table", "netdev", "t");
   expect(stdout).toMatch(/10\.32\.0\.1 counter packets [1-9]/);

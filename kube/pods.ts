@@ -4,7 +4,6 @@
  */
 import { formatCidr } from "../base/address.ts";
 import { listAttached, recordTag } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { listAll } from "./collection.ts";
 import type { Pod } from "./objects.ts";
 import { Orphans } from "./orphans.ts";
@@ -25,7 +24,7 @@ export class Pods {
       return;
     }
     // Containers first: a pod that comes meanwhile is in the later list.
-    const attached = await listAttached(overlayBridge);
+    const attached = await listAttached();
     const containers = attached.flatMap((one) => (one.pod === undefined ? [] : [{ ...one, pod: one.pod }]));
     const query = { fieldSelector: `spec.nodeName=${node}` };
     const keep = ({ metadata }: Pod) => recordTag(metadata.uid);

@@ -12,7 +12,7 @@ import type { AddressOwner } from "../containers/owners.ts";
 import { checkedAddress } from "../dns/host-names.ts";
 import type { NamesOperations } from "../dns/routes.ts";
 import { type Attachment, findAttachment } from "../host/attachment.ts";
-import { linkLocalAddress, overlayBridge } from "../host/bridge.ts";
+import { linkLocalAddress } from "../host/bridge.ts";
 import { inputOf, isPodmans, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
 
 interface Parts {
@@ -121,7 +121,7 @@ function assertHasIpv6({ ipv6 }: Attachment, wanted: readonly string[]): void {
 }
 
 async function tearDown({ overlay, names }: Parts, owner: AddressOwner): Promise<void> {
-  const attachment = await findAttachment({ containerId: owner.container, interface: owner.interface }, overlayBridge);
+  const attachment = await findAttachment({ containerId: owner.container, interface: owner.interface });
   await overlay.leave(owner);
   if (attachment === undefined) return;
   // Now, and not at the router's next look: after `podman restart` the name must not have the old address.

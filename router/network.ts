@@ -69,7 +69,7 @@ export async function bringUpNetwork(options: {
   const gsoMaxSize = options.fastPath.mode === "plain" && !routed ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
   await ensureBridge({ name: overlayBridge, mac: options.mac, mtu: options.mtu, gsoMaxSize });
   if (!routed) await closeWithoutAddress(overlayBridge);
-  const attached = await reconcileAttachments(overlayBridge);
+  const attached = await reconcileAttachments();
   await ensureTap(overlayTap, options.mtu);
   if (routed) {
     await ensureRouted(routed);
@@ -191,7 +191,7 @@ async function forwardingWarnings(isRouted: boolean): Promise<readonly string[]>
 
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
 export async function takeDownNetwork(): Promise<void> {
-  await removeAttachments(overlayBridge);
+  await removeAttachments();
   await withdrawForwarding(overlayBridge);
   await removeFastPath();
   await removeRouted();

@@ -140,6 +140,7 @@ export function explained(about: string): ExplainView {
 const address: Cidr = { address: 0x0a200001, prefixLength: 12 };
 const range: Cidr = { address: 0x0a200000, prefixLength: 12 };
 const attachment: Attachment = {
+  network: 0,
   containerId: "c",
   interface: "eth0",
   hostInterface: "v",
