@@ -12,21 +12,14 @@ import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import type { RunPaths } from "../api/paths.ts";
 import { assertUnanswered } from "../api/server/http.ts";
-import { type Cidr, formatCidr, parseHostPort } from "../base/address.ts";
+import { type Cidr, parseHostPort } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
-import { containersOf } from "../containers/attach.ts";
-import { exposureOf } from "../containers/exposure.ts";
 import { addressOwner } from "../containers/owners.ts";
-import { RefusedSenders } from "../containers/refused-senders.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { KernelPath, routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
 import { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
-import { HostNames } from "../dns/host-names.ts";
-import { HostDocker } from "../docker/host-docker.ts";
-import { HostFlows } from "../flows/host-flows.ts";
-import { DnsAddress } from "../host/dns-address.ts";
 import { watchKernel } from "../host/kernel-watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
@@ -40,17 +33,17 @@ import {
 } from "../host/underlay-devices.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import { Times } from "../metrics/times.ts";
-import { HostPolicy } from "../policy/host-policy.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
 import { assertRoutingChosen, checkRange, firstBootIgnored } from "./config/first-boot-options.ts";
 import { MeshPasswords } from "./config/mesh-passwords.ts";
+import { containerModules } from "./container-modules.ts";
 import { createRouterCore } from "./core.ts";
-import { controlEndpoints, presentIn, standingOf } from "./core-overlay.ts";
+import { controlEndpoints } from "./core-overlay.ts";
 import { superviseProcess } from "./datapath-process.ts";
 import { type Drive, drive, type RememberedInput } from "./drive.ts";
-import { keepHeapSmall, restAfterWork } from "./heap.ts";
+import { keepHeapSmall } from "./heap.ts";
 import type { RouterLog } from "./log.ts";
 import { membershipOf } from "./membership.ts";
 import { beginModules, type RouterModule } from "./module.ts";
@@ -141,7 +134,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   const request = requestUnlessRefused(driver);
   const ipam = () => core.ipamStatus();
-  const share = (name: string, value: Uint8Array | undefined) => request({ kind: "share", name, value });
   const addresses = watchKernel();
   const transport = new TcpTransport(
     {
@@ -202,67 +194,19 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       report(event("warn", "fast-path-not-mended", { reason: (error as Error).message }));
     }
   });
-  const policy = new HostPolicy(
-    {
-      store,
-      established: config.policyEstablished,
-      isExpected: config.expectPolicy,
-      rest: restAfterWork,
-      // The rules that keep containers from using the addresses of others may be gone as well.
-      rulesWereLost: () => containers.sweep({ interfaces: true, routes: false, rules: true, policy: true }),
-    },
-    {
-      self: key,
-      event: report,
-      values: core.values,
-      share,
-      present: () => presentIn(core.topology()),
-      addressOwners: () => ipam().addressOwners,
-    },
-  );
-  const hasDns = config.dns.listenAt.length > 0;
-  const dnsAddress = new DnsAddress(() => (hasDns ? (ipam().range ?? config.range) : undefined));
-  const names = new HostNames(config.dns, {
-    self: key,
-    values: core.values,
-    share,
-    host: (peer) => standingOf(core.topology(), peer),
-    ipam,
-    warn: (what, facts) => report(event("warn", what, facts)),
+  const { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders } = containerModules({
+    config,
+    paths,
+    core,
+    store,
+    key,
+    name,
+    mtu,
+    now,
+    report,
+    request,
+    kernelPath,
   });
-  const docker = new HostDocker(
-    { socket: paths.socket, domain: hasDns ? config.dns.domain : undefined },
-    {
-      subnet() {
-        const { mode = config.mode, defaultSubnet = config.defaultSubnet ?? config.range } = ipam();
-        return mode === "routed" ? undefined : formatCidr(defaultSubnet);
-      },
-      publish: (attachment, wanted, former) => names.publish(attachment, wanted, former),
-      event: report,
-    },
-  );
-  const containers = containersOf(
-    {
-      request,
-      ipam,
-      now,
-      event: report,
-      async prepare(container, signal) {
-        await kernelPath.changedOver();
-        await Promise.all([dnsAddress.follow(), names.started(), docker.prepare(container)]);
-        await policy.admit(container, signal);
-      },
-      attached: (container, attachment, wanted) => names.greet(container, attachment, wanted),
-      departed: (container) => policy.dismiss(container),
-    },
-    { mtu, mac: name, range: config.range, defaultSubnet: config.defaultSubnet },
-  );
-  const exposure = exposureOf(
-    { request, ipam, event: report, hidden: () => dnsAddress.restore() },
-    { mtu, mac: name, range: config.range },
-  );
-  const flows = new HostFlows(config.countFlows, (reason) => report(event("warn", "flows-not-counted", { reason })));
-  const refusedSenders = new RefusedSenders(report);
 
   const modules: readonly RouterModule[] = [
     // Tells the datapath which kernel path there is, before the first peer connects.

@@ -1,0 +1,105 @@
+/** Creates the modules that serve this host's containers, and connects them to each other. `launch.ts` starts them. */
+import type { RunPaths } from "../api/paths.ts";
+import { formatCidr } from "../base/address.ts";
+import { type EventOutput, event } from "../base/machine.ts";
+import type { PeerName } from "../base/peer-name.ts";
+import type { SqliteStore } from "../base/store.ts";
+import { containersOf } from "../containers/attach.ts";
+import { exposureOf } from "../containers/exposure.ts";
+import { RefusedSenders } from "../containers/refused-senders.ts";
+import type { Identity } from "../crypto/identity.ts";
+import type { KernelPath } from "../datapath/kernel/kernel-path.ts";
+import { HostNames } from "../dns/host-names.ts";
+import { HostDocker } from "../docker/host-docker.ts";
+import { HostFlows } from "../flows/host-flows.ts";
+import { DnsAddress } from "../host/dns-address.ts";
+import { HostPolicy } from "../policy/host-policy.ts";
+import type { RouterConfig } from "./config/config.ts";
+import type { RouterCore } from "./core.ts";
+import { presentIn, standingOf } from "./core-overlay.ts";
+import { restAfterWork } from "./heap.ts";
+import type { requestUnlessRefused } from "./refused-allocations.ts";
+
+interface ContainerModuleParts {
+  readonly config: RouterConfig;
+  readonly paths: RunPaths;
+  readonly core: RouterCore;
+  readonly store: SqliteStore;
+  /** This host's public key. */
+  readonly key: Identity["key"];
+  readonly name: PeerName;
+  /** Of containers' interfaces, in bytes. */
+  readonly mtu: number;
+  readonly now: () => number;
+  readonly report: (event: EventOutput) => void;
+  readonly request: ReturnType<typeof requestUnlessRefused>;
+  readonly kernelPath: KernelPath;
+}
+
+export function containerModules(parts: ContainerModuleParts) {
+  const { config, paths, core, store, key, name, mtu, now, report, request, kernelPath } = parts;
+  const ipam = () => core.ipamStatus();
+  const share = (name: string, value: Uint8Array | undefined) => request({ kind: "share", name, value });
+  const policy = new HostPolicy(
+    {
+      store,
+      established: config.policyEstablished,
+      isExpected: config.expectPolicy,
+      rest: restAfterWork,
+      // The rules that keep containers from using the addresses of others may be gone as well.
+      rulesWereLost: () => containers.sweep({ interfaces: true, routes: false, rules: true, policy: true }),
+    },
+    {
+      self: key,
+      event: report,
+      values: core.values,
+      share,
+      present: () => presentIn(core.topology()),
+      addressOwners: () => ipam().addressOwners,
+    },
+  );
+  const hasDns = config.dns.listenAt.length > 0;
+  const dnsAddress = new DnsAddress(() => (hasDns ? (ipam().range ?? config.range) : undefined));
+  const names = new HostNames(config.dns, {
+    self: key,
+    values: core.values,
+    share,
+    host: (peer) => standingOf(core.topology(), peer),
+    ipam,
+    warn: (what, facts) => report(event("warn", what, facts)),
+  });
+  const docker = new HostDocker(
+    { socket: paths.socket, domain: hasDns ? config.dns.domain : undefined },
+    {
+      subnet() {
+        const { mode = config.mode, defaultSubnet = config.defaultSubnet ?? config.range } = ipam();
+        return mode === "routed" ? undefined : formatCidr(defaultSubnet);
+      },
+      publish: (attachment, wanted, former) => names.publish(attachment, wanted, former),
+      event: report,
+    },
+  );
+  const containers = containersOf(
+    {
+      request,
+      ipam,
+      now,
+      event: report,
+      async prepare(container, signal) {
+        await kernelPath.changedOver();
+        await Promise.all([dnsAddress.follow(), names.started(), docker.prepare(container)]);
+        await policy.admit(container, signal);
+      },
+      attached: (container, attachment, wanted) => names.greet(container, attachment, wanted),
+      departed: (container) => policy.dismiss(container),
+    },
+    { mtu, mac: name, range: config.range, defaultSubnet: config.defaultSubnet },
+  );
+  const exposure = exposureOf(
+    { request, ipam, event: report, hidden: () => dnsAddress.restore() },
+    { mtu, mac: name, range: config.range },
+  );
+  const flows = new HostFlows(config.countFlows, (reason) => report(event("warn", "flows-not-counted", { reason })));
+  const refusedSenders = new RefusedSenders(report);
+  return { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders };
+}
