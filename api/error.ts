@@ -59,6 +59,10 @@ export type RouterErrorCode =
   | "ROUTE_OVERLAP"
   /** The datapath process does not start. */
   | "DATAPATH_NOT_STARTED"
+  /** This host has as many separate networks as it can. Facts: limit. */
+  | "NETWORK_LIMIT_REACHED"
+  /** The datapath does not carry the frames of a separate network. Facts: bridge. */
+  | "NETWORK_NOT_CARRIED"
   /** No host has this name, nickname or key. Facts: peer. */
   | "PEER_UNKNOWN"
   /** Several hosts have this nickname. Facts: peer, matches. */
@@ -166,6 +170,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   HOST_IS_ADMIN: 409,
   HOST_IS_SELF: 409,
   ADMIN_FULL: 409,
+  NETWORK_LIMIT_REACHED: 409,
   EJECTED_BY_ANOTHER: 409,
   RECOVERY_PHRASE_WRONG: 403,
   MAP_NOT_SERVED: 409,

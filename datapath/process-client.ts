@@ -5,6 +5,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, renameSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
 import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
@@ -70,6 +71,24 @@ export async function ensureProcess(options: ProcessOptions): Promise<{ readonly
     await new Promise((resolve) => setTimeout(resolve, connectRetryMs));
   }
   return { started: true };
+}
+
+/**
+ * Opens the TAP device of a separate network and sends its queues to the process that serves `socket`. The command `take-taps`
+ * must follow.
+ * @throws an Error that names the step that failed
+ */
+export function handOverTap(socket: string, tap: string, network: number): void {
+  const addon = createRequire(import.meta.url)(fileURLToPath(new URL("../build/datapath.node", import.meta.url))) as {
+    handOverTap(socket: string, tap: string, network: number): string;
+  };
+  const problem = addon.handOverTap(tapSocketOf(socket), tap, network);
+  if (problem !== "") throw new Error(problem);
+}
+
+/** The process's second socket, as process.js names it. */
+export function tapSocketOf(socket: string): string {
+  return `${socket}.taps`;
 }
 
 /** Why it did not start; empty when it wrote nothing. */

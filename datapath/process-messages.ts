@@ -120,6 +120,8 @@ export type ToProcess =
   | { readonly kind: "tcp-fallback"; readonly peer: number; readonly records: RecordBatch }
   /** A message of a session's handshake, up to 1024 bytes in hex, to send by datagram. Lost if the direct path is dead. */
   | { readonly kind: "handshake"; readonly peer: number; readonly payload: string }
+  /** Takes the TAP devices that the router handed over (native/tap_handover.h), and answers with `networks`. */
+  | { readonly kind: "take-taps" }
   /** Ends the process; the TAP device stays. */
   | { readonly kind: "stop" };
 
@@ -139,6 +141,10 @@ const id = integer(1, 0xffffffff);
 /** 0: this host, or none. */
 const idOrNone = integer(0, 0xffffffff);
 const mac = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/);
+/** In a separate network `@` and the network's number follow (host/network-mac.ts). */
+const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
+/** The separate networks whose TAP devices the process has. */
+const networks = list(integer(1, 65_535), 1_024);
 const endpoint = v.object({ host: text(/^[0-9a-f:.]{2,45}$/), port: integer(1, 65_535) });
 const counts = v.record(text(/^[a-zA-Z]{1,40}$/), count);
 const pathState = v.picklist(["unknown", "alive", "dead"]);
@@ -245,6 +251,8 @@ const event = v.variant("kind", [
     protocol: v.literal(processProtocol),
     pid: count,
     tap: text(/^[\w.-]{1,15}$/),
+    /** Absent: the process is of a release without separate networks. */
+    networks: v.optional(networks),
     port: integer(1, 65_535),
     underlayMtu: count,
     /** Whether it has the packet socket for the kernel's own path. */
@@ -256,6 +264,8 @@ const event = v.variant("kind", [
     peers: list(peerEntry, entriesMax),
     floods: list(floodEntry, entriesMax),
   }),
+  /** After `take-taps`, and when the TAP device of a separate network is gone. */
+  v.object({ kind: v.literal("networks"), networks }),
   /** Frames wait (bounded) for a session with this peer. At most one a second and peer. */
   v.object({ kind: v.literal("session-wanted"), peer: id }),
   /**
@@ -281,11 +291,11 @@ const event = v.variant("kind", [
   /** Packets of up to `mtu` bytes pass directly to the peer: found for the first time, or changed. */
   v.object({ kind: v.literal("path-mtu"), peer: id, mtu: count }),
   /** A MAC was learned from an authenticated frame of `peer` (0: our own bridge), or moved there. */
-  v.object({ kind: v.literal("mac"), mac, peer: idOrNone }),
+  v.object({ kind: v.literal("mac"), mac: macInNetwork, peer: idOrNone }),
   /** Two hosts (0: ours) claim the MAC in turn. Once when it begins, then once a minute. */
   v.object({ kind: v.literal("mac-flapping"), mac, peers: v.tuple([idOrNone, idOrNone]) }),
-  /** The whole MAC table, after `query`, in parts. */
-  v.object({ kind: v.literal("macs"), macs: list(v.tuple([mac, idOrNone]), 512) }),
+  /** The whole MAC table, after `query`, in parts. Also, with 0, the MACs of a network that this host no longer has. */
+  v.object({ kind: v.literal("macs"), macs: list(v.tuple([macInNetwork, idOrNone]), 512) }),
   /** The kernel's own path to a peer was taken or left. */
   v.object({ kind: v.literal("fast-path"), peer: id, live: v.boolean() }),
   /** Every second, and after `query`: totals since the start by name, and counters of each peer. */

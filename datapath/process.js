@@ -192,6 +192,7 @@ if (await isServed(path)) end(exitAlreadyRunning, `another datapath process serv
 function startThread() {
   const start = {
     tap: options.tap,
+    tapSocket: `${path}.taps`,
     port: Number(options.port),
     underlayMtu: Number(options["underlay-mtu"]),
     allowUso: !switches["no-uso"],

@@ -3,16 +3,26 @@
  * forwarding entries, which must agree. Changes come as differences and go in an order in which nothing is steered to where
  * no entry leads: steering off, entries, steering on. A remote container's MAC is also kept in the bridge behind the TAP
  * (`extern_learn`, which does not age): over the fast path no frame passes the TAP that would renew it. Addresses are of
- * either family, in the spelling of RFC 5952, which the kernel's programs print.
+ * either family, in the spelling of RFC 5952, which the kernel's programs print. MACs are given with their
+ * network (network-mac.ts).
  */
-import { overlayBridge } from "./bridge.ts";
-import { droppedCounters, familyOf, guardTable, live, setsOf, steeringTable, vxlanDevices } from "./fast-path-rules.ts";
+import {
+  droppedCounters,
+  familyOf,
+  guardTable,
+  live,
+  macsOf,
+  setsOf,
+  steeringTable,
+  underlayFamilies,
+} from "./fast-path-rules.ts";
+import { defaultNetwork, networkOfBridge, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "./network-devices.ts";
+import { macIn, splitMac } from "./network-mac.ts";
 import { commit } from "./nftables/kernel.ts";
 import { type Counts, type ListedElement, listCounters, listElements } from "./nftables/listing.ts";
 import type { Element, NamedSet } from "./nftables/rules.ts";
 import { type Table, Transaction } from "./nftables/transaction.ts";
 import { run } from "./run.ts";
-import { overlayTap } from "./tap.ts";
 
 export interface FastPathEntries {
   /** Underlay addresses that VXLAN leaves to and is taken from. */
@@ -24,8 +34,6 @@ export interface FastPathEntries {
 }
 
 export const noFastPathEntries: FastPathEntries = { addresses: new Set(), steered: new Map(), forwarded: new Map() };
-
-const families = ["ipv4", "ipv6"] as const;
 
 export interface FastPathCounters {
   /** VXLAN datagrams, by the peer's underlay address, since it is in the set; probes are among them. A super-frame counts once. */
@@ -39,20 +47,21 @@ export interface FastPathCounters {
 
 /** What is there now. */
 export async function listFastPathEntries(netns?: string): Promise<FastPathEntries> {
-  const addresses = await elementsOf(guardTable, "receivers", netns);
-  const steered = await elementsOf(steeringTable, "macs", netns);
-  const { stdout } = await run("bridge", ["-j", "fdb", "show"], { netns });
-  const entries = JSON.parse(stdout.trim() || "[]") as { mac: string; ifname: string; dst?: string }[];
-  const ours: readonly string[] = Object.values(vxlanDevices);
-  return {
-    addresses: new Set(addresses.map(({ key: [address] }) => address as string)),
-    steered: new Map(steered.map(({ key: [mac], data }) => [mac as string, data as number])),
-    forwarded: new Map(
-      entries.flatMap(({ mac, ifname, dst }) =>
-        dst === undefined || !ours.includes(ifname) ? [] : [[mac, dst] as const],
-      ),
-    ),
-  };
+  const addresses = await guardElements("receivers", netns);
+  const networks = new Set([defaultNetwork]);
+  const forwarded = new Map<string, string>();
+  for (const { mac, ifname, dst } of await listForwarding(netns)) {
+    const network = networkOfVxlanDevice(ifname) ?? networkOfBridge(ifname);
+    if (network === undefined) continue;
+    networks.add(network);
+    if (dst !== undefined) forwarded.set(macIn(network, mac), dst);
+  }
+  const steered = new Map<string, number>();
+  for (const network of networks)
+    for (const family of underlayFamilies)
+      for (const { key, data } of (await listElements(steeringTable, macsOf(network, family), netns)) ?? [])
+        steered.set(macIn(network, key[0] as string), data as number);
+  return { addresses: new Set(addresses.map(({ key: [address] }) => address as string)), steered, forwarded };
 }
 
 /**
@@ -75,8 +84,8 @@ export async function changeFastPathEntries(
     const { senders, receivers } = setsOf[familyOf(address)];
     return [senders, receivers].map((set) => [set, { key: address }]);
   };
-  const leaving = goes.map(([mac]): SetElement => [macsOf(present, mac), { key: mac }]);
-  const arriving = comes.map(([mac, data]): SetElement => [macsOf(wanted, mac), { key: mac, data }]);
+  const leaving = goes.map(([mac]) => steeringElement(present, mac));
+  const arriving = comes.map(([mac, mark]) => steeringElement(wanted, mac, mark));
   await changeElements(steeringTable, "deleteElements", leaving, netns);
   await changeElements(guardTable, "deleteElements", strangers.flatMap(ofGuard), netns);
   await changeForwarding(present, wanted, netns);
@@ -94,8 +103,8 @@ export async function countFastPath(netns?: string): Promise<FastPathCounters | 
   const dropped = await listCounters(guardTable, netns);
   if (dropped === undefined) return undefined;
   return {
-    sent: countsOf<string>(await elementsOf(guardTable, "receivers", netns)),
-    received: countsOf<string>(await elementsOf(guardTable, "senders", netns)),
+    sent: countsOf<string>(await guardElements("receivers", netns)),
+    received: countsOf<string>(await guardElements("senders", netns)),
     strangers: dropped.get(droppedCounters.arriving)?.packets ?? 0,
     unconsented: dropped.get(droppedCounters.leaving)?.packets ?? 0,
   };
@@ -106,18 +115,23 @@ function countsOf<Key>(elements: readonly ListedElement[]): ReadonlyMap<Key, Cou
 }
 
 /** Of both families; empty while the table is not there. */
-async function elementsOf(
-  table: Table,
+async function guardElements(
   name: keyof (typeof setsOf)["ipv4"],
   netns: string | undefined,
 ): Promise<readonly ListedElement[]> {
-  const lists = await Promise.all(families.map((family) => listElements(table, setsOf[family][name], netns)));
+  const lists = await Promise.all(
+    underlayFamilies.map((family) => listElements(guardTable, setsOf[family][name], netns)),
+  );
   return lists.flatMap((elements) => elements ?? []);
 }
 
-/** The map that holds a MAC, by the family of the address that it is behind. */
-function macsOf({ forwarded }: FastPathEntries, mac: string): NamedSet {
-  return setsOf[familyOf(forwarded.get(mac) ?? "")].macs;
+/** A MAC in the map of its network, and of the family of the address that it is behind. */
+function steeringElement({ forwarded }: FastPathEntries, text: string, mark?: number): SetElement {
+  const { network, mac } = splitMac(text);
+  return [
+    macsOf(network, familyOf(forwarded.get(text) ?? "")),
+    { key: mac, ...(mark !== undefined && { data: mark }) },
+  ];
 }
 
 type SetElement = readonly [NamedSet, Element];
@@ -130,19 +144,26 @@ async function changeElements(
 ): Promise<void> {
   if (elements.length === 0) return;
   const changes = new Transaction(table.family, table.name);
-  for (const [set, own] of Map.groupBy(elements, ([set]) => set))
+  for (const own of Map.groupBy(elements, ([{ name }]) => name).values())
     changes[how](
-      set,
+      (own[0] as SetElement)[0],
       own.map(([, element]) => element),
     );
   await commit(changes, netns);
 }
 
 async function changeForwarding(present: FastPathEntries, wanted: FastPathEntries, netns?: string): Promise<void> {
-  const deviceOf = (address: string) => vxlanDevices[familyOf(address)];
+  const onVxlan = (text: string, address: string) => {
+    const { network, mac } = splitMac(text);
+    return `${mac} dev ${vxlanDevicesOf(network)[familyOf(address)]} self`;
+  };
+  const onTap = (text: string) => {
+    const { network, mac } = splitMac(text);
+    return `${mac} dev ${tapOf(network)} master`;
+  };
   const gone = [...present.forwarded].filter(([mac, address]) => {
     const next = wanted.forwarded.get(mac);
-    return next === undefined || deviceOf(next) !== deviceOf(address);
+    return next === undefined || familyOf(next) !== familyOf(address);
   });
   const set = [...wanted.forwarded].filter(([mac, address]) => present.forwarded.get(mac) !== address);
   const learned = [...wanted.steered.keys()].filter((mac) => !present.steered.has(mac));
@@ -151,20 +172,35 @@ async function changeForwarding(present: FastPathEntries, wanted: FastPathEntrie
   // A MAC that is here stays here, whatever a remote host says of it.
   const local = learned.length > 0 ? await localMacs(netns) : new Set();
   const lines = [
-    ...gone.map(([mac, address]) => `fdb del ${mac} dev ${deviceOf(address)} self`),
-    ...set.map(([mac, address]) => `fdb replace ${mac} dev ${deviceOf(address)} self dst ${address}`),
-    ...learned
-      .filter((mac) => !local.has(mac))
-      .map((mac) => `fdb replace ${mac} dev ${overlayTap} master extern_learn`),
-    ...forgotten.map((mac) => `fdb del ${mac} dev ${overlayTap} master`),
+    ...gone.map(([mac, address]) => `fdb del ${onVxlan(mac, address)}`),
+    ...set.map(([mac, address]) => `fdb replace ${onVxlan(mac, address)} dst ${address}`),
+    ...learned.filter((mac) => !local.has(mac)).map((mac) => `fdb replace ${onTap(mac)} extern_learn`),
+    ...forgotten.map((mac) => `fdb del ${onTap(mac)}`),
   ];
   // What is gone already, or has moved to a port of this host, fails by itself and stops nothing else.
   await run("bridge", ["-force", "-batch", "-"], { netns, input: `${lines.join("\n")}\n`, acceptStatus: [0, 1, 2] });
 }
 
 async function localMacs(netns: string | undefined): Promise<ReadonlySet<string>> {
-  const { stdout } = await run("bridge", ["-j", "fdb", "show", "br", overlayBridge], { netns });
-  const entries = JSON.parse(stdout.trim() || "[]") as { mac: string; ifname: string; master?: string }[];
-  const away: readonly string[] = [overlayTap, ...Object.values(vxlanDevices)];
-  return new Set(entries.filter(({ ifname }) => !away.includes(ifname)).map(({ mac }) => mac));
+  return new Set(
+    (await listForwarding(netns)).flatMap(({ mac, ifname, master = "" }) => {
+      const network = networkOfBridge(master);
+      const isAway = network === undefined || ifname === tapOf(network) || networkOfVxlanDevice(ifname) !== undefined;
+      return isAway ? [] : [macIn(network, mac)];
+    }),
+  );
+}
+
+interface ListedForwarding {
+  readonly mac: string;
+  readonly ifname: string;
+  /** The bridge, for an entry of a bridge. */
+  readonly master?: string;
+  /** The underlay address, for an entry of a VXLAN device. */
+  readonly dst?: string;
+}
+
+async function listForwarding(netns: string | undefined): Promise<readonly ListedForwarding[]> {
+  const { stdout } = await run("bridge", ["-j", "fdb", "show"], { netns });
+  return JSON.parse(stdout.trim() || "[]") as ListedForwarding[];
 }

@@ -2,11 +2,12 @@
  * The nftables rules of the fast path (decision 0006). The *guard* accepts VXLAN only between hosts that agreed on it. The *steering*,
  * at the TAP device's egress, redirects frames to the VXLAN device.
  *
- * Each expression costs every frame that passes it. So the steering's first rule is the one for data, and the rules that change the set
- * `live` come last. The guard counts in the elements of its sets.
+ * Each expression costs every frame that passes it. So the steering's rules that change the set `live` come after those
+ * for data. The guard counts in the elements of its sets.
  */
 import type { Endpoint } from "../base/address.ts";
 import { overlayBridge } from "./bridge.ts";
+import { defaultNetwork, separateBridgePrefix, tapOf } from "./network-devices.ts";
 import {
   accept,
   assign,
@@ -23,16 +24,14 @@ import {
   update,
 } from "./nftables/rules.ts";
 import { type Hook, type Table, Transaction } from "./nftables/transaction.ts";
-import { overlayTap } from "./tap.ts";
 
 export const guardTable: Table = { family: "inet", name: "weave_fast_path" };
 export const steeringTable: Table = { family: "netdev", name: "weave_fast_path" };
 /** In a bridged mesh. A routed mesh has its own guard (routed-rules.ts). */
 export const hostPortsTable: Table = { family: "inet", name: "weave_host_ports" };
 
-/** VXLAN devices by the family of the underlay. */
-export const vxlanDevices = { ipv4: "weave-vxlan", ipv6: "weave-vxlan6" } as const;
-export type UnderlayFamily = keyof typeof vxlanDevices;
+export const underlayFamilies = ["ipv4", "ipv6"] as const;
+export type UnderlayFamily = (typeof underlayFamilies)[number];
 
 const guarded = (name: string, family: UnderlayFamily): NamedSet => ({
   name,
@@ -40,13 +39,25 @@ const guarded = (name: string, family: UnderlayFamily): NamedSet => ({
   size: 16_384,
   hasCounters: true,
 });
-const macs = (name: string): NamedSet => ({ name, key: "ether_addr", data: "mark", size: 65_536 });
 
 /** By the family of the underlay. */
 export const setsOf = {
-  ipv4: { senders: guarded("senders", "ipv4"), receivers: guarded("receivers", "ipv4"), macs: macs("macs") },
-  ipv6: { senders: guarded("senders6", "ipv6"), receivers: guarded("receivers6", "ipv6"), macs: macs("macs6") },
+  ipv4: { senders: guarded("senders", "ipv4"), receivers: guarded("receivers", "ipv4") },
+  ipv6: { senders: guarded("senders6", "ipv6"), receivers: guarded("receivers6", "ipv6") },
 } as const;
+
+const suffixOf = (network: number) => (network === defaultNetwork ? "" : `_${network}`);
+
+/** The marks of the peers that a network's remote MACs are behind. */
+export function macsOf(network: number, family: UnderlayFamily): NamedSet {
+  const name = `${family === "ipv4" ? "macs" : "macs6"}${suffixOf(network)}`;
+  return { name, key: "ether_addr", data: "mark", size: 65_536 };
+}
+
+/** The chain at the egress of a network's TAP device. */
+export function steeringChainOf(network: number): string {
+  return `leaving${suffixOf(network)}`;
+}
 
 /** Marks of the peers whose fast path works. */
 export const live: NamedSet = {
@@ -83,7 +94,6 @@ const otherControlPorts = {
  */
 export function hostPortsRules(controlPort: number, vxlanPort: number): Transaction {
   const rules = new Transaction(hostPortsTable.family, hostPortsTable.name);
-  const fromContainers = match("iifname", "==", overlayBridge);
   const toHosts = [
     match("meta l4proto", "==", ["tcp", "udp"]),
     match("th dport", "==", [controlPort, vxlanPort]),
@@ -94,12 +104,15 @@ export function hostPortsRules(controlPort: number, vxlanPort: number): Transact
   rules.addChain("arriving", filter("input", -300));
   rules.addChain("forwarded", filter("forward", -300));
   rules.addChain("translated", filter("postrouting", 200));
-  rules.addRule("arriving", [fromContainers, ...toHosts]);
-  rules.addRule("forwarded", [fromContainers, match("oifname", "==", overlayBridge), accept]);
-  rules.addRule("forwarded", [fromContainers, ...toHosts]);
-  for (const family of ["ip", "ip6"] as const) {
-    const isOtherHost = match([`${family} daddr`, "th dport"], "==", set(otherControlPorts[family].name));
-    rules.addRule("forwarded", [fromContainers, match("meta l4proto", "==", ["tcp", "udp"]), isOtherHost, drop]);
+  for (const bridges of [overlayBridge, `${separateBridgePrefix}*`]) {
+    const fromContainers = match("iifname", "==", bridges);
+    rules.addRule("arriving", [fromContainers, ...toHosts]);
+    rules.addRule("forwarded", [fromContainers, match("oifname", "==", bridges), accept]);
+    rules.addRule("forwarded", [fromContainers, ...toHosts]);
+    for (const family of ["ip", "ip6"] as const) {
+      const isOtherHost = match([`${family} daddr`, "th dport"], "==", set(otherControlPorts[family].name));
+      rules.addRule("forwarded", [fromContainers, match("meta l4proto", "==", ["tcp", "udp"]), isOtherHost, drop]);
+    }
   }
   rules.addRule("translated", [
     match("udp dport", "==", vxlanPort),
@@ -158,36 +171,55 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
  * The datapath process changes the set `live` with special frames ("flips"). Source 02:…:01 adds or renews a peer's mark, 02:…:02 removes
  * it; the mark follows in host byte order. The destination is a group address, which no host's MAC is. Only frames from a socket that
  * root opened on this host count (`skuid`), so containers cannot send them. The rules drop the frame; its sender sees ENOBUFS, which
- * proves that the rules exist.
+ * proves that the rules exist. It uses the default network's TAP device; all networks share the set.
  *
  * `devices`: interface indexes; 0 if there is no device for this family.
  */
-export function steeringRules(devices: Readonly<Record<UnderlayFamily, number>>): Transaction {
+export function steeringRules(network: number, devices: Readonly<Record<UnderlayFamily, number>>): Transaction {
   const rules = new Transaction(steeringTable.family, steeringTable.name);
   const flipFrom = (source: string): Rule => [
     match("ether saddr", "==", source),
     match("meta skuid", "==", 0),
     assign("meta mark", { select: "@ll,112,32" }),
   ];
-  const families = (["ipv4", "ipv6"] as const).filter((family) => devices[family] !== 0);
+  const families = underlayFamilies.filter((family) => devices[family] !== 0);
+  const chain = steeringChainOf(network);
   rules.addTable();
-  for (const family of families) rules.addSet(setsOf[family].macs);
+  for (const family of families) rules.addSet(macsOf(network, family));
   rules.addSet(live);
-  rules.addChain("leaving", { ...filter("egress", 0), device: overlayTap });
+  rules.addChain(chain, { ...filter("egress", 0), device: tapOf(network) });
   rules.addChain("flips");
   rules.replaceRules("flips", [
     [...flipFrom("02:00:00:00:00:01"), update(live.name, "meta mark", counter), drop],
     [...flipFrom("02:00:00:00:00:02"), remove(live.name, "meta mark"), drop],
     [drop],
   ]);
-  rules.replaceRules("leaving", [
+  rules.replaceRules(chain, [
+    // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
+    [match("ether type", "==", "arp"), accept],
+    [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
     ...families.map((family) => [
-      assign("meta mark", { select: "ether daddr", map: set(setsOf[family].macs.name) }),
+      assign("meta mark", { select: "ether daddr", map: set(macsOf(network, family).name) }),
       match("meta mark", "==", set(live.name)),
       assign("meta mark", 0),
       forwardTo(devices[family]),
     ]),
-    [match("ether type", "==", flipEtherType), goto("flips")],
+    ...(network === defaultNetwork ? [[match("ether type", "==", flipEtherType), goto("flips")]] : []),
   ]);
+  return rules;
+}
+
+/** Removes the maps of a separate network, and its chain if the kernel did not remove that with the TAP device. */
+export function steeringRemoval(network: number, hasChain: boolean): Transaction {
+  const rules = new Transaction(steeringTable.family, steeringTable.name);
+  if (hasChain) {
+    rules.flushChain(steeringChainOf(network));
+    rules.deleteChain(steeringChainOf(network));
+  }
+  for (const family of underlayFamilies) {
+    // The kernel refuses to delete a map that is not there.
+    rules.addSet(macsOf(network, family));
+    rules.deleteSet(macsOf(network, family));
+  }
   return rules;
 }

@@ -12,9 +12,10 @@
  *
  * So the bridge knows one way out, nothing is ever flooded into VXLAN, and what no rule claims takes the sleeve. A VXLAN
  * device is a port of the bridge for what arrives: isolated, without learning, and flooded with nothing.
+ *
+ * Each separate network has VXLAN devices with a network identifier of its own, and its own chain and maps in the steering.
  */
 import type { Endpoint } from "../base/address.ts";
-import { overlayBridge } from "./bridge.ts";
 import { hostError } from "./error.ts";
 import {
   guardRules,
@@ -22,22 +23,27 @@ import {
   hostPortsRules,
   hostPortsTable,
   otherControlPortsRules,
+  steeringChainOf,
+  steeringRemoval,
   steeringRules,
   steeringTable,
   type UnderlayFamily,
-  vxlanDevices,
+  underlayFamilies,
 } from "./fast-path-rules.ts";
-import { deleteLink, ipBatch, showLink } from "./link.ts";
+import { deleteLink, ipBatch, showLink, showLinks } from "./link.ts";
+import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "./network-devices.ts";
 import { commit } from "./nftables/kernel.ts";
-import { listRules } from "./nftables/listing.ts";
+import { hasTable, listChains, listRules } from "./nftables/listing.ts";
 import { removeTable } from "./nftables/remove-table.ts";
 import type { Table } from "./nftables/transaction.ts";
 import { run } from "./run.ts";
 import { hasIpv6, switchOffIpv6 } from "./sysctl.ts";
-import { overlayTap } from "./tap.ts";
 
 /** The VXLAN network identifier of all meshes; hosts of different meshes are kept apart by the guard. */
 export const overlayVni = 6783;
+
+/** A host that lacks a network, as an older one does, has no device with its identifier, and its kernel drops the datagram. */
+const vniOf = (network: number) => (network === defaultNetwork ? overlayVni : 0x10000 + network);
 
 /**
  * `off`: nothing of it is there. `guarded`: the guard alone, which then drops all VXLAN. `plain`: in a mesh without
@@ -63,7 +69,7 @@ export interface FastPathDevices {
   readonly tap: number;
 }
 
-const families = Object.keys(vxlanDevices) as readonly UnderlayFamily[];
+const vxlanDevices = vxlanDevicesOf(defaultNetwork);
 /** RFC 6666: a device is of the family of an address that it was made with. Its entry for the address is deleted. */
 const discard = "100::";
 
@@ -89,7 +95,7 @@ export function ensureFastPathDevices(
   netns?: string,
 ): Promise<FastPathDevices | FastPathUnusable | undefined> {
   if (settings.mode === "off" || settings.mode === "guarded") return Promise.resolve(undefined);
-  return usable(() => ensureDevices(settings, netns), netns);
+  return usable(() => ensureNetworkDevices(defaultNetwork, settings, netns), netns);
 }
 
 /** Both, also to put right what is there. */
@@ -163,35 +169,78 @@ export async function fastPathHolds(
   return wanted.every(([, index], at) => index === 0 || found[at] === index);
 }
 
-async function ensureDevices(settings: FastPathSettings, netns?: string): Promise<FastPathDevices> {
-  await ensureDevice("ipv4", settings, netns);
-  const second = await ensureIpv6Device(settings, netns);
+/** Those of the separate networks whose VXLAN devices or steering another program has changed. `devices`: the default network's. */
+export async function damagedNetworks(
+  networks: readonly number[],
+  devices: FastPathDevices,
+  netns?: string,
+): Promise<readonly number[]> {
+  if (networks.length === 0) return [];
+  const chains = new Set((await listRules(steeringTable, netns)).map(({ chain }) => chain));
+  const masters = new Map((await showLinks(["up", "type", "vxlan"], netns)).map((link) => [link.ifname, link.master]));
+  const families = devices.vxlan6 === 0 ? (["ipv4"] as const) : underlayFamilies;
+  return networks.filter(
+    (network) =>
+      !chains.has(steeringChainOf(network)) ||
+      families.some((family) => masters.get(vxlanDevicesOf(network)[family]) !== bridgeOf(network)),
+  );
+}
+
+/** Removes the steering and the VXLAN devices of a separate network. */
+export async function removeNetworkDevices(network: number, netns?: string): Promise<void> {
+  if (await hasTable(steeringTable, netns)) {
+    const hasChain = (await listChains(netns)).some(
+      ({ table, name }) =>
+        table.family === steeringTable.family && table.name === steeringTable.name && name === steeringChainOf(network),
+    );
+    await commit(steeringRemoval(network, hasChain), netns);
+  }
+  for (const name of Object.values(vxlanDevicesOf(network))) await removeDevice(name, netns);
+}
+
+/**
+ * The VXLAN devices and the steering of a network whose bridge and TAP device exist. The guard must stand.
+ * @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED
+ */
+export async function ensureNetworkDevices(
+  network: number,
+  settings: FastPathSettings,
+  netns?: string,
+): Promise<FastPathDevices> {
+  await ensureDevice(network, "ipv4", settings, netns);
+  const second = await ensureIpv6Device(network, settings, netns);
   const index = async (name: string) => {
     const link = await showLink(name, netns);
     if (link !== undefined) return link.ifindex;
     throw hostError("HOST_REQUIREMENT_MISSING", `interface ${name} is missing; restart the router`, { missing: name });
   };
-  const names = [vxlanDevices.ipv4, overlayTap, ...(second ? [vxlanDevices.ipv6] : [])];
+  const { ipv4, ipv6 } = vxlanDevicesOf(network);
+  const names = [ipv4, tapOf(network), ...(second ? [ipv6] : [])];
   const [vxlan = 0, tap = 0, vxlan6 = 0] = await Promise.all(names.map(index));
-  await commit(steeringRules({ ipv4: vxlan, ipv6: vxlan6 }), netns);
+  await commit(steeringRules(network, { ipv4: vxlan, ipv6: vxlan6 }), netns);
   return { vxlan, vxlan6, tap };
 }
 
 /** False where the host has no IPv6; over IPv4 the path is there all the same. */
-async function ensureIpv6Device(settings: FastPathSettings, netns?: string): Promise<boolean> {
+async function ensureIpv6Device(network: number, settings: FastPathSettings, netns?: string): Promise<boolean> {
   if (!hasIpv6) return false;
   try {
-    await ensureDevice("ipv6", settings, netns);
+    await ensureDevice(network, "ipv6", settings, netns);
     return true;
   } catch {
-    await removeDevice(vxlanDevices.ipv6, netns);
+    await removeDevice(vxlanDevicesOf(network).ipv6, netns);
     return false;
   }
 }
 
-async function ensureDevice(family: UnderlayFamily, settings: FastPathSettings, netns?: string): Promise<void> {
+async function ensureDevice(
+  network: number,
+  family: UnderlayFamily,
+  settings: FastPathSettings,
+  netns?: string,
+): Promise<void> {
   const { mode, port, mtu } = settings;
-  const name = vxlanDevices[family];
+  const name = vxlanDevicesOf(network)[family];
   const found = await showLink(name, netns);
   if (found !== undefined && found.linkinfo?.info_kind !== "vxlan") {
     throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is no VXLAN device; rename or remove it`, {
@@ -201,7 +250,7 @@ async function ensureDevice(family: UnderlayFamily, settings: FastPathSettings, 
   const isMade = found === undefined;
   // `df set`: what does not fit the underlay is lost, so that a full-size probe tells; not cut into fragments.
   const remote = family === "ipv6" ? `remote ${discard} ` : "";
-  const kind = `vxlan id ${overlayVni} ${remote}dstport ${port} nolearning df set ttl 64 udpcsum`;
+  const kind = `vxlan id ${vniOf(network)} ${remote}dstport ${port} nolearning df set ttl 64 udpcsum`;
   await ipBatch(
     [
       ...(isMade ? [`link add name ${name} type ${kind}`] : []),
@@ -216,7 +265,7 @@ async function ensureDevice(family: UnderlayFamily, settings: FastPathSettings, 
   const port0 = "isolated on learning off flood off mcast_flood off bcast_flood off";
   await ipBatch(
     [
-      `link set dev ${name} master ${overlayBridge}`,
+      `link set dev ${name} master ${bridgeOf(network)}`,
       `link set dev ${name} type bridge_slave ${port0}`,
       `link set dev ${name} up`,
     ],
@@ -227,7 +276,8 @@ async function ensureDevice(family: UnderlayFamily, settings: FastPathSettings, 
 /** The steering goes first: then nothing leads to a device any more. */
 async function removeDevices(netns?: string): Promise<void> {
   await removeTable(steeringTable, netns);
-  for (const family of families) await removeDevice(vxlanDevices[family], netns);
+  for (const { ifname } of await showLinks(["type", "vxlan"], netns))
+    if (networkOfVxlanDevice(ifname) !== undefined) await deleteLink(ifname, netns);
 }
 
 async function removeDevice(name: string, netns?: string): Promise<void> {

@@ -4,10 +4,14 @@
  * of separate networks.
  */
 import { overlayBridge } from "./bridge.ts";
+import { showLinks } from "./link.ts";
 import { overlayTap } from "./tap.ts";
 
 /** The network `weave`, which every mesh has. Separate networks have the numbers 1 to 65,535. */
 export const defaultNetwork = 0;
+
+/** Separate networks on one host. Each costs the datapath process 31 descriptors (datapath/native/tap_device.h). */
+export const networksPerHostMax = 64;
 
 export const separateBridgePrefix = "weavenet";
 
@@ -19,6 +23,32 @@ export function bridgeOf(network: number): string {
 
 export function tapOf(network: number): string {
   return network === defaultNetwork ? overlayTap : `${overlayTap}${hex(network)}`;
+}
+
+/** By the family of the underlay. */
+export function vxlanDevicesOf(network: number): { readonly ipv4: string; readonly ipv6: string } {
+  if (network === defaultNetwork) return { ipv4: "weave-vxlan", ipv6: "weave-vxlan6" };
+  return { ipv4: `weave-vx4-${hex(network)}`, ipv6: `weave-vx6-${hex(network)}` };
+}
+
+/** Undefined for an interface that is not one of our VXLAN devices. */
+export function networkOfVxlanDevice(name: string): number | undefined {
+  return [defaultNetwork, numberIn(name)].find((network) => Object.values(vxlanDevicesOf(network)).includes(name));
+}
+
+/** The separate networks that have a bridge or a TAP device in the kernel. */
+export async function separateNetworks(netns?: string): Promise<readonly number[]> {
+  const links = await Promise.all(["bridge", "tun"].map((type) => showLinks(["type", type], netns)));
+  const networks = links.flat().flatMap(({ ifname }) => {
+    const network = numberIn(ifname);
+    return network !== defaultNetwork && [bridgeOf(network), tapOf(network)].includes(ifname) ? [network] : [];
+  });
+  return [...new Set(networks)];
+}
+
+/** The number that a name ends with; the default network if there is none. */
+function numberIn(name: string): number {
+  return Number.parseInt(/[0-9a-f]{4}$/.exec(name)?.[0] ?? "0", 16);
 }
 
 /** The inverse of `bridgeOf`; undefined for an interface that is not one of our bridges. */

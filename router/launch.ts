@@ -20,6 +20,7 @@ import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { KernelPath, routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
 import { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
+import { handOverTap } from "../datapath/process-client.ts";
 import { watchKernel } from "../host/kernel-watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
@@ -48,6 +49,7 @@ import type { RouterLog } from "./log.ts";
 import { membershipOf } from "./membership.ts";
 import { beginModules, type RouterModule } from "./module.ts";
 import { bringUpNetwork, HostNetwork } from "./network.ts";
+import { NetworkPorts } from "./network-ports.ts";
 import { operationsOf } from "./operations.ts";
 import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
 import { requestUnlessRefused } from "./refused-allocations.ts";
@@ -151,6 +153,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const datapath = superviseProcess(parts, probeCeilingFor(devices, mtu), fastPath.settings.mode, (input) => {
     if (input.kind === "process") times.take(input.message);
     driver.feed(input);
+    ports.heard(input);
   });
   let underlayAddresses: readonly string[] = [];
   const useUnderlay = (found: readonly UnderlayDevice[]) => {
@@ -173,6 +176,13 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       return (given.addresses[0] as Cidr).address;
     },
     ownership: () => core.ownership(),
+  });
+  const ports = new NetworkPorts({
+    bridge: network.bridge,
+    kernelPath,
+    send: (message) => datapath.send(message),
+    handOver: (tap, number) => handOverTap(paths.datapathSocket, tap, number),
+    event: report,
   });
   const hostNetwork = new HostNetwork({
     mac: name,
@@ -211,6 +221,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const modules: readonly RouterModule[] = [
     // Tells the datapath which kernel path there is, before the first peer connects.
     { name: "kernel path's devices", begin: () => kernelPath.start(network) },
+    ports,
     { name: "control port", begin: () => transport.listen() },
     { name: "datapath process", begin: () => datapath.start() },
     {

@@ -12,6 +12,7 @@ import { reconcileAttachments, removeAttachments } from "../host/attach.ts";
 import type { Attachment } from "../host/attachment.ts";
 import {
   addBridgePort,
+  type BridgeOptions,
   closeWithoutAddress,
   ensureBridge,
   gsoMaxSizes,
@@ -33,6 +34,7 @@ import { allowForwarding, withdrawForwarding } from "../host/firewall.ts";
 import { endCountingFlows } from "../host/flows.ts";
 import { removeTranslation } from "../host/gateway.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
+import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings, removeRouted } from "../host/routed.ts";
 import { removeSpoofTable } from "../host/spoof.ts";
@@ -43,7 +45,11 @@ import { Enforcement } from "../policy/enforcement.ts";
 import { GroupGuard } from "../policy/group-guard.ts";
 import type { RouterLog } from "./log.ts";
 
+/** The same for the bridges of all networks. */
+export type BridgeSettings = Omit<BridgeOptions, "name">;
+
 export interface Network {
+  readonly bridge: BridgeSettings;
   /** Containers that hang on the bridge already. */
   readonly attached: readonly Attachment[];
   /** The fast path's devices, or what this kernel lacks for them; undefined: it is off. */
@@ -67,27 +73,44 @@ export async function bringUpNetwork(options: {
   if (routed) await removeFastPath();
   const unguarded = routed ? undefined : await guardFastPath(options.fastPath);
   const gsoMaxSize = options.fastPath.mode === "plain" && !routed ? gsoMaxSizes.kernel : gsoMaxSizes.sleeve;
-  await ensureBridge({ name: overlayBridge, mac: options.mac, mtu: options.mtu, gsoMaxSize });
+  const bridge = { mac: options.mac, mtu: options.mtu, gsoMaxSize };
+  await ensureBridge({ name: overlayBridge, ...bridge });
   if (!routed) await closeWithoutAddress(overlayBridge);
   const attached = await reconcileAttachments();
   await ensureTap(overlayTap, options.mtu);
   if (routed) {
     await ensureRouted(routed);
     return {
+      bridge,
       attached,
       fastPath: undefined,
       isRouted: true,
       warnings: await forwardingWarnings(true),
     };
   }
-  await joinBridge();
+  await joinBridge(defaultNetwork);
   const fastPath = unguarded ?? (await ensureFastPathDevices(options.fastPath));
-  return { attached, fastPath, isRouted: false, warnings: await forwardingWarnings(false) };
+  return { bridge, attached, fastPath, isRouted: false, warnings: await forwardingWarnings(false) };
 }
 
 /** Isolated from the VXLAN port, which learns nothing: so every remote MAC is behind this one (decision 0006). */
-function joinBridge(): Promise<void> {
-  return addBridgePort(overlayBridge, overlayTap, { isolated: true, learning: true });
+function joinBridge(network: number): Promise<void> {
+  return addBridgePort(bridgeOf(network), tapOf(network), { isolated: true, learning: true });
+}
+
+/** Bridge and TAP device of a separate network (network-ports.ts). */
+export async function ensureSeparateDevices(network: number, bridge: BridgeSettings): Promise<void> {
+  await ensureBridge({ name: bridgeOf(network), ...bridge });
+  await closeWithoutAddress(bridgeOf(network));
+  await ensureTap(tapOf(network), bridge.mtu);
+  await joinBridge(network);
+}
+
+/** An interface of another type that has one of the names is not ours, and stays. */
+export async function removeSeparateDevices(network: number): Promise<void> {
+  const kindOf = async (name: string) => (await showLink(name))?.linkinfo?.info_kind;
+  if ((await kindOf(tapOf(network))) === "tun") await removeTap(tapOf(network));
+  if ((await kindOf(bridgeOf(network))) === "bridge") await removeBridge(bridgeOf(network));
 }
 
 interface HostNetworkParts {
@@ -148,7 +171,7 @@ export class HostNetwork {
     const isTapRight = isRoutedTap(tap.ifalias) || (isUp(tap) && tap.master === overlayBridge);
     if (isTapRight && isUp(bridge) && bridge.address === mac) return;
     await ipBatch([`link set dev ${overlayBridge} address ${mac} up`]);
-    if (!isTapRight) await joinBridge();
+    if (!isTapRight) await joinBridge(defaultNetwork);
     log.logger.warn("bridge-restored");
   }
 
@@ -197,6 +220,7 @@ export async function takeDownNetwork(): Promise<void> {
   await removeRouted();
   await removeDnsAddress();
   await removeDockerDns();
+  for (const network of await separateNetworks()) await removeSeparateDevices(network);
   await removeTap(overlayTap);
   await removeBridge(overlayBridge);
   await removeTranslation();

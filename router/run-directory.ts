@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { problemOf } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
+import { tapSocketOf } from "../datapath/process-client.ts";
 
 export function announce(paths: RunPaths): void {
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
@@ -37,6 +38,7 @@ export function clearRunDirectory(paths: RunPaths): void {
   const { datapathSocket, mapKey, failure, launchFlags, datapathFlags, token, directory } = paths;
   for (const file of [datapathSocket, mapKey, failure, launchFlags, datapathFlags, token, `${directory}/password`])
     rmSync(file, { force: true });
+  rmSync(tapSocketOf(datapathSocket), { force: true });
 }
 
 function readPid(file: string): number | undefined {

@@ -66,7 +66,7 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "the overlay wire, sessions, tables; the native thread that moves packets, and its process",
     imports: ["base", "crypto"],
     shells: {
-      "process-client.ts": ["node:net", "node:child_process", "node:fs", "node:path", "node:url"],
+      "process-client.ts": ["node:net", "node:child_process", "node:fs", "node:module", "node:path", "node:url"],
       "process.js": ["node:net", "node:fs", "node:module", "node:path", "node:url", "node:util", "node:v8", "node:vm"],
     },
     packages: [protobuf, "valibot"],

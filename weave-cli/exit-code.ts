@@ -71,6 +71,8 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   ROUTER_ALREADY_RUNNING: "running",
   ROUTE_OVERLAP: "refused",
   DATAPATH_NOT_STARTED: "unavailable",
+  NETWORK_NOT_CARRIED: "unavailable",
+  NETWORK_LIMIT_REACHED: "refused",
   PEER_UNKNOWN: "unknown",
   PEER_AMBIGUOUS: "refused",
   MAP_NOT_SERVED: "refused",

@@ -131,6 +131,14 @@ export class KernelPath {
     else this.#vxlan.want(kernel);
   }
 
+  addNetwork(network: number): Promise<void> {
+    return this.#vxlan.addNetwork(network);
+  }
+
+  removeNetwork(network: number): Promise<void> {
+    return this.#vxlan.removeNetwork(network);
+  }
+
   /** Restores what other programs removed. Routes have their own periodic check. */
   mend(): Promise<void> {
     return this.#routed ? Promise.resolve() : this.#vxlan.mend();

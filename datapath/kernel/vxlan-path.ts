@@ -7,7 +7,9 @@
 import { cached } from "../../base/cached.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import {
+  damagedNetworks,
   ensureFastPath,
+  ensureNetworkDevices,
   type FastPathDevices,
   type FastPathMode,
   type FastPathSettings,
@@ -15,6 +17,7 @@ import {
   fastPathHolds,
   overlayVni,
   removeFastPath,
+  removeNetworkDevices,
 } from "../../host/fast-path.ts";
 import {
   changeFastPathEntries,
@@ -25,6 +28,8 @@ import {
   listFastPathEntries,
   noFastPathEntries,
 } from "../../host/fast-path-entries.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { splitMac } from "../../host/network-mac.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { DatapathInput } from "../datapath-types.ts";
 import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-path-types.ts";
@@ -97,6 +102,8 @@ export class FastPathShell {
   readonly #counters = cached(countersFreshMs, () => performance.now(), countFastPath);
   /** Undefined: there are none, by choice or since the host cannot. */
   #devices: FastPathDevices | undefined;
+  /** The separate networks of this host. */
+  readonly #networks = new Set<number>();
   #isUnusable = false;
   #isMending = false;
   #isRetired = false;
@@ -124,12 +131,39 @@ export class FastPathShell {
     this.#isMending = true;
     await this.#inTurn(async () => {
       this.#isMending = false;
-      if (await fastPathHolds(this.#isUnusable ? "off" : settings.mode, this.#devices)) return;
+      const holds = await fastPathHolds(this.#isUnusable ? "off" : settings.mode, this.#devices);
+      if (!holds) this.#tell(await ensureFastPath(settings));
+      const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
+      if (holds && damaged.length === 0) return;
       this.#parts.event(event("warn", "fast-path-restored"));
-      this.#tell(await ensureFastPath(settings));
-      this.#present = undefined;
-      if (this.#wanted) this.want(this.#wanted);
+      this.#listAgain();
+      for (const network of damaged) await ensureNetworkDevices(network, settings);
     });
+  }
+
+  /** Gives a separate network its VXLAN devices, if the default network has some. Its bridge and TAP device exist. */
+  addNetwork(network: number): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#networks.add(network);
+      if (this.#devices === undefined || this.#isRetired) return;
+      await ensureNetworkDevices(network, this.#parts.settings);
+      this.#listAgain();
+    });
+  }
+
+  removeNetwork(network: number): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#networks.delete(network);
+      if (this.#devices === undefined) return;
+      this.#listAgain();
+      await removeNetworkDevices(network);
+    });
+  }
+
+  /** Devices come or go with their entries, so the next turn compares with the kernel. */
+  #listAgain(): void {
+    this.#present = undefined;
+    if (this.#wanted) this.want(this.#wanted);
   }
 
   /** Reads from the kernel to which peers it sent frames, and reports them. */
@@ -175,6 +209,10 @@ export class FastPathShell {
     this.#parts.feed({ kind: "fast-path-kernel", devices: { ...indexes, mtu: settings.mtu, mac }, unusable });
   }
 
+  #hasNetwork(network: number): boolean {
+    return network === defaultNetwork || this.#networks.has(network);
+  }
+
   async #change(): Promise<void> {
     this.#isChanging = false;
     if (!this.#wanted || this.#isUnusable) return;
@@ -182,7 +220,8 @@ export class FastPathShell {
       const present = this.#present ?? (await listFastPathEntries());
       // It may have ended meanwhile.
       if (!this.#wanted) return;
-      const wanted = entriesOf(this.#wanted, present);
+      const macs = new Map([...this.#wanted.macs].filter(([mac]) => this.#hasNetwork(splitMac(mac).network)));
+      const wanted = entriesOf({ ...this.#wanted, macs }, present);
       this.#present = undefined;
       await changeFastPathEntries(present, wanted);
       this.#present = wanted;

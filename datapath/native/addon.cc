@@ -1,5 +1,5 @@
 // The Node addon that process.js loads: starts and stops the packet thread, hands it the router's commands, and hands its
-// events to JavaScript as text.
+// events to JavaScript as text. The router loads it too, for `handOverTap` only.
 #include <atomic>
 #include <memory>
 
@@ -89,6 +89,12 @@ napi_value prepare(napi_env env, const Values &) {
   return toText(env, prepareSandbox());
 }
 
+// handOverTap(socket, tap, network): "" or what failed.
+napi_value handOver(napi_env env, const Values &values) {
+  const auto network = static_cast<uint16_t>(numberOf(env, values.at(2)));
+  return toText(env, handOverTap(textOf(env, values.at(0)), textOf(env, values.at(1)), network));
+}
+
 napi_value sandbox(napi_env env, const Values &) { return toText(env, enterSandbox()); }
 
 napi_value probe(napi_env env, const Values &) { return toText(env, probeSandbox()); }
@@ -104,6 +110,7 @@ NAPI_MODULE_INIT() {
   define<prepare, 0>(env, exports, "prepare");
   define<sandbox, 0>(env, exports, "sandbox");
   define<probe, 0>(env, exports, "probe");
+  define<handOver, 3>(env, exports, "handOverTap");
   defineTests(env, exports);
   return exports;
 }

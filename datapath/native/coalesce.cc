@@ -26,15 +26,15 @@ bool isSameFlow(const uint8_t *a, const uint8_t *b, const Transport &transport) 
 
 }  // namespace
 
-bool Coalescer::add(uint8_t *frame, size_t length) {
+bool Coalescer::add(uint16_t network, uint8_t *frame, size_t length) {
   Transport transport;
   if (!findTransport(frame, length, length, &transport) || transport.end != length) return flush(), false;
   if (!isUdpWithoutOptions(transport)) return false;
   const size_t payload = length - transport.payload;
   Flow *flow = nullptr;
   for (Flow &each : flows_) {
-    if (each.count > 0 && each.transport.ipVersion == transport.ipVersion && each.transport.network == transport.network &&
-        isSameFlow(each.first, frame, transport)) {
+    if (each.count > 0 && each.network == network && each.transport.ipVersion == transport.ipVersion &&
+        each.transport.network == transport.network && isSameFlow(each.first, frame, transport)) {
       flow = &each;
     }
   }
@@ -50,6 +50,7 @@ bool Coalescer::add(uint8_t *frame, size_t length) {
     if (flow->count > 0) write(*flow);
   }
   if (flow->count == 0) {
+    flow->network = network;
     flow->first = frame;
     flow->transport = transport;
     flow->segment = payload;
@@ -86,7 +87,7 @@ void Coalescer::flush() {
 
 void Coalescer::write(Flow &flow) {
   const size_t bytes = flow.transport.payload + flow.payload;
-  SuperFrame super = {{}, flow.parts, flow.count + 1, bytes, flow.count};
+  SuperFrame super = {flow.network, {}, flow.parts, flow.count + 1, bytes, flow.count};
   Offload offload;
   offload.needsChecksum = true;
   if (flow.count > 1) {

@@ -17,6 +17,7 @@ class Coalescer {
   // `parts`: `count` of them, the first one free for the offload header; together `bytes` of frame without it, that came
   // as `frames` frames.
   struct SuperFrame {
+    uint16_t network;
     VnetHeader vnet;
     iovec *parts;
     unsigned count;
@@ -29,7 +30,7 @@ class Coalescer {
 
   // Takes a frame whose UDP checksum is still to be made; false when it is none that can be joined, and the caller
   // writes it. What waits and must not be overtaken by it was written then.
-  bool add(uint8_t *frame, size_t length);
+  bool add(uint16_t network, uint8_t *frame, size_t length);
   void flush();
 
  private:
@@ -38,6 +39,7 @@ class Coalescer {
   static constexpr unsigned segmentsMax = 64;
 
   struct Flow {
+    uint16_t network = 0;
     uint8_t *first = nullptr;  // Its headers become the super-frame's.
     Transport transport;
     size_t segment = 0;

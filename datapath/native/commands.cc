@@ -174,6 +174,10 @@ Command addresses(const Json &from) {
   };
 }
 
+Command takeTaps(const Json &) {
+  return [](Datapath &self) { self.takeTaps(); };
+}
+
 Command underlay(const Json &from) {
   const size_t mtu = number(from, "mtu", underlayMtuMin, underlayMtuMax);
   // The thread knows our port.
@@ -249,6 +253,7 @@ const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"sessions", sessions},
     {"floods", floods},
     {"addresses", addresses},
+    {"take-taps", takeTaps},
     {"underlay", underlay},
     {"fast-paths", fastPaths},
     {"keep-alive", keepAlive},
@@ -271,6 +276,7 @@ DatapathOptions parseOptions(const std::string &text) {
   const Json from = Json::parse(text);
   DatapathOptions options;
   options.tap = weave::text(from, "tap");
+  options.tapSocket = weave::text(from, "tapSocket");
   options.port = static_cast<uint16_t>(number(from, "port", 1, 65535));
   options.underlayMtu = number(from, "underlayMtu", underlayMtuMin, underlayMtuMax);
   options.allowUso = truth(from, "allowUso");

@@ -27,7 +27,8 @@
 #include "run.h"
 #include "slots.h"
 #include "tables.h"
-#include "tap.h"
+#include "tap_handover.h"
+#include "taps.h"
 #include "used_keys.h"
 
 namespace weave {
@@ -37,6 +38,8 @@ constexpr unsigned processProtocol = 2;
 
 struct DatapathOptions {
   std::string tap;
+  // Path of the socket that takes the TAP devices of separate networks.
+  std::string tapSocket;
   uint16_t port = 0;
   size_t underlayMtu = 1500;
   bool allowUso = true;
@@ -87,6 +90,7 @@ class Datapath {
   void removeSession(uint32_t localIndex);
   void setFlood(uint32_t source, std::vector<uint32_t> hops);
   void removeFlood(uint32_t source);
+  void takeTaps();
   void setAddresses(bool isWhole, const uint8_t *ipv6Prefix, const std::vector<AddressBlock> &blocks);
   void setUnderlayMtu(size_t mtu);
   void setOwnAddresses(std::vector<Address> addresses);
@@ -107,7 +111,7 @@ class Datapath {
   void run();
   void runCommands();
   bool drainTap();
-  void takeFrame(VnetHeader &vnet, size_t length);
+  void takeFrame(uint16_t network, VnetHeader &vnet, size_t length);
   bool drainUdp();
 
   // tick.cc
@@ -120,22 +124,23 @@ class Datapath {
   void startSending(Session &session);
   void chooseCurrent(Peer &peer);
   void eraseSession(uint32_t localIndex);
+  void removeNetwork(uint16_t network);
 
   // send_zero_copy.cc
   void prepareSlots();
-  bool sendZeroCopy(VnetHeader &vnet, size_t length);
+  bool sendZeroCopy(uint16_t network, VnetHeader &vnet, size_t length);
 
   // send.cc
   static bool isForRules(const uint8_t *frame);
   void noteUnicast(Peer &peer, size_t bytes);
-  void sendFrame(uint8_t *body, size_t length);
-  bool refuseTooBig(Peer &peer, const uint8_t *body, size_t length);
-  void sendUnicast(Peer &peer, const uint8_t *body, size_t length, Micros since);
-  void sendFlood(const uint8_t *body, size_t length);
+  void sendFrame(uint16_t network, uint8_t *body, size_t length);
+  bool refuseTooBig(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
+  void sendUnicast(Peer &peer, uint16_t network, const uint8_t *body, size_t length, Micros since);
+  void sendFlood(uint16_t network, const uint8_t *body, size_t length);
   void sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since);
   Peer *chooseHop(Peer &destination, const Peer *except, bool *isComing);
   bool isLinked(const Peer &peer) const;
-  void queueFrame(Peer &peer, const uint8_t *bytes, size_t length, bool flood, Micros since);
+  void queueFrame(Peer &peer, uint16_t network, const uint8_t *bytes, size_t length, bool flood, Micros since);
   void sendPending(Peer &peer);
   void wantSession(Peer &peer);
   size_t recordBytes(const Session &session, RecordType type, size_t content) const;
@@ -151,18 +156,19 @@ class Datapath {
   void receiveRelay(Session &session, uint8_t *content, size_t length);
   void receiveFlood(Session &session, uint8_t *content, size_t length);
   void receiveDirect(Peer &source, const uint8_t *content, size_t length);
-  void receiveFragment(Peer &source, const uint8_t *bytes, size_t length, bool flood);
+  void receiveFragment(Peer &source, uint16_t network, const uint8_t *bytes, size_t length, bool flood);
   void assemble(Peer &source, Reassembly &reassembly, const Fragment &fragment);
   void deliverRun();
   void breakRun();
-  void deliver(Peer &source, uint8_t *body, size_t length, bool stays);
+  void deliver(Peer &source, uint16_t network, uint8_t *body, size_t length, bool stays);
   uint32_t senderOf(const Peer &source) const;
-  void deliverFrame(Peer &source, const Offload &offload, uint8_t *frame, size_t bytes);
-  void writeTap(const VnetHeader &vnet, const uint8_t *frame, size_t length);
-  void noteDelivered(Peer &source, const uint8_t *frame, size_t bytes);
+  void deliverFrame(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes);
+  void writeTap(uint16_t network, const VnetHeader &vnet, const uint8_t *frame, size_t length);
+  void noteDelivered(Peer &source, uint16_t network, const uint8_t *frame, size_t bytes);
   void noteWritten(bool written, unsigned frames, size_t bytes);
   // What was received may be gone after this.
   void endBatch();
+  // `mac`: with its network (`macIn`).
   void learn(uint64_t mac, uint32_t owner);
   int64_t ownerOf(uint64_t mac) const;
   void noteAuthentic(Session &session, const Address *from);
@@ -257,6 +263,8 @@ class Datapath {
   // events.cc
   void emit(nlohmann::json &&event);
   void emitTapGone();
+  void emitNetworks();
+  void emitMacs(const std::vector<std::pair<uint64_t, uint32_t>> &macs);
   void emitSessionWanted(const Peer &peer);
   void emitSessionConfirmed(const Session &session);
   void emitPath(const Peer &peer);
@@ -280,7 +288,8 @@ class Datapath {
   const DatapathOptions options_;
   const Emit emit_;
   Counters counters_;
-  Tap tap_;
+  Taps taps_;
+  TapInbox tapInbox_;
   Udp udp_;
   Outbox outbox_;
   Coalescer coalescer_;

@@ -25,7 +25,7 @@ std::string macText(uint64_t mac) {
   storeMac(bytes, mac);
   char text[18];
   snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x", bytes[0], bytes[1], bytes[2], bytes[3], bytes[4], bytes[5]);
-  return text;
+  return networkOf(mac) == defaultNetwork ? text : text + ("@" + std::to_string(networkOf(mac)));
 }
 
 const char *nameOf(PathState state) {
@@ -53,6 +53,8 @@ void Datapath::emit(Json &&event) {
 }
 
 void Datapath::emitTapGone() { emit({{"kind", "tap-gone"}}); }
+
+void Datapath::emitNetworks() { emit({{"kind", "networks"}, {"networks", taps_.separateNetworks()}}); }
 
 void Datapath::emitSessionWanted(const Peer &peer) { emit({{"kind", "session-wanted"}, {"peer", peer.shortId}}); }
 
@@ -105,19 +107,25 @@ void Datapath::emitMac(uint64_t mac, uint32_t owner) {
 void Datapath::emitMacFlapping(uint64_t mac, uint32_t before, uint32_t owner) {
   counters_.add(Counter::macsFlapping);
   if (++macEvents_ > macEventsPerSecondMax) return counters_.add(Counter::eventsLost);
-  emit({{"kind", "mac-flapping"}, {"mac", macText(mac)}, {"peers", {before, owner}}});
+  emit({{"kind", "mac-flapping"}, {"mac", macText(withoutNetwork(mac))}, {"peers", {before, owner}}});
 }
 
 // The whole table, for a router that just connected.
 void Datapath::emitMacs() {
+  std::vector<std::pair<uint64_t, uint32_t>> macs;
+  macs_.forEach([&](uint64_t mac, uint32_t owner) { macs.emplace_back(mac, owner); });
+  emitMacs(macs);
+}
+
+void Datapath::emitMacs(const std::vector<std::pair<uint64_t, uint32_t>> &macs) {
   Json part = Json::array();
   const auto send = [&] {
     if (!part.empty()) emit({{"kind", "macs"}, {"macs", std::exchange(part, Json::array())}});
   };
-  macs_.forEach([&](uint64_t mac, uint32_t owner) {
+  for (const auto &[mac, owner] : macs) {
     part.push_back(Json::array({macText(mac), owner}));
     if (part.size() >= macsPerEvent) send();
-  });
+  }
   send();
 }
 
@@ -136,6 +144,7 @@ void Datapath::emitState() {
                 {"protocol", processProtocol},
                 {"pid", getpid()},
                 {"tap", options_.tap},
+                {"networks", taps_.separateNetworks()},
                 {"port", options_.port},
                 {"fastPath", options_.fastPath},
                 {"underlayMtu", underlayMtu_},

@@ -29,8 +29,8 @@ inline void writeFragmentHeader(uint8_t *at, uint32_t frame, size_t index, const
 }
 
 // Hop record and fragment header of a direct record's content.
-inline void writeFragment(uint8_t *content, uint32_t frame, size_t index, const Fragmentation &fragments) {
-  store32(content, static_cast<uint32_t>(hopDirect) << 24);
+inline void writeFragment(uint8_t *content, uint16_t network, uint32_t frame, size_t index, const Fragmentation &fragments) {
+  store32(content, static_cast<uint32_t>(hopDirect) << 24 | network);
   writeFragmentHeader(content + hopDirectBytes, frame, index, fragments);
 }
 

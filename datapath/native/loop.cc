@@ -26,7 +26,7 @@ Datapath::Datapath(DatapathOptions options, Emit emit)
       udp_(counters_, [this](auto... what) { return sendTcpFallback(what...); }),
       outbox_(udp_, counters_),
       coalescer_([this](Coalescer::SuperFrame &super) {
-        noteWritten(tap_.write(super.vnet, super.parts, super.count), super.frames, super.bytes);
+        noteWritten(taps_.write(super.network, super.vnet, super.parts, super.count), super.frames, super.bytes);
       }),
       underlayMtu_(options_.underlayMtu),
       body_(new uint8_t[bodyBytesMax]),
@@ -37,8 +37,10 @@ Datapath::Datapath(DatapathOptions options, Emit emit)
 }
 
 std::string Datapath::start() {
-  std::string problem = tap_.open(options_.tap, options_.allowUso);
+  std::string problem = taps_.open(options_.tap, options_.allowUso);
   if (problem.empty()) problem = udp_.open(options_.port);
+  // After the port, which a second process does not get.
+  if (problem.empty()) problem = tapInbox_.open(options_.tapSocket);
   if (!problem.empty()) return problem;
   if (options_.fastPath) packets_.open();
   wakeup_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -109,7 +111,7 @@ void Datapath::run() {
     pollfd ready[4] = {{wakeup_, POLLIN, 0},
                        {udp_.descriptor(), POLLIN, 0},
                        {packets_.descriptor(), POLLIN, 0},
-                       {tap_.descriptor(), POLLIN, 0}};
+                       {taps_.descriptor(), POLLIN, 0}};
     const int found = poll(ready, tapGone_ ? 3 : 4, patienceMs);
     now_ = monotonicMicros();
     slept_ += now_ - sleptFrom;
@@ -125,13 +127,18 @@ void Datapath::run() {
 
 bool Datapath::drainTap() {
   if (tapGone_) return false;
+  uint16_t network = defaultNetwork;
   VnetHeader vnet;
   unsigned frames = 0;
   size_t bytes = 0;
   bool isDry = false;
   while (frames < framesPerRound && bytes < bytesPerRound) {
     prepareSlots();
-    const ssize_t length = tap_.read(&vnet, slots_.parts(), slots_.partsTotal());
+    const ssize_t length = taps_.read(&network, &vnet, slots_.parts(), slots_.partsTotal());
+    if (length < 0 && network != defaultNetwork) {
+      removeNetwork(network);
+      continue;
+    }
     if (length < 0) {
       tapGone_ = true;
       emitTapGone();
@@ -145,7 +152,7 @@ bool Datapath::drainTap() {
     bytes += static_cast<size_t>(length);
     counters_.add(Counter::framesFromTap);
     counters_.add(Counter::bytesFromTap, static_cast<uint64_t>(length));
-    takeFrame(vnet, static_cast<size_t>(length));
+    takeFrame(network, vnet, static_cast<size_t>(length));
     // Sends while the bytes are in the processor's cache; the next frame reuses the memory.
     if (outbox_.isClosed()) outbox_.flush();
   }
@@ -154,15 +161,15 @@ bool Datapath::drainTap() {
 }
 
 // Sends the frame in the slots.
-void Datapath::takeFrame(VnetHeader &vnet, size_t length) {
-  if (length >= ethernetBytes && sendZeroCopy(vnet, length)) return;
+void Datapath::takeFrame(uint16_t network, VnetHeader &vnet, size_t length) {
+  if (length >= ethernetBytes && sendZeroCopy(network, vnet, length)) return;
   uint8_t *body = body_.get();
   uint8_t *frame = body + bodyHeaderBytes;
   slots_.gather(body, length);
   Offload offload;
   if (length < ethernetBytes || !describeOffload(vnet, frame, length, length, &offload)) return drop(Counter::dropOffload);
   storeOffload(offload, body);
-  sendFrame(body, bodyHeaderBytes + length);
+  sendFrame(network, body, bodyHeaderBytes + length);
 }
 
 bool Datapath::drainUdp() {

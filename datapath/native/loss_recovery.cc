@@ -64,14 +64,14 @@ bool Datapath::recoverBody(Peer &source, Body &body, bool overtaken) {
     uint8_t *part = frame + range.from - headerLength;
     memcpy(part, saved, headerLength);
     counters_.add(Counter::framesRecovered);
-    deliverFrame(source, headers.offload, part, narrowHeaders(part, headers, range));
+    deliverFrame(source, body.network, headers.offload, part, narrowHeaders(part, headers, range));
   }
   memcpy(frame, saved, headerLength);
   return true;
 }
 
 void Datapath::deliverLateFragment(Peer &source, Body &body, const Fragment &fragment) {
-  if (fragment.count != body.count || fragment.stride != body.stride) return drop(Counter::dropMalformed, &source);
+  if (!body.matches(fragment)) return drop(Counter::dropMalformed, &source);
   if (body.seen[fragment.index]) return;
   body.seen[fragment.index] = true;
   SuperHeaders headers;
@@ -84,7 +84,7 @@ void Datapath::deliverLateFragment(Peer &source, Body &body, const Fragment &fra
   memcpy(scratch_.get(), body.bytes.get() + bodyHeaderBytes, headerLength);
   memcpy(scratch_.get() + headerLength, fragment.bytes + (range.from + bodyHeaderBytes - at), range.to - range.from);
   counters_.add(Counter::framesRecovered);
-  deliverFrame(source, headers.offload, scratch_.get(), narrowHeaders(scratch_.get(), headers, range));
+  deliverFrame(source, body.network, headers.offload, scratch_.get(), narrowHeaders(scratch_.get(), headers, range));
 }
 
 }  // namespace weave

@@ -34,6 +34,11 @@ inline void storeMac(uint8_t *bytes, uint64_t mac) {
   store32(bytes + 2, static_cast<uint32_t>(mac));
 }
 
+// The table's key: the network's number above the MAC, so that one MAC in two networks is two entries.
+inline uint64_t macIn(uint16_t network, uint64_t mac) { return static_cast<uint64_t>(network) << 48 | mac; }
+inline uint16_t networkOf(uint64_t key) { return static_cast<uint16_t>(key >> 48); }
+inline uint64_t withoutNetwork(uint64_t key) { return key & 0xffff'ffff'ffff; }
+
 inline bool isGroupMac(uint64_t mac) { return (mac >> 40 & 1) != 0; }
 
 enum class Learned { known, fresh, moved, held, damped, full, invalid };
@@ -48,7 +53,7 @@ struct Lesson {
 class MacTable {
  public:
   Lesson learn(uint64_t mac, uint32_t owner, Micros now) {
-    if (mac == 0 || isGroupMac(mac)) return {Learned::invalid};
+    if (withoutNetwork(mac) == 0 || isGroupMac(mac)) return {Learned::invalid};
     auto found = entries_.find(mac);
     if (found == entries_.end()) {
       if (entries_.size() >= macsMax || perOwner_[owner] >= macsPerOwnerMax) return {Learned::full};
@@ -92,7 +97,7 @@ class MacTable {
   // Entries whose owner `isKept` stay.
   template <typename Predicate>
   void expire(Micros now, Predicate isKept) {
-    eraseWhere([&](const Entry &entry) { return now - entry.seen > macLifetime && !isKept(entry.owner); });
+    eraseWhere([&](uint64_t, const Entry &entry) { return now - entry.seen > macLifetime && !isKept(entry.owner); });
   }
 
   // Calls `each(mac, owner)`.
@@ -102,7 +107,11 @@ class MacTable {
   }
 
   void forgetOwner(uint32_t owner) {
-    eraseWhere([owner](const Entry &entry) { return entry.owner == owner; });
+    eraseWhere([owner](uint64_t, const Entry &entry) { return entry.owner == owner; });
+  }
+
+  void forgetNetwork(uint16_t network) {
+    eraseWhere([network](uint64_t mac, const Entry &) { return networkOf(mac) == network; });
   }
 
   size_t size() const { return entries_.size(); }
@@ -140,7 +149,7 @@ class MacTable {
   template <typename Predicate>
   void eraseWhere(Predicate predicate) {
     for (auto at = entries_.begin(); at != entries_.end();) {
-      if (predicate(at->second)) {
+      if (predicate(at->first, at->second)) {
         release(at->second.owner);
         at = entries_.erase(at);
       } else {

@@ -20,6 +20,7 @@ struct PendingFrame {
   std::vector<uint8_t> bytes;
   bool flood = false;
   Micros since = 0;
+  uint16_t network = 0;
 };
 
 class PendingFrames;

@@ -61,6 +61,7 @@ bool Reassembly::add(const Fragment &fragment, Micros now, Counters &counters, B
       return false;
     }
     body = bodies_.emplace(bodies_.end());
+    body->network = fragment.network;
     body->frame = fragment.frame;
     body->count = fragment.count;
     body->stride = fragment.stride;
@@ -68,7 +69,7 @@ bool Reassembly::add(const Fragment &fragment, Micros now, Counters &counters, B
     body->bytes.reset(new uint8_t[room]);
     unfinishedBytes_ += room;
   }
-  if (body->count != fragment.count || body->stride != fragment.stride) {
+  if (!body->matches(fragment)) {
     counters.add(Counter::dropMalformed);
     return false;
   }

@@ -19,6 +19,7 @@ constexpr Micros unfinishedBodyLifetime = 1_s;
 constexpr size_t unfinishedBytesMax = 32 << 20;
 
 struct Fragment {
+  uint16_t network = defaultNetwork;  // From the hop record.
   uint32_t frame;
   unsigned index;
   unsigned count;
@@ -31,6 +32,7 @@ struct Fragment {
 bool decodeFragment(const uint8_t *bytes, size_t length, Fragment *fragment);
 
 struct Body {
+  uint16_t network = defaultNetwork;
   uint32_t frame = 0;
   unsigned count = 0;
   unsigned present = 0;
@@ -45,6 +47,10 @@ struct Body {
   std::bitset<fragmentsMax> seen;
   std::unique_ptr<uint8_t[]> bytes;
 
+  // Whether a fragment with this frame's id agrees with the earlier ones.
+  bool matches(const Fragment &fragment) const {
+    return fragment.network == network && fragment.count == count && fragment.stride == stride;
+  }
   // Its size in memory.
   size_t room() const { return isRecovered ? stride : count * stride; }
 };

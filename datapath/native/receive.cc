@@ -100,8 +100,7 @@ void Datapath::receiveHop(Session &session, uint8_t *content, size_t length) {
 }
 
 void Datapath::receiveDirect(Peer &source, const uint8_t *content, size_t length) {
-  if (load16(content + hopNetworkAt) != defaultNetwork) return drop(Counter::dropOtherNetwork);
-  receiveFragment(source, content + hopDirectBytes, length - hopDirectBytes, false);
+  receiveFragment(source, load16(content + hopNetworkAt), content + hopDirectBytes, length - hopDirectBytes, false);
 }
 
 void Datapath::receiveRelay(Session &session, uint8_t *content, size_t length) {
@@ -156,22 +155,20 @@ void Datapath::receiveFlood(Session &session, uint8_t *content, size_t length) {
       sendFloodFragment(*hop, content, length, now_);
     }
   }
-  if (load16(content + hopNetworkAt) == defaultNetwork) {
-    floodedBy_ = session.peer;
-    receiveFragment(*peer, content + hopFloodBytes, length - hopFloodBytes, true);
-    floodedBy_ = 0;
-  } else {
-    drop(Counter::dropOtherNetwork);
-  }
+  floodedBy_ = session.peer;
+  receiveFragment(*peer, load16(content + hopNetworkAt), content + hopFloodBytes, length - hopFloodBytes, true);
+  floodedBy_ = 0;
   floodTime_.spend(began, monotonicMicros());
 }
 
-void Datapath::receiveFragment(Peer &source, const uint8_t *bytes, size_t length, bool flood) {
+void Datapath::receiveFragment(Peer &source, uint16_t network, const uint8_t *bytes, size_t length, bool flood) {
+  if (!taps_.has(network)) return drop(Counter::dropOtherNetwork);
   Fragment fragment;
+  fragment.network = network;
   if (!decodeFragment(bytes, length, &fragment)) return drop(Counter::dropMalformed, &source);
   if (fragment.count == 1) {
     if (!flood) recoverEarlier(source);
-    return deliver(source, const_cast<uint8_t *>(fragment.bytes), fragment.length, true);
+    return deliver(source, network, const_cast<uint8_t *>(fragment.bytes), fragment.length, true);
   }
   if (flood) return assemble(source, source.floodReassembly, fragment);
   if (run_.isOpen() && !run_.continues(source, fragment)) breakRun();
@@ -188,7 +185,9 @@ void Datapath::receiveFragment(Peer &source, const uint8_t *bytes, size_t length
 
 void Datapath::assemble(Peer &source, Reassembly &reassembly, const Fragment &fragment) {
   Body body;
-  if (reassembly.add(fragment, now_, counters_, &body)) return deliver(source, body.bytes.get(), body.length, false);
+  if (reassembly.add(fragment, now_, counters_, &body)) {
+    return deliver(source, body.network, body.bytes.get(), body.length, false);
+  }
   if (&reassembly == &source.reassembly) scheduleRecovery(source);
 }
 
@@ -202,13 +201,13 @@ void Datapath::deliverRun() {
   // A frame that needs a closer look is put together first.
   const bool isPlain = run_.inRow() >= bodyHeaderBytes + ethernetBytes && run_.length() <= bodyBytesMax &&
                        isKnownBody(run_.body()) && loadOffload(run_.body(), &offload) &&
-                       (offload.kind != offloadUdp || tap_.hasUso()) &&
+                       (offload.kind != offloadUdp || taps_.hasUso()) &&
                        !AddressTable::mayClaim(frame, run_.inRow() - bodyHeaderBytes) &&
                        deriveVnet(offload, frame, run_.inRow() - bodyHeaderBytes, bytes, &vnet);
   if (!isPlain) return breakRun();
   if (!isTcp(offload)) coalescer_.flush();
-  noteDelivered(source, frame, bytes);
-  noteWritten(tap_.write(vnet, run_.frameParts(), run_.partsTotal()), 1, bytes);
+  noteDelivered(source, run_.network(), frame, bytes);
+  noteWritten(taps_.write(run_.network(), vnet, run_.frameParts(), run_.partsTotal()), 1, bytes);
   run_.close();
 }
 
@@ -218,7 +217,7 @@ void Datapath::breakRun() {
 }
 
 // `stays`: the memory is valid until the batch ends.
-void Datapath::deliver(Peer &source, uint8_t *body, size_t length, bool stays) {
+void Datapath::deliver(Peer &source, uint16_t network, uint8_t *body, size_t length, bool stays) {
   Offload offload;
   if (length < bodyHeaderBytes + ethernetBytes || length > bodyBytesMax) return drop(Counter::dropMalformed, &source);
   if (!isKnownBody(body)) return drop(Counter::dropVersion, &source);
@@ -229,11 +228,11 @@ void Datapath::deliver(Peer &source, uint8_t *body, size_t length, bool stays) {
     return drop(Counter::dropClaimed, &source);
   }
   // A UDP frame that may be joined with others gets its offload header later.
-  const bool mayJoin = stays && tap_.hasUso() && offload.needsChecksum && offload.kind == offloadNone;
-  if (mayJoin && coalescer_.add(frame, bytes)) return noteDelivered(source, frame, bytes);
+  const bool mayJoin = stays && taps_.hasUso() && offload.needsChecksum && offload.kind == offloadNone;
+  if (mayJoin && coalescer_.add(network, frame, bytes)) return noteDelivered(source, network, frame, bytes);
   // Order holds within a flow, and TCP frames are never joined.
   if (!mayJoin && !isTcp(offload)) coalescer_.flush();
-  deliverFrame(source, offload, frame, bytes);
+  deliverFrame(source, network, offload, frame, bytes);
 }
 
 // The host that is responsible for the frame. The source of a flood is not authenticated, but a linked neighbour sends its
@@ -242,27 +241,27 @@ uint32_t Datapath::senderOf(const Peer &source) const {
   return floodedBy_ != 0 && isLinked(source) ? floodedBy_ : source.shortId;
 }
 
-void Datapath::deliverFrame(Peer &source, const Offload &offload, uint8_t *frame, size_t bytes) {
+void Datapath::deliverFrame(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes) {
   VnetHeader vnet;
   if (!deriveVnet(offload, frame, bytes, bytes, &vnet)) return drop(Counter::dropOffload, &source);
-  noteDelivered(source, frame, bytes);
-  if (vnet.gsoType != 0 && offload.kind == offloadUdp && !tap_.hasUso()) {
-    segmentUdp(frame, bytes, vnet, scratch_.get(), [this](uint8_t *segment, size_t segmentBytes) {
-      writeTap(VnetHeader{}, segment, segmentBytes);
+  noteDelivered(source, network, frame, bytes);
+  if (vnet.gsoType != 0 && offload.kind == offloadUdp && !taps_.hasUso()) {
+    segmentUdp(frame, bytes, vnet, scratch_.get(), [&](uint8_t *segment, size_t segmentBytes) {
+      writeTap(network, VnetHeader{}, segment, segmentBytes);
     });
     return;
   }
-  writeTap(vnet, frame, bytes);
+  writeTap(network, vnet, frame, bytes);
 }
 
-void Datapath::noteDelivered(Peer &source, const uint8_t *frame, size_t bytes) {
-  learn(loadMac(frame + 6), source.shortId);
+void Datapath::noteDelivered(Peer &source, uint16_t network, const uint8_t *frame, size_t bytes) {
+  learn(macIn(network, loadMac(frame + 6)), source.shortId);
   source.traffic.framesIn++;
   source.traffic.bytesIn += bytes;
 }
 
-void Datapath::writeTap(const VnetHeader &vnet, const uint8_t *frame, size_t length) {
-  noteWritten(tap_.write(vnet, frame, length), 1, length);
+void Datapath::writeTap(uint16_t network, const VnetHeader &vnet, const uint8_t *frame, size_t length) {
+  noteWritten(taps_.write(network, vnet, frame, length), 1, length);
 }
 
 void Datapath::noteWritten(bool written, unsigned frames, size_t bytes) {

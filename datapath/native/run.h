@@ -14,6 +14,7 @@ class Run {
  public:
   bool isOpen() const { return source_ != nullptr; }
   Peer *source() const { return source_; }
+  uint16_t network() const { return first_.network; }
 
   // `first`: fragment 0 of several.
   void begin(Peer &source, const Fragment &first) {
@@ -25,7 +26,7 @@ class Run {
 
   bool continues(const Peer &source, const Fragment &fragment) const {
     return source_ == &source && fragment.frame == first_.frame && fragment.index == taken_ && fragment.count == first_.count &&
-           fragment.stride == first_.stride;
+           fragment.stride == first_.stride && fragment.network == first_.network;
   }
 
   void add(const Fragment &fragment) {
@@ -40,7 +41,7 @@ class Run {
   uint8_t *body() const { return const_cast<uint8_t *>(first_.bytes); }
   size_t inRow() const { return first_.stride; }
 
-  // For `Tap::write`, without the body header.
+  // For `Taps::write`, without the body header.
   iovec *frameParts() {
     parts_[1] = {body() + bodyHeaderBytes, first_.length - bodyHeaderBytes};
     return parts_;

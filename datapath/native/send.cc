@@ -19,20 +19,20 @@ size_t relayedMtu(const Peer &hop) { return std::min(hop.mtu.size(), PathMtu::ba
 
 }  // namespace
 
-void Datapath::sendFrame(uint8_t *body, size_t length) {
+void Datapath::sendFrame(uint16_t network, uint8_t *body, size_t length) {
   if (shortId_ == 0) return drop(Counter::dropNotConfigured);
   const uint8_t *frame = body + bodyHeaderBytes;
   if (isForRules(frame)) return drop(Counter::dropLocal);
-  learn(loadMac(frame + 6), 0);
-  const uint64_t destination = loadMac(frame);
-  if (isGroupMac(destination)) return sendFlood(body, length);
+  learn(macIn(network, loadMac(frame + 6)), 0);
+  const uint64_t destination = macIn(network, loadMac(frame));
+  if (isGroupMac(destination)) return sendFlood(network, body, length);
   const int64_t owner = ownerOf(destination);
   if (owner == 0 && macs_.isHere(destination, now_)) return drop(Counter::dropLocal);
   Peer *peer = owner <= 0 ? nullptr : findPeer(static_cast<uint32_t>(owner));
-  if (peer == nullptr) return sendFlood(body, length);
-  if (peer->current != nullptr && peer->current->peerMtu > 0 && refuseTooBig(*peer, body, length)) return;
+  if (peer == nullptr) return sendFlood(network, body, length);
+  if (peer->current != nullptr && peer->current->peerMtu > 0 && refuseTooBig(*peer, network, body, length)) return;
   noteUnicast(*peer, length - bodyHeaderBytes);
-  sendUnicast(*peer, body, length, now_);
+  sendUnicast(*peer, network, body, length, now_);
 }
 
 // A frame for rules of this host's kernel that another program removed.
@@ -46,7 +46,7 @@ void Datapath::noteUnicast(Peer &peer, size_t bytes) {
 }
 
 // True when the frame exceeds the MTU of the peer's overlay. The sender gets an ICMP error.
-bool Datapath::refuseTooBig(Peer &peer, const uint8_t *body, size_t length) {
+bool Datapath::refuseTooBig(Peer &peer, uint16_t network, const uint8_t *body, size_t length) {
   const uint8_t *frame = body + bodyHeaderBytes;
   const size_t bytes = length - bodyHeaderBytes;
   const size_t mtu = peer.current->peerMtu;
@@ -58,23 +58,24 @@ bool Datapath::refuseTooBig(Peer &peer, const uint8_t *body, size_t length) {
   const size_t answerBytes = answerTooBig(frame, bytes, mtu, answer);
   if (answerBytes == 0) return true;
   counters_.add(Counter::tooBigAnswered);
-  writeTap(VnetHeader{}, answer, answerBytes);
+  writeTap(network, VnetHeader{}, answer, answerBytes);
   return true;
 }
 
 // `since`: when the frame came, for one that waited.
-void Datapath::sendUnicast(Peer &peer, const uint8_t *body, size_t length, Micros since) {
+void Datapath::sendUnicast(Peer &peer, uint16_t network, const uint8_t *body, size_t length, Micros since) {
   Session *session = peer.current;
   if (session == nullptr) {
     wantSession(peer);
-    return queueFrame(peer, body, length, false, since);
+    return queueFrame(peer, network, body, length, false, since);
   }
   // Marks the direct path as used, so it is probed often, and hole punching goes on, while a relay replaces it.
   peer.path.lastUse = now_;
   bool isComing = false;
   Peer *hop = chooseHop(peer, nullptr, &isComing);
   peer.hopInUse = hop == nullptr ? 0 : hop->shortId;
-  if (hop == nullptr) return isComing ? queueFrame(peer, body, length, false, since) : drop(Counter::dropNoRoute, &peer);
+  if (hop == nullptr && isComing) return queueFrame(peer, network, body, length, false, since);
+  if (hop == nullptr) return drop(Counter::dropNoRoute, &peer);
   // Frames that waited for this hop's session or path go first.
   sendPending(peer);
   hop->path.lastUse = now_;
@@ -96,7 +97,7 @@ void Datapath::sendUnicast(Peer &peer, const uint8_t *body, size_t length, Micro
       record = outer + headerBytes + hopRelayBytes;
     }
     uint8_t *at = record + headerBytes;
-    writeFragment(at, frame, i, fragments);
+    writeFragment(at, network, frame, i, fragments);
     memcpy(at + hopDirectBytes + fragmentHeaderBytes, body + i * fragments.stride, bytes);
     finishRecord(record, *session, recordData, content);
     if (direct) continue;
@@ -108,7 +109,7 @@ void Datapath::sendUnicast(Peer &peer, const uint8_t *body, size_t length, Micro
   }
 }
 
-void Datapath::sendFlood(const uint8_t *body, size_t length) {
+void Datapath::sendFlood(uint16_t network, const uint8_t *body, size_t length) {
   auto found = floods_.find(shortId_);
   if (found == floods_.end()) return;
   const size_t hops = found->second.size();
@@ -128,6 +129,7 @@ void Datapath::sendFlood(const uint8_t *body, size_t length) {
     const size_t bytes = fragments.bytesOf(i);
     uint8_t *content = scratch_.get();
     store32(content, static_cast<uint32_t>(hopFlood) << 24 | static_cast<uint32_t>(hopLimitStart) << 16);
+    store16(content + hopNetworkAt, network);
     store32(content + 4, shortId_);
     store32(content + 8, floodEpoch_);
     store32(content + 12, floodCount_);
@@ -146,7 +148,7 @@ void Datapath::sendFlood(const uint8_t *body, size_t length) {
 void Datapath::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since) {
   if (hop.current == nullptr) {
     wantSession(hop);
-    return queueFrame(hop, content, length, true, since);
+    return queueFrame(hop, load16(content + hopNetworkAt), content, length, true, since);
   }
   if (!hop.endpoint.isSet()) return drop(Counter::dropNoRoute, &hop);
   sendRecord(hop, content, length);
@@ -214,8 +216,8 @@ void Datapath::wantSession(Peer &peer) {
   emitSessionWanted(peer);
 }
 
-void Datapath::queueFrame(Peer &peer, const uint8_t *bytes, size_t length, bool flood, Micros since) {
-  PendingFrame frame{{bytes, bytes + length}, flood, since};
+void Datapath::queueFrame(Peer &peer, uint16_t network, const uint8_t *bytes, size_t length, bool flood, Micros since) {
+  PendingFrame frame{{bytes, bytes + length}, flood, since, network};
   if (!peer.pending.add(std::move(frame))) drop(Counter::dropQueueFull, &peer);
 }
 
@@ -225,7 +227,7 @@ void Datapath::sendPending(Peer &peer) {
     if (frame.flood) {
       sendFloodFragment(peer, frame.bytes.data(), frame.bytes.size(), frame.since);
     } else {
-      sendUnicast(peer, frame.bytes.data(), frame.bytes.size(), frame.since);
+      sendUnicast(peer, frame.network, frame.bytes.data(), frame.bytes.size(), frame.since);
     }
   }
 }

@@ -23,7 +23,7 @@ void Datapath::prepareSlots() {
 }
 
 // Sends the frame of `length` bytes that was read into the slots; false when send.cc must do it.
-bool Datapath::sendZeroCopy(VnetHeader &vnet, size_t length) {
+bool Datapath::sendZeroCopy(uint16_t network, VnetHeader &vnet, size_t length) {
   if (zeroCopyPeer_ == nullptr || shortId_ == 0) return false;
   Peer &peer = *zeroCopyPeer_;
   // Pending frames go first.
@@ -31,11 +31,11 @@ bool Datapath::sendZeroCopy(VnetHeader &vnet, size_t length) {
   Session &session = *peer.current;
   uint8_t *body = slots_.body();
   uint8_t *frame = body + bodyHeaderBytes;
-  if (isForRules(frame) || ownerOf(loadMac(frame)) != static_cast<int64_t>(peer.shortId)) return false;
+  if (isForRules(frame) || ownerOf(macIn(network, loadMac(frame))) != static_cast<int64_t>(peer.shortId)) return false;
   Offload offload;
   if (!describeOffload(vnet, frame, slots_.inRow(length), length, &offload)) return false;
   if (session.peerMtu > 0 && isTooBig(offload, frame, length, session.peerMtu)) return false;
-  learn(loadMac(frame + 6), 0);
+  learn(macIn(network, loadMac(frame + 6)), 0);
   storeOffload(offload, body);
   noteUnicast(peer, length);
   peer.hopInUse = peer.shortId;
@@ -44,7 +44,7 @@ bool Datapath::sendZeroCopy(VnetHeader &vnet, size_t length) {
   const uint32_t id = nextFrame_++;
   size_t bytes = 0;
   for (size_t i = 0; i < fragments.count; i++) {
-    writeFragment(slots_.record(i) + headerBytes, id, i, fragments);
+    writeFragment(slots_.record(i) + headerBytes, network, id, i, fragments);
     bytes = fragments.bytesOf(i);
     finishRecord(slots_.record(i), session, recordData, hopDirectBytes + fragmentHeaderBytes + bytes);
   }

@@ -23,9 +23,9 @@ static uint64_t macNamed(const std::string &name) {
   return isHex && length == sizeof bytes ? loadMac(bytes) : 0;
 }
 
-// A peer's own interface has the peer's name as MAC, so frames from others cannot move that MAC.
+// A peer's bridge has the peer's name as MAC in every network, so frames from others cannot move that MAC.
 int64_t Datapath::ownerOf(uint64_t mac) const {
-  auto named = names_.find(mac);
+  auto named = names_.find(withoutNetwork(mac));
   return named == names_.end() ? macs_.ownerOf(mac) : static_cast<int64_t>(named->second);
 }
 
@@ -135,6 +135,25 @@ void Datapath::chooseCurrent(Peer &peer) {
     const bool mayCarry = session->sending && !(requireSealed_ && session->suite == Suite::none);
     if (mayCarry && (peer.current == nullptr || session->order > peer.current->order)) peer.current = session;
   }
+}
+
+// Always reports, because the router waits for the result.
+void Datapath::takeTaps() {
+  uint16_t network;
+  for (std::vector<int> queues; tapInbox_.take(&network, &queues);) taps_.add(network, queues);
+  emitNetworks();
+}
+
+// The network's device is gone. Its MACs may be elsewhere when it returns, so the router forgets them as well.
+void Datapath::removeNetwork(uint16_t network) {
+  taps_.remove(network);
+  std::vector<std::pair<uint64_t, uint32_t>> forgotten;
+  macs_.forEach([&](uint64_t mac, uint32_t) {
+    if (networkOf(mac) == network) forgotten.emplace_back(mac, 0);
+  });
+  macs_.forgetNetwork(network);
+  emitMacs(forgotten);
+  emitNetworks();
 }
 
 void Datapath::setAddresses(bool isWhole, const uint8_t *ipv6Prefix, const std::vector<AddressBlock> &blocks) {

@@ -1,23 +1,30 @@
-// Frames wait for us in several queues of the TAP. The kernel drops what finds its queue full, so each container has one of
-// its own (steerBySource): who floods loses its own frames. The queues are read in turns.
+// Frames wait for us in several queues of each TAP. The kernel drops what finds its queue full, so each container has one of
+// its own (tap_device.cc): a container that floods loses its own frames. The queues of all networks are read in turns.
 #pragma once
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace weave {
 
 class TapQueues {
  public:
-  // One more, a non-blocking descriptor. Empty when it worked, else what failed.
-  std::string add(int fd);
+  struct Queue {
+    int fd = -1;  // Non-blocking.
+    uint16_t network = 0;
+  };
+
+  // Empty when it worked, else what failed.
+  std::string add(Queue queue);
+  void remove(int fd);
   // Readable when a frame waits in any of them.
   int descriptor() const { return ready_; }
 
-  // The queue whose turn it is; -1 when no frame waits.
-  int current() {
+  // The queue whose turn it is; its descriptor is -1 when no frame waits.
+  Queue current() {
     if (frames_ == 0 || bytes_ == 0) beginTurn();
-    return fd_;
+    return current_;
   }
   // A frame was read from the current one,
   void took(size_t bytes) {
@@ -35,13 +42,9 @@ class TapQueues {
   void beginTurn();
 
   int ready_ = -1;  // epoll's.
-  int fd_ = -1;
+  Queue current_;
   unsigned frames_ = 0;
   size_t bytes_ = 0;
 };
-
-// Lets the kernel choose a frame's queue by the container's interface, which it came in by; `fd` is any queue of the device.
-// Where it may not, nearly all flows share one, as with a device of a single queue.
-void steerBySource(int fd);
 
 }  // namespace weave

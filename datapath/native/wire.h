@@ -28,7 +28,7 @@ enum HopKind : uint8_t { hopDirect = 1, hopRelay = 2, hopFlood = 3 };
 constexpr size_t hopDirectBytes = 4;
 constexpr size_t hopRelayBytes = 12;
 constexpr size_t hopFloodBytes = 16;
-// Frames of other networks are forwarded and never delivered, so a later release can add networks to a running mesh.
+// A host forwards the frames of every network, and delivers those of the networks that it has.
 constexpr size_t hopNetworkAt = 2;
 constexpr uint16_t defaultNetwork = 0;
 

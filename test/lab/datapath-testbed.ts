@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { ensureProcess, ProcessClient } from "../../datapath/process-client.ts";
 import type { FromProcess, PeerCounters, SessionEntry, ToProcess } from "../../datapath/process-messages.ts";
 import type { DataSuite } from "../../datapath/suite.ts";
+import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { fileSender, hashReceiver } from "./transfer.ts";
 
 const prefix = "wt-datapath-";
@@ -110,6 +111,36 @@ export class Host {
       ip -n ${container} addr add fd00::${number}/64 dev eth0 nodad
       ip -n ${container} link set eth0 up
       ip -n ${container} link set lo up`);
+  }
+
+  /** A separate network with one container, which has the addresses of the default network's. Returns its namespace. */
+  async addNetwork(network: number, mac: string): Promise<string> {
+    const { namespace, number } = this;
+    const [container, bridge, tap] = [`${this.container}-n${network}`, bridgeOf(network), tapOf(network)];
+    sh(`
+      ip netns add ${container}
+      ip -n ${namespace} link add ${bridge} type bridge mcast_snooping 0
+      ip -n ${namespace} link set ${bridge} addrgenmode none up
+      ip link add eth0 netns ${container} address ${mac} mtu 1390 type veth peer name port${network} netns ${namespace}
+      ip -n ${namespace} link set port${network} mtu 1390 addrgenmode none master ${bridge} up
+      ip -n ${container} addr add ${this.overlay}/24 dev eth0
+      ip -n ${container} addr add fe80::${number}/64 dev eth0 nodad
+      ip -n ${container} link set eth0 up`);
+    await this.handOver(network);
+    sh(`ip -n ${namespace} link set ${tap} mtu 1390 addrgenmode none master ${bridge} up`);
+    return container;
+  }
+
+  /** Gives the network's TAP device to the process, as a router does. */
+  async handOver(network: number): Promise<void> {
+    const client = new URL("../../datapath/process-client.ts", import.meta.url).pathname;
+    const call = `require("${client}").handOverTap("${this.socket}", "${tapOf(network)}", ${network})`;
+    this.inHost(`${process.execPath} -e '${call}'`);
+    const seen = this.messages.length;
+    this.send({ kind: "take-taps" });
+    await until(`h${this.number} to have network ${network}`, () =>
+      this.messages.slice(seen).some((one) => one.kind === "networks" && one.networks.includes(network)),
+    );
   }
 
   send(message: ToProcess): void {

@@ -18,14 +18,15 @@ namespace weave {
 
 constexpr uint32_t ourId = 1;
 constexpr uint32_t peersTotal = 4;     // Short ids 2 to 5.
+constexpr uint16_t networksTotal = 3;
 constexpr size_t datagramV6Max = 65527;
 
 class FuzzGround {
  public:
   explicit FuzzGround(uint64_t seed) : random_(seed), datapath_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
     datapath_.now_ = monotonicMicros();
-    datapath_.tap_.fd_ = ::open("/dev/null", O_RDWR);
-    datapath_.tap_.uso_ = oneOf(4) ? false : true;
+    datapath_.taps_.writers_.assign(networksTotal, nothing_);
+    datapath_.taps_.uso_ = oneOf(4) ? false : true;
     datapath_.lastTick_ = datapath_.lastSecond_ = datapath_.now_;
     for (uint32_t peer = 0; peer < peersTotal; peer++) pushPeer(2 + peer);
     std::vector<uint32_t> everyPeer = {2, 3, 4, 5};
@@ -33,6 +34,8 @@ class FuzzGround {
     for (uint32_t peer = 0; peer < peersTotal; peer++) pushSession(2 + peer);
     datapath_.configure(ourId, false);
   }
+
+  ~FuzzGround() { close(nothing_); }
 
   void step() {
     const unsigned what = below(1000);
@@ -63,6 +66,12 @@ class FuzzGround {
   unsigned below(unsigned bound) { return static_cast<unsigned>(random_() % bound); }
   uint8_t byte() { return static_cast<uint8_t>(random_()); }
   bool oneOf(unsigned times) { return below(times) == 0; }
+
+  // Mostly the same as before, so that the fragments of a frame fit together; seldom one that the host never has.
+  uint16_t network() {
+    if (oneOf(8)) network_ = static_cast<uint16_t>(below(networksTotal));
+    return oneOf(50) ? static_cast<uint16_t>(random_()) : network_;
+  }
 
   static Address addressOf(uint32_t peer) { return parseAddress(peer % 2 ? "127.0.0.1" : "::1", static_cast<uint16_t>(6000 + peer)); }
 
@@ -108,6 +117,11 @@ class FuzzGround {
         break;
       case 2:
         datapath_.configure(ourId, oneOf(4));
+        break;
+      case 3:
+        // Its unfinished frames stay.
+        datapath_.taps_.writers_.back() = oneOf(2) ? -1 : nothing_;
+        datapath_.removeNetwork(networksTotal - 1);
         break;
       default:
         break;
@@ -249,6 +263,7 @@ class FuzzGround {
       return bytes;
     }
     bytes[1] = static_cast<uint8_t>(below(20));
+    store16(&bytes[hopNetworkAt], network());
     std::vector<uint8_t> rest;
     if (kind < 3) {
       bytes[0] = hopDirect;
@@ -324,14 +339,14 @@ class FuzzGround {
         memcpy(part->iov_base, bytes.data() + at, length);
         at += length;
       }
-      return datapath_.takeFrame(vnet, bytes.size());
+      return datapath_.takeFrame(network(), vnet, bytes.size());
     }
     const std::unique_ptr<uint8_t[]> exact(new uint8_t[bodyHeaderBytes + bytes.size()]);
     memcpy(exact.get() + bodyHeaderBytes, bytes.data(), bytes.size());
     Offload offload;
     if (!describeOffload(vnet, exact.get() + bodyHeaderBytes, bytes.size(), bytes.size(), &offload)) return;
     storeOffload(offload, exact.get());
-    datapath_.sendFrame(exact.get(), bodyHeaderBytes + bytes.size());
+    datapath_.sendFrame(network(), exact.get(), bodyHeaderBytes + bytes.size());
   }
 
   // What is counted for all peers together is the sum of what each has.
@@ -351,6 +366,8 @@ class FuzzGround {
   std::vector<std::unique_ptr<uint8_t[]>> batch_;
   Datapath datapath_;
   std::vector<std::vector<uint8_t>> rowOfFragments_;  // The next one last.
+  const int nothing_ = ::open("/dev/null", O_RDWR);  // Every TAP.
+  uint16_t network_ = defaultNetwork;
   uint32_t sender_ = 2;
   uint64_t counter_ = 5000;
   uint32_t floods_ = 5000;

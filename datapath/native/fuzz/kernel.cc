@@ -80,11 +80,11 @@ class Wire {
   }
 
   Packets pass(const VnetHeader &vnet, const Bytes &frame) {
-    require(x.write(vnet, frame.data(), frame.size()), "the kernel takes the frame");
+    require(x.write(defaultNetwork, vnet, frame.data(), frame.size()), "the kernel takes the frame");
     return read();
   }
 
-  Tap x;
+  Taps x;
 
  private:
   static ifreq named(const char *name) {
@@ -122,7 +122,7 @@ class FuzzGround {
   FuzzGround(Wire &wire, uint64_t seed)
       : wire_(wire), random_(seed), datapath_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
     datapath_.now_ = monotonicMicros();
-    datapath_.tap_ = wire.x;
+    datapath_.taps_ = wire.x;
     datapath_.setPeer({2, "peer", parseAddress("127.0.0.1", 6783), {2}});
     datapath_.configure(1, false);
   }
@@ -212,12 +212,16 @@ class FuzzGround {
     return fragment;
   }
 
+  void take(Bytes &fragment) {
+    datapath_.receiveFragment(*datapath_.findPeer(2), defaultNetwork, fragment.data(), fragment.size(), false);
+  }
+
   // In this order; what the TAP got, as the kernel passes it on.
   Packets receive(const Bytes &body, size_t stride, const std::vector<size_t> &order) {
     Packets fragments;
     const uint32_t frame = nextFrame_++;
     for (size_t index : order) fragments.push_back(fragmentOf(body, stride, index, frame));
-    for (Bytes &fragment : fragments) datapath_.receiveFragment(*datapath_.findPeer(2), fragment.data(), fragment.size(), false);
+    for (Bytes &fragment : fragments) take(fragment);
     datapath_.endBatch();
     return wire_.read();
   }
@@ -261,7 +265,7 @@ class FuzzGround {
       }
     }
     const uint64_t writes = sent.size();
-    for (Bytes &fragment : fragments) datapath_.receiveFragment(*datapath_.findPeer(2), fragment.data(), fragment.size(), false);
+    for (Bytes &fragment : fragments) take(fragment);
     datapath_.endBatch();
     Packets got = wire_.read();
     require(got.size() == writes, "as many datagrams come out as went in");
@@ -318,7 +322,7 @@ class FuzzGround {
     got = wire_.read();
     for (size_t index : late) {
       Bytes fragment = fragmentOf(body, stride, index, frame);
-      datapath_.receiveFragment(*datapath_.findPeer(2), fragment.data(), fragment.size(), false);
+      take(fragment);
       const Packets more = wire_.read();
       got.insert(got.end(), more.begin(), more.end());
     }

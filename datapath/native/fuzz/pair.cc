@@ -3,7 +3,7 @@
 // way, at once or after waiting, in fragments for any MTU, in every suite, over either family. With every other seed datagrams
 // are lost: then what comes out is what went in still, and a TCP flow never steps back. The TAPs are socket pairs that keep
 // messages apart, and cut what is longer than the room, as a TAP does. Built with sanitizers by run.sh; prints the seed that
-// repeats a fault.
+// repeats a fault. Two networks have the same MACs and addresses, and no frame changes its network.
 //
 //   pair [SECONDS] [SEED]
 #include <sys/socket.h>
@@ -31,12 +31,14 @@ void require(bool holds, const char *what) {
 constexpr size_t burstBytesMax = 64 << 10;
 constexpr size_t floodedBytesMax = 3000;
 constexpr unsigned flowsTotal = 12;
+constexpr uint16_t networks[] = {defaultNetwork, 0x1234};
 
 enum class Kind { plain, udp, tcp };
 
-// Frames of one source MAC, whose order must hold.
+// Frames of one source MAC in one network, whose order must hold.
 struct Flow {
   uint8_t number;
+  unsigned side;  // Index of its network.
   Kind kind;
   unsigned ipVersion;
   unsigned tags;
@@ -55,28 +57,31 @@ class FuzzGround {
         isLossy_(seed % 2 == 1),
         one_(DatapathOptions{}, [](nlohmann::json &&) { return true; }),
         two_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
-    farOne_ = openEnd(one_);
-    farTwo_ = openEnd(two_);
+    openEnd(one_, farOne_);
+    openEnd(two_, farTwo_);
     host_ = oneOf(2) ? "127.0.0.1" : "::1";
     introduce(one_, 1, two_, 2);
     introduce(two_, 2, one_, 1);
     // A relay that never gets a session.
     one_.setPeer({3, "three", parseAddress(host_, 9), {3}});
-    one_.macs_.learn(0x020000000002, 2, one_.now_);
+    for (uint16_t network : networks) one_.macs_.learn(macIn(network, 0x020000000002), 2, one_.now_);
     for (unsigned i = 0; i < flowsTotal; i++) {
       const Kind kind = static_cast<Kind>(below(3));
       const uint32_t sequence = static_cast<uint32_t>(random_());
-      flows_.push_back({static_cast<uint8_t>(i), kind, oneOf(2) ? 4U : 6U, oneOf(4) ? 1 + below(2) : 0, oneOf(6), oneOf(2),
+      flows_.push_back({static_cast<uint8_t>(i), 0, kind, oneOf(2) ? 4U : 6U, oneOf(4) ? 1 + below(2) : 0, oneOf(6), oneOf(2),
                         static_cast<uint16_t>(random_()), sequence, sequence, {}, {}});
+      flows_.push_back(flows_.back());
+      flows_.back().side = 1;
     }
     join();
     setMtu();
   }
 
   ~FuzzGround() {
-    for (int fd : {farOne_, farTwo_}) close(fd);
+    for (int fd : {farOne_[0], farOne_[1], farTwo_[0], farTwo_[1]}) close(fd);
     for (const Datapath *end : {&one_, &two_}) {
-      for (int fd : {end->tap_.fd_, end->tap_.descriptor(), end->udp_.descriptor()}) close(fd);
+      for (uint16_t network : networks) close(end->taps_.writers_[network]);
+      for (int fd : {end->taps_.descriptor(), end->udp_.descriptor()}) close(fd);
     }
   }
 
@@ -93,8 +98,15 @@ class FuzzGround {
   unsigned below(unsigned bound) { return static_cast<unsigned>(random_() % bound); }
   bool oneOf(unsigned times) { return below(times) == 0; }
 
-  // Returns the far end of its TAP.
-  static int openEnd(Datapath &end) {
+  static void openEnd(Datapath &end, int (&far)[2]) {
+    for (unsigned side : {0, 1}) far[side] = addTap(end, networks[side]);
+    end.taps_.uso_ = true;
+    if (!end.udp_.open(0).empty()) abort();
+    end.now_ = end.lastTick_ = end.lastSecond_ = monotonicMicros();
+  }
+
+  // Returns the far end of the TAP.
+  static int addTap(Datapath &end, uint16_t network) {
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, fds) < 0) abort();
     // Frames that waited come with those of the next burst, and are read when all are there.
@@ -102,11 +114,7 @@ class FuzzGround {
     for (int fd : fds) {
       if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room) < 0) abort();
     }
-    end.tap_.fd_ = fds[0];
-    end.tap_.uso_ = true;
-    if (!end.tap_.queues_.add(fds[0]).empty()) abort();
-    if (!end.udp_.open(0).empty()) abort();
-    end.now_ = end.lastTick_ = end.lastSecond_ = monotonicMicros();
+    if (!end.taps_.add(network, {fds[0]}).empty()) abort();
     return fds[1];
   }
 
@@ -168,7 +176,7 @@ class FuzzGround {
 
   void burst(unsigned framesMost) {
     size_t bytes = 0;
-    for (unsigned frames = 1 + below(framesMost); frames > 0 && bytes < burstBytesMax; frames--) bytes += hand(flows_[below(flowsTotal)]);
+    for (unsigned frames = 1 + below(framesMost); frames > 0 && bytes < burstBytesMax; frames--) bytes += hand(flows_[below(2 * flowsTotal)]);
     while (one_.drainTap()) continue;
   }
 
@@ -185,7 +193,7 @@ class FuzzGround {
       addTransport(flow, frame, &vnet);
     }
     iovec parts[2] = {{&vnet, sizeof vnet}, {frame.data(), frame.size()}};
-    if (writev(farOne_, parts, 2) < 0) abort();
+    if (writev(farOne_[flow.side], parts, 2) < 0) abort();
     frame.resize(std::min(frame.size(), frameBytesMax));
     for (Bytes &packet : packetsOf(vnet, frame)) flow.in.push_back(std::move(packet));
     return frame.size();
@@ -253,7 +261,7 @@ class FuzzGround {
   }
 
   static uint8_t byteAt(const Flow &flow, uint32_t sequence) {
-    return static_cast<uint8_t>((sequence * 2654435761U >> 24) + flow.number);
+    return static_cast<uint8_t>((sequence * 2654435761U >> 24) + 2 * flow.number + flow.side);
   }
 
   // What a container would see, as far as it must not differ: checksums of UDP made, those of TCP left out, super-frames of
@@ -298,15 +306,19 @@ class FuzzGround {
       lose();
     }
     while (one_.drainUdp()) continue;
+    for (unsigned side : {0, 1}) collect(side);
+  }
+
+  void collect(unsigned side) {
     uint8_t buffer[bodyBytesMax + sizeof(VnetHeader)];
     for (;;) {
-      const ssize_t bytes = recv(farTwo_, buffer, sizeof buffer, 0);
+      const ssize_t bytes = recv(farTwo_[side], buffer, sizeof buffer, 0);
       if (bytes < 0) return;
       VnetHeader vnet;
       memcpy(&vnet, buffer, sizeof vnet);
       const Bytes frame(buffer + sizeof vnet, buffer + bytes);
       require(frame.size() >= ethernetBytes && frame[11] < flowsTotal, "a frame is of a flow");
-      for (Bytes &packet : packetsOf(vnet, frame)) flows_[frame[11]].out.push_back(std::move(packet));
+      for (Bytes &packet : packetsOf(vnet, frame)) flows_[2 * frame[11] + side].out.push_back(std::move(packet));
     }
   }
 
@@ -338,8 +350,8 @@ class FuzzGround {
     } else if (flow.kind == Kind::tcp) {
       for (const Bytes &packet : flow.out) followTcp(flow, packet);
     } else {
-      for (const Bytes &packet : flow.in) sent_[withoutIdentification(packet)]++;
-      for (const Bytes &packet : flow.out) require(sent_[withoutIdentification(packet)]-- > 0, "nothing comes out that did not go in");
+      for (const Bytes &packet : flow.in) sent_[flow.side][withoutIdentification(packet)]++;
+      for (const Bytes &packet : flow.out) require(sent_[flow.side][withoutIdentification(packet)]-- > 0, "nothing comes out that did not go in");
     }
     flow.in.clear();
     flow.out.clear();
@@ -359,10 +371,10 @@ class FuzzGround {
   std::mt19937_64 random_;
   const bool isLossy_;
   Datapath one_, two_;
-  int farOne_ = -1, farTwo_ = -1;
+  int farOne_[2], farTwo_[2];
   const char *host_;
   std::vector<Flow> flows_;
-  std::map<Bytes, int> sent_;
+  std::map<Bytes, int> sent_[2];
   uint64_t keys_ = 0;
 };
 

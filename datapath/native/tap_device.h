@@ -1,0 +1,25 @@
+// Opens the queues of a TAP device, which needs CAP_NET_ADMIN. The device is persistent, so the bridge port outlives the
+// process. Its frames have the kernel's offload header in front, and up to 64 KB each.
+#pragma once
+#include <string>
+#include <vector>
+
+namespace weave {
+
+// Containers' interfaces have numbers in a row, or every fourth next to Docker's own: a prime number of queues gives as many
+// containers one of their own, more than a Kubernetes node has pods (110).
+constexpr unsigned defaultNetworkQueues = 127;
+// Each queue is a descriptor. Those of 64 networks fit in the kernel's default limit of 4,096.
+constexpr unsigned separateNetworkQueues = 31;
+
+struct OpenTap {
+  // Non-blocking descriptors. The caller closes them, also after a failure.
+  std::vector<int> queues;
+  // Whether the kernel takes and gives UDP super-frames (6.2 and later).
+  bool hasUso = false;
+};
+
+// Empty when it worked, else what failed.
+std::string openTap(const std::string &name, unsigned queues, bool allowUso, OpenTap *tap);
+
+}  // namespace weave

@@ -1,0 +1,91 @@
+#include "taps.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+#include <thread>
+
+#include "tap_device.h"
+#include "wire.h"
+
+namespace weave {
+namespace {
+
+// Closing a queue waits for the kernel's lock of all interfaces, and packets must not.
+void closeInBackground(const std::vector<int> &queues) {
+  const auto closeAll = [queues] {
+    for (int fd : queues) close(fd);
+  };
+  try {
+    std::thread(closeAll).detach();
+  } catch (const std::system_error &) {
+    closeAll();
+  }
+}
+
+}  // namespace
+
+std::string Taps::open(const std::string &name, bool allowUso) {
+  OpenTap tap;
+  const std::string problem = openTap(name, defaultNetworkQueues, allowUso, &tap);
+  uso_ = tap.hasUso;
+  return problem.empty() ? add(defaultNetwork, tap.queues) : problem;
+}
+
+std::string Taps::add(uint16_t network, const std::vector<int> &queues) {
+  remove(network);
+  devices_[network] = queues;
+  if (network >= writers_.size()) writers_.resize(network + 1, -1);
+  writers_[network] = queues.front();
+  for (int fd : queues) {
+    const std::string problem = queues_.add({fd, network});
+    if (!problem.empty()) return remove(network), problem;
+  }
+  return "";
+}
+
+void Taps::remove(uint16_t network) {
+  const auto found = devices_.find(network);
+  if (found == devices_.end()) return;
+  for (int fd : found->second) queues_.remove(fd);
+  closeInBackground(found->second);
+  devices_.erase(found);
+  writers_[network] = -1;
+}
+
+std::vector<uint16_t> Taps::separateNetworks() const {
+  std::vector<uint16_t> networks;
+  for (const auto &device : devices_) {
+    if (device.first != defaultNetwork) networks.push_back(device.first);
+  }
+  return networks;
+}
+
+ssize_t Taps::read(uint16_t *network, VnetHeader *vnet, iovec *parts, unsigned count) {
+  parts[0] = {vnet, sizeof *vnet};
+  for (TapQueues::Queue queue = queues_.current(); queue.fd >= 0; queue = queues_.current()) {
+    *network = queue.network;
+    const ssize_t bytes = readv(queue.fd, parts, static_cast<int>(count));
+    if (bytes < 0 && errno != EAGAIN && errno != EINTR && errno != EIO) return -1;
+    const ssize_t frame = bytes - static_cast<ssize_t>(sizeof *vnet);
+    if (frame > 0) {
+      queues_.took(static_cast<size_t>(frame));
+      return frame;
+    }
+    queues_.ranDry();
+  }
+  return 0;
+}
+
+bool Taps::write(uint16_t network, const VnetHeader &vnet, const uint8_t *frame, size_t length) {
+  iovec parts[2] = {{}, {const_cast<uint8_t *>(frame), length}};
+  return write(network, vnet, parts, 2);
+}
+
+bool Taps::write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count) {
+  parts[0] = {const_cast<VnetHeader *>(&vnet), sizeof vnet};
+  return has(network) && writev(writers_[network], parts, static_cast<int>(count)) >= 0;
+}
+
+}  // namespace weave

@@ -1,0 +1,47 @@
+// The TAP devices, one for each network that this host has. The process opens the default network's before it gives up its
+// rights, and gets the others from the router (tap_handover.h).
+#pragma once
+#include <sys/uio.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "offload.h"
+#include "tap_queues.h"
+
+namespace weave {
+
+class Taps {
+  friend class FuzzGround;  // fuzz/fuzz.cc
+
+ public:
+  // Opens the default network's. Empty when it worked, else what failed.
+  std::string open(const std::string &name, bool allowUso);
+  // Takes the descriptors, at least one, in place of those that the network had. Empty when it worked, else what failed.
+  std::string add(uint16_t network, const std::vector<int> &queues);
+  void remove(uint16_t network);
+  bool has(uint16_t network) const { return network < writers_.size() && writers_[network] >= 0; }
+  // Ascending, without the default network.
+  std::vector<uint16_t> separateNetworks() const;
+
+  // Readable when a frame waits.
+  int descriptor() const { return queues_.descriptor(); }
+  // Whether the kernel takes and gives UDP super-frames (6.2 and later).
+  bool hasUso() const { return uso_; }
+  // Bytes of the frame, which is spread over `parts` but the first (free, for the offload header); 0 when nothing waits,
+  // -1 when the device of `network` is gone.
+  ssize_t read(uint16_t *network, VnetHeader *vnet, iovec *parts, unsigned count);
+  bool write(uint16_t network, const VnetHeader &vnet, const uint8_t *frame, size_t length);
+  // A frame in several parts; the first of `parts` is free, for the offload header.
+  bool write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count);
+
+ private:
+  std::map<uint16_t, std::vector<int>> devices_;
+  // The first queue of each device, or -1, indexed by network: every datagram needs it.
+  std::vector<int> writers_;
+  TapQueues queues_;
+  bool uso_ = false;
+};
+
+}  // namespace weave

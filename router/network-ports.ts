@@ -1,0 +1,221 @@
+/**
+ * The devices of the separate networks that this host has. Each network has a bridge, a TAP device whose queues the datapath
+ * process holds, and VXLAN devices where the host has a fast path. The devices outlive router and process: the next router
+ * adopts them, and hands them to the next process. The caller decides when a network comes and goes.
+ */
+import { EventEmitter, once } from "node:events";
+import { WeaveError } from "../base/error.ts";
+import { type EventOutput, event } from "../base/machine.ts";
+import type { ToProcess } from "../datapath/process-messages.ts";
+import { showLinks } from "../host/link.ts";
+import { bridgeOf, defaultNetwork, networksPerHostMax, separateNetworks, tapOf } from "../host/network-devices.ts";
+import type { Task } from "../host/periodic.ts";
+import { oneAtATime, sharedTurns } from "../host/turns.ts";
+import type { RouterInput } from "./core-types.ts";
+import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } from "./network.ts";
+
+interface NetworkPortsParts {
+  readonly bridge: BridgeSettings;
+  readonly kernelPath: {
+    readonly isRouted: boolean;
+    addNetwork(network: number): Promise<void>;
+    removeNetwork(network: number): Promise<void>;
+  };
+  send(message: ToProcess): void;
+  /** Opens the TAP device and sends its queues to the process. */
+  handOver(tap: string, network: number): void;
+  event(event: EventOutput): void;
+}
+
+const sweepEveryMs = 20_000;
+/** A process that is being replaced is back within this time. */
+const processPatienceMs = 15_000;
+
+export class NetworkPorts {
+  readonly name = "network ports";
+  readonly tasks: readonly Task[] = [
+    { everyMs: sweepEveryMs, run: ({ interfaces }) => this.#inTurn(() => this.#restore(interfaces)) },
+  ];
+  readonly #parts: NetworkPortsParts;
+  readonly #present = new Set<number>();
+  /** The networks whose TAP device the process has. "older": it is of a release without networks. */
+  #process: Set<number> | "older" | "down" = "down";
+  /** Once only: in Kubernetes the next process has the same image. */
+  #hasReplacedProcess = false;
+  #isClosed = false;
+  readonly #events = new EventEmitter<{ change: []; process: [] }>();
+  readonly #inTurn = oneAtATime();
+  readonly #connectSoon = sharedTurns(() => this.#inTurn(() => this.#connectAll()));
+
+  constructor(parts: NetworkPortsParts) {
+    this.#parts = parts;
+  }
+
+  /** Adopts the devices of an earlier router. A network whose devices fail does not stop the launch. */
+  begin(): Promise<void> {
+    return this.#inTurn(async () => {
+      for (const network of await separateNetworks()) {
+        this.#present.add(network);
+        await this.#ensureDevices(network).catch((error: Error) => this.#notRestored(network, error));
+      }
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** The separate networks that have devices here, ascending. */
+  present(): readonly number[] {
+    return [...this.#present].toSorted((a, b) => a - b);
+  }
+
+  /** Calls `listener` after `present` changed. */
+  onChange(listener: () => void): void {
+    this.#events.on("change", listener);
+  }
+
+  /**
+   * Resolves when the network's frames pass between its bridge and other hosts. A failure leaves no new device.
+   * @throws NETWORK_LIMIT_REACHED, NETWORK_NOT_CARRIED, HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED
+   */
+  async ensure(network: number): Promise<void> {
+    if (network === defaultNetwork) return;
+    await this.#inTurn(() => (this.#present.has(network) ? this.#connect(network) : this.#add(network)));
+  }
+
+  /** Removes the network's devices. The process notices that by itself. */
+  async remove(network: number): Promise<void> {
+    await this.#inTurn(async () => {
+      if (!this.#present.has(network)) return;
+      await this.#removeDevices(network);
+      this.#present.delete(network);
+      this.#events.emit("change");
+    });
+  }
+
+  /** Follows the datapath process. */
+  heard(input: RouterInput): void {
+    const message = input.kind === "process" ? input.message : undefined;
+    if (input.kind === "process-down") this.#process = "down";
+    else if (message?.kind !== "state" && message?.kind !== "networks") return;
+    else this.#process = message.networks ? new Set(message.networks) : "older";
+    this.#events.emit("process");
+    if (message?.kind === "state") void this.#connectSoon();
+  }
+
+  warnings(): readonly string[] {
+    const cutOff = this.present().filter((network) => !this.#isConnected(network));
+    if (cutOff.length === 0 || this.#process === "down") return [];
+    return [`containers on ${cutOff.map(bridgeOf).join(", ")} do not reach other hosts; see the router's log`];
+  }
+
+  async #add(network: number): Promise<void> {
+    if (this.#parts.kernelPath.isRouted) throw notCarried(network, "a routed mesh has only one network");
+    if (this.#present.size >= networksPerHostMax) {
+      const message = `this host already has ${networksPerHostMax} separate networks, which is the limit. Detach the containers of one, or use another host`;
+      throw new WeaveError("NETWORK_LIMIT_REACHED", message, { limit: networksPerHostMax });
+    }
+    try {
+      await this.#ensureDevices(network);
+      await this.#connect(network);
+    } catch (error) {
+      await this.#removeDevices(network);
+      throw error;
+    }
+    this.#present.add(network);
+    this.#events.emit("change");
+  }
+
+  /** VXLAN before the first frame leaves: a peer that learns a MAC of this host may answer by VXLAN at once. */
+  async #ensureDevices(network: number): Promise<void> {
+    await ensureSeparateDevices(network, this.#parts.bridge);
+    await this.#parts.kernelPath.addNetwork(network);
+  }
+
+  async #removeDevices(network: number): Promise<void> {
+    await this.#parts.kernelPath.removeNetwork(network);
+    await removeSeparateDevices(network);
+    // Or the next `ensure` would take the process's old queues for those of the new device.
+    if (typeof this.#process === "object") this.#process.delete(network);
+  }
+
+  #isConnected(network: number): boolean {
+    return typeof this.#process === "object" && this.#process.has(network);
+  }
+
+  /** Gives the TAP device to the process, unless it has it. */
+  async #connect(network: number): Promise<void> {
+    const signal = AbortSignal.timeout(processPatienceMs);
+    let isHandedOver = false;
+    while (!this.#isConnected(network) && !this.#isClosed) {
+      if (typeof this.#process === "string") isHandedOver = false;
+      else if (!isHandedOver) {
+        this.#handOver(network);
+        isHandedOver = true;
+      }
+      if (this.#process === "older") this.#replaceProcess(network);
+      await once(this.#events, "process", { signal }).catch(() => {
+        throw notCarried(network, "the datapath process did not take its TAP device. See datapath.log");
+      });
+    }
+  }
+
+  #handOver(network: number): void {
+    try {
+      this.#parts.handOver(tapOf(network), network);
+    } catch (error) {
+      throw notCarried(network, (error as Error).message);
+    }
+    this.#parts.send({ kind: "take-taps" });
+  }
+
+  #replaceProcess(network: number): void {
+    if (this.#hasReplacedProcess) {
+      throw notCarried(network, "the datapath process is of an older release. In Kubernetes, delete its pod");
+    }
+    this.#hasReplacedProcess = true;
+    this.#parts.event(event("warn", "datapath-replaced", { reason: "its release has no separate networks" }));
+    this.#parts.send({ kind: "stop" });
+  }
+
+  async #connectAll(): Promise<void> {
+    for (const network of this.present()) {
+      // The next process begins this again.
+      if (this.#process === "down") return;
+      await this.#connect(network).catch((error: Error) => this.#notRestored(network, error));
+    }
+  }
+
+  /** Network managers remove unknown interfaces from bridges, take them down, or change their MAC. */
+  async #restore(interfacesChanged: boolean): Promise<void> {
+    if (this.#present.size === 0) return;
+    for (const network of interfacesChanged ? await this.#damaged() : []) {
+      if (this.#isClosed) return;
+      await this.#ensureDevices(network);
+      this.#parts.event(event("warn", "bridge-restored", { bridge: bridgeOf(network) }));
+    }
+    await this.#connectAll();
+  }
+
+  async #damaged(): Promise<readonly number[]> {
+    const lists = await Promise.all(["bridge", "tun"].map((type) => showLinks(["up", "type", type])));
+    const links = new Map(lists.flat().map((link) => [link.ifname, link]));
+    return this.present().filter(
+      (network) =>
+        links.get(bridgeOf(network))?.address !== this.#parts.bridge.mac ||
+        links.get(tapOf(network))?.master !== bridgeOf(network),
+    );
+  }
+
+  #notRestored(network: number, { message }: Error): void {
+    this.#parts.event(event("warn", "network-not-restored", { bridge: bridgeOf(network), reason: message }));
+  }
+}
+
+function notCarried(network: number, why: string): WeaveError {
+  const bridge = bridgeOf(network);
+  return new WeaveError("NETWORK_NOT_CARRIED", `cannot connect the bridge ${bridge} to other hosts: ${why}`, {
+    bridge,
+  });
+}
