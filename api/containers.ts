@@ -7,8 +7,10 @@ const labels = v.record(v.string(), v.string());
 /** Checked by `address-notation.ts`. */
 const addresses = about(
   listOf(word),
-  "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the default subnet.",
+  "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the network's subnet.",
 );
+
+const network = v.optional(about(word, "The name of a network; default: `weave`."));
 
 export type AttachRequest = Json<typeof AttachRequest>;
 export const AttachRequest = v.object({
@@ -17,7 +19,10 @@ export const AttachRequest = v.object({
     "The path or name of a network namespace, a process id, or an id or name in podman, Docker or containerd.",
   ),
   addresses: v.optional(addresses, []),
-  interface: v.optional(about(word, "The name inside the container; default: `ethwe`.")),
+  network,
+  interface: v.optional(
+    about(word, "The name inside the container; default: `ethwe`, and in a separate network its number after that."),
+  ),
   mtu: v.optional(wholeNumber(576, 9_000)),
   allowedAddresses: v.optional(
     about(
@@ -40,6 +45,7 @@ export const ContainerView = v.object({
   id: v.string(),
   name: v.optional(about(v.string(), "Its name in Docker.")),
   interface: v.string(),
+  network: v.optional(about(v.string(), "The name of its separate network. Absent: the default network.")),
   hostInterface: about(v.nullable(v.string()), "Null: the interface is gone."),
   mac: v.nullable(v.string()),
   addresses: about(v.array(v.string()), "With the prefix length: `10.32.0.1/12`."),
@@ -52,6 +58,7 @@ export const AttachedView = v.object({ ...ContainerView.entries, warnings: v.arr
 export const DetachRequest = v.object({
   container: about(word, "As for attach, or the beginning of the recorded id."),
   interface: v.optional(about(word, "Only this interface.")),
+  network: v.optional(about(word, "Only the interfaces on this network.")),
 });
 
 export type DetachedView = Json<typeof DetachedView>;
@@ -61,7 +68,7 @@ export const DetachedView = v.object({
   released: about(v.array(v.string()), "The addresses that are free now."),
 });
 
-export const ExposeRequest = v.object({ addresses: v.optional(addresses, []) });
+export const ExposeRequest = v.object({ addresses: v.optional(addresses, []), network });
 
 export type ExposedView = Json<typeof ExposedView>;
 export const ExposedView = v.object({ addresses: v.array(v.string()) });

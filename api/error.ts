@@ -101,6 +101,14 @@ export type RouterErrorCode =
   | "MAC_TAKEN"
   /** Hosts of a routed mesh cannot have an address on the mesh. */
   | "EXPOSE_REFUSED"
+  /** Not a valid name or subnet for a network. Facts: network. */
+  | "NETWORK_INVALID"
+  /** The mesh has no network of this name. Facts: network. */
+  | "NETWORK_UNKNOWN"
+  /** A host has containers or other ports on the network. Facts: network. */
+  | "NETWORK_IN_USE"
+  /** The network conflicts with another one, or the mesh is routed. Facts: network. */
+  | "NETWORK_REFUSED"
   /** This host does not count flows, because of --flows=off or its kernel. */
   | "FLOWS_NOT_COUNTED"
   /** Address management did not answer in time. Facts: request. */

@@ -7,6 +7,7 @@ import * as containers from "./containers.ts";
 import * as diagnosis from "./diagnosis.ts";
 import * as meshMap from "./mesh-map.ts";
 import * as names from "./names.ts";
+import { NetworkView } from "./networks.ts";
 import * as policy from "./policy.ts";
 import * as report from "./report.ts";
 import { type Route, routes } from "./routes.ts";
@@ -19,7 +20,7 @@ interface Fields {
 
 /** Schemas with a name of their own in the document. */
 const definitions: Readonly<Record<string, GenericSchema>> = Object.fromEntries(
-  [status, containers, diagnosis, meshMap, names, policy, report]
+  [status, containers, diagnosis, meshMap, names, { NetworkView }, policy, report]
     .flatMap((schemas) => Object.entries<GenericSchema>({ ...schemas }))
     .toSorted(([a], [b]) => (a < b ? -1 : 1)),
 );

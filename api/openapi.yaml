@@ -472,7 +472,7 @@ paths:
           description: Success
           content: {application/json: {schema: {$ref: "#/components/schemas/AttachedView"}}}
         default:
-          description: Failure, ADDRESS_INVALID, NAME_INVALID, POLICY_INVALID
+          description: Failure, ADDRESS_INVALID, NAME_INVALID, POLICY_INVALID, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/containers/{container}:
     delete:
@@ -488,12 +488,67 @@ paths:
           required: false
           description: Only this interface.
           schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: network
+          in: query
+          required: false
+          description: Only the interfaces on this network.
+          schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
           description: Success
           content: {application/json: {schema: {$ref: "#/components/schemas/DetachedView"}}}
         default:
           description: Failure, CONTAINER_UNKNOWN, DETACH_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/networks:
+    get:
+      summary: List the networks of the mesh
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: array, items: {$ref: "#/components/schemas/NetworkView"}}}
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    post:
+      summary: Create a network in the whole mesh. Repeating the request is safe
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: Up to 128 letters, digits and `_.-`.
+                subnet: {type: string, minLength: 1, maxLength: 4096}
+              required: [name]
+      responses:
+        "200":
+          description: Success
+          content: {application/json: {schema: {$ref: "#/components/schemas/NetworkView"}}}
+        default:
+          description: Failure, NETWORK_INVALID, NETWORK_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/networks/{name}:
+    delete:
+      summary: Remove a network from the whole mesh
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NETWORK_UNKNOWN, NETWORK_IN_USE, NETWORK_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/expose:
     post:
@@ -909,13 +964,18 @@ components:
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
           description: "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the
-            default subnet."
+            network's subnet."
           default: []
+        network:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: "The name of a network; default: `weave`."
         interface:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "The name inside the container; default: `ethwe`."
+          description: "The name inside the container; default: `ethwe`, and in a separate network its number after that."
         mtu: {type: integer, minimum: 576, maximum: 9000}
         allowedAddresses:
           type: array
@@ -943,6 +1003,7 @@ components:
         id: {type: string}
         name: {type: string, description: Its name in Docker.}
         interface: {type: string}
+        network: {type: string, description: "The name of its separate network. Absent: the default network."}
         hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
         mac: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/12`."}
@@ -1064,6 +1125,7 @@ components:
         id: {type: string}
         name: {type: string, description: Its name in Docker.}
         interface: {type: string}
+        network: {type: string, description: "The name of its separate network. Absent: the default network."}
         hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
         mac: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/12`."}
@@ -1209,6 +1271,11 @@ components:
           maxLength: 4096
           description: As for attach, or the beginning of the recorded id.
         interface: {type: string, minLength: 1, maxLength: 4096, description: Only this interface.}
+        network:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: Only the interfaces on this network.
       required: [container]
     DetachedView:
       type: object
@@ -1352,8 +1419,13 @@ components:
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
           description: "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the
-            default subnet."
+            network's subnet."
           default: []
+        network:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: "The name of a network; default: `weave`."
       required: []
     ExposedView:
       type: object
@@ -1685,6 +1757,20 @@ components:
           type: string
           description: "Its device and inode: the same process id may be another process for the router."
       required: [command, netns, input]
+    NetworkView:
+      type: object
+      properties:
+        name: {type: string}
+        number: {type: integer, description: Travels in each frame; 0 for the default network `weave`.}
+        subnet: {type: string}
+        hosts:
+          anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+          description: "Nicknames of the reachable hosts that use it. Null: all hosts."
+        warnings:
+          type: array
+          items: {type: string}
+          description: Conflicts with what other hosts declared.
+      required: [name, number, subnet, hosts, warnings]
     OtherMeshView:
       type: object
       properties:

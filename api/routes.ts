@@ -33,6 +33,7 @@ import {
 } from "./members.ts";
 import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
 import { NameRequest, NamesView, RegisteredName, RemoveNamesRequest } from "./names.ts";
+import { networkRoutes } from "./networks.ts";
 import {
   PolicyAppliedView,
   PolicyChangesRequest,
@@ -248,7 +249,7 @@ export const routes = {
     summary: "Attach a container. Repeating the request is safe",
     request: AttachRequest,
     answer: AttachedView,
-    errors: ["ADDRESS_INVALID", "NAME_INVALID", "POLICY_INVALID"],
+    errors: ["ADDRESS_INVALID", "NAME_INVALID", "POLICY_INVALID", "NETWORK_UNKNOWN"],
   },
   "DELETE /v1/containers/{container}": {
     summary: "Detach a container and release its addresses",
@@ -256,6 +257,7 @@ export const routes = {
     answer: DetachedView,
     errors: ["CONTAINER_UNKNOWN", "DETACH_REFUSED"],
   },
+  ...networkRoutes,
   "POST /v1/expose": {
     summary: "Give the host itself addresses on the mesh",
     request: ExposeRequest,

@@ -16,28 +16,20 @@ import type {
 } from "../api/containers.ts";
 import { apiError } from "../api/error.ts";
 import type { Labelled } from "../api/policy-types.ts";
-import { type Cidr, formatCidr } from "../base/address.ts";
-import { ipv6Of } from "../base/ipv6.ts";
+import { formatCidr } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
-import {
-  type AttachExtras,
-  type AttachRequest,
-  attachContainer,
-  containerInterface,
-  detachContainer,
-  randomMac,
-} from "../host/attach.ts";
+import { type AttachExtras, type AttachRequest, attachContainer, detachContainer, randomMac } from "../host/attach.ts";
 import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../host/attachment.ts";
-import { linkLocalAddress } from "../host/bridge.ts";
 import { type Container, resolveContainer } from "../host/container.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
 import { showLink } from "../host/link.ts";
-import { defaultNetwork } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { assureAntiSpoofing } from "../host/spoof.ts";
 import { atMost, queuesByName } from "../host/turns.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, type Network } from "../networks/network.ts";
 import {
   addressesFor,
   addressRequestsOf,
@@ -49,11 +41,14 @@ import {
 } from "./address-requests.ts";
 import { adoptionOf, claimBorne } from "./adoption.ts";
 import { takeMac } from "./change-mac.ts";
+import { idOf, notAttached } from "./container-id.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
+import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 
 export interface AttachPorts {
   readonly request: RequestIpam;
+  readonly networks: Networks;
   /** Before an interface is made: the host is as the mesh's mode wants it, and the container's policies are in force. */
   prepare(
     container: Omit<Attachment, "hostInterface"> & Pick<ApiAttachRequest, "labelled">,
@@ -78,6 +73,8 @@ export interface Joining {
   /** Path of its network namespace. */
   readonly netns: string;
   readonly interface: string;
+  /** The name of a network that exists; the default network when absent. */
+  readonly network?: string | undefined;
   readonly addressRequests: readonly AddressRequest[];
   /** With prefix length; those of the mesh that go with its IPv4 addresses when absent. */
   readonly ipv6?: readonly string[] | undefined;
@@ -94,9 +91,6 @@ export interface AttachOptions {
   readonly mtu: number;
   /** The bridge's. */
   readonly mac: string;
-  /** The range to which claims are made, before a ring tells it. */
-  readonly range: Cidr;
-  readonly defaultSubnet: Cidr | undefined;
 }
 
 export interface Containers {
@@ -105,7 +99,7 @@ export interface Containers {
   attach(request: ApiAttachRequest, signal?: AbortSignal): Promise<AttachedView>;
   /** The same for callers that know the container's id and namespace. */
   join(joining: Joining, signal?: AbortSignal): Promise<Attachment>;
-  detach(container: string, interfaceName: string | undefined): Promise<DetachedView>;
+  detach(container: string, interfaceName: string | undefined, network?: string): Promise<DetachedView>;
   /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
   /** Takes one interface of a container away, with its addresses; that nothing is there is no error. */
@@ -164,8 +158,13 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     });
   }
 
-  async function join(joining: Joining, signal?: AbortSignal): Promise<Attachment> {
-    const { id, netns, addressRequests } = joining;
+  function join(joining: Joining, signal?: AbortSignal): Promise<Attachment> {
+    return ports.networks.during(joining.network ?? defaultNetworkName, (network) => joinTo(network, joining, signal));
+  }
+
+  async function joinTo(network: Network, joining: Joining, signal: AbortSignal | undefined): Promise<Attachment> {
+    const { id, netns } = joining;
+    const addressRequests = joining.addressRequests.map((requested) => requestIn(network, requested));
     const owner: AddressOwner = { container: id, interface: joining.interface };
     const isAbandoned = () => signal?.aborted === true;
     return oneAtATime(id, async () => {
@@ -174,17 +173,17 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const isKnown = known.length > 0 || swept.some((one) => isOf(one, owner));
       const name = { containerId: id, interface: owner.interface };
       const existing = isKnown ? await findAttachment(name) : undefined;
+      if (existing !== undefined) assertSameNetwork(existing, network);
+      else for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.separate());
       if (existing !== undefined) await claimBorne(ports, owner, existing.addresses, signal);
       const before = existing === undefined ? known : await heldBy(ports.request, owner);
       const present = distinct([...(existing?.addresses ?? []), ...before]);
       assertRoomForAddresses(
         owner.container,
         owner.interface,
-        [
-          ...present.map(formatCidr),
-          ...longestOf(addressRequests, present, options.defaultSubnet ?? rangeOf(ports, options)),
-        ],
+        [...present.map(formatCidr), ...longestOf(addressRequests, present, network.subnet)],
         joining.extras?.allowed ?? existing?.allowed,
+        network.number,
       );
       const wanted = await addressesFor(ports.request, { owner, before }, addressRequests, signal);
       try {
@@ -201,7 +200,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           netns,
           ...name,
           mtu: joining.mtu ?? options.mtu,
-          network: defaultNetwork,
+          network: network.number,
           ...placeOf(ports.ipam(), addresses, joining.ipv6),
         };
         await ports.prepare(request, signal);
@@ -232,6 +231,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     ports.departed(gone);
     departures++;
     swept = swept.filter((one) => !isOf(one, owner));
+    await ports.networks.prune();
   }
 
   async function remove(owner: AddressOwner): Promise<void> {
@@ -247,32 +247,37 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const addressRequests = addressRequestsOf(request.addresses ?? []);
       const container = await resolveContainer(request.container);
       const { id, netns } = container;
-      const name = request.interface ?? containerInterface;
+      const { network = defaultNetworkName, mtu } = request;
+      const name = request.interface ?? interfaceFor(ports.networks.get(network));
       const extras = { labelled: request.labelled, allowed: request.allowedAddresses };
-      const attachment = await join({ id, netns, interface: name, addressRequests, mtu: request.mtu, extras }, signal);
+      const attachment = await join({ id, netns, interface: name, network, addressRequests, mtu, extras }, signal);
       const warnings = await ports.attached(container, attachment, request.names);
-      return { ...viewOf(attachment), warnings };
+      return { ...viewOf(attachment, ports.networks), warnings };
     },
 
     join,
 
-    async detach(text, interfaceName) {
+    async detach(text, interfaceName, networkName) {
+      const network = networkName === undefined ? undefined : ports.networks.get(networkName);
       const id = await idOf(text, await listAttached(), ports.ipam());
       if (id.startsWith(hostsPrefix)) {
         const reason = `${id} is this host, not a container; weave hide removes its addresses`;
         throw apiError("EXPOSE_REFUSED", reason, { container: id });
       }
       return oneAtATime(id, async () => {
-        const isMeant = (container: string, name: string) =>
-          container === id && (interfaceName === undefined || name === interfaceName);
         // Read in our turn: an attach may have been under way when we were asked.
-        const interfaces = (await listAttached())
-          .filter((one) => isMeant(one.containerId, one.interface))
-          .map((one) => one.interface);
+        const own = (await listAttached()).filter((one) => one.containerId === id);
+        const isOnNetwork = (name: string) => {
+          const found = own.find((one) => one.interface === name);
+          return network === undefined || (found ? found.network === network.number : name === interfaceFor(network));
+        };
+        const isMeant = (container: string, name: string) =>
+          container === id && (interfaceName === undefined || name === interfaceName) && isOnNetwork(name);
+        const interfaces = own.map((one) => one.interface).filter((name) => isMeant(id, name));
         const owned = ports.ipam().allocations.filter(({ owner }) => isMeant(owner.container, owner.interface));
         const names = new Set([...interfaces, ...owned.map(({ owner }) => owner.interface)]);
         for (const name of names) await remove({ container: id, interface: name });
-        if (names.size === 0) throw notAttached(text, interfaceName);
+        if (names.size === 0) throw notAttached(text, interfaceName, networkName);
         const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
         return { id, interface: [...names].join(","), released };
       });
@@ -291,7 +296,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     async list() {
       const attached = await listAttached();
       const gone = ports.ipam().allocations.filter(({ owner }) => !attached.some((one) => isOf(one, owner)));
-      return [...attached.map(viewOf), ...gone.map((one) => viewOfHeld(one, options.mac))];
+      return [
+        ...attached.map((one) => viewOf(one, ports.networks)),
+        ...gone.map((one) => viewOfHeld(one, options.mac, ports.networks)),
+      ];
     },
 
     begin(attached) {
@@ -330,46 +338,6 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     },
   };
   return containers;
-}
-
-/** In a mesh that routes, a container is alone on its segment, and IPv6 is not routed. */
-function placeOf(
-  { mode, range, ipv6Prefix }: IpamStatus,
-  addresses: readonly Cidr[],
-  ipv6: readonly string[] | undefined,
-): Pick<AttachRequest, "addresses" | "ipv6" | "gateway"> {
-  if (mode !== "routed" || range === undefined) return { addresses, ipv6: ipv6 ?? ipv6For(ipv6Prefix, addresses) };
-  const own = addresses.map(({ address }) => ({ address, prefixLength: 32 }));
-  return { addresses: own, ipv6: [], gateway: { address: linkLocalAddress, range } };
-}
-
-function ipv6For(prefix: Uint8Array | undefined, addresses: readonly Cidr[]): readonly string[] {
-  return prefix === undefined ? [] : addresses.map((cidr) => ipv6Of(prefix, cidr));
-}
-
-/** The id that a user's text means: as recorded, its unique beginning, or what the runtimes call it. */
-async function idOf(text: string, attached: readonly Attachment[], ipam: IpamStatus): Promise<string> {
-  const ids = [
-    ...new Set([...attached.map((one) => one.containerId), ...ipam.allocations.map(({ owner }) => owner.container)]),
-  ];
-  if (ids.includes(text)) return text;
-  const beginning = text.length >= 6 ? ids.filter((id) => id.startsWith(text)) : [];
-  if (beginning.length === 1) return beginning[0] as string;
-  const resolved = await resolveContainer(text);
-  if (ids.includes(resolved.id)) return resolved.id;
-  throw notAttached(text, undefined);
-}
-
-function notAttached(text: string, interfaceName: string | undefined): Error {
-  const where = interfaceName === undefined ? "" : ` with an interface ${interfaceName}`;
-  return apiError("CONTAINER_UNKNOWN", `${text} is not attached${where}; weave ps lists what is`, {
-    container: text,
-    interface: interfaceName,
-  });
-}
-
-function rangeOf(ports: AttachPorts, options: AttachOptions): Cidr {
-  return ports.ipam().range ?? options.range;
 }
 
 function isOf(attachment: Attachment, owner: AddressOwner): boolean {

@@ -21,7 +21,7 @@ export async function takeMac(
   const own = attached.find((one) => one.containerId === container && one.interface === name);
   if (own === undefined) throw apiError("CONTAINER_UNKNOWN", `${container} has no interface ${name}`, { container });
   if (own.mac === mac) return;
-  const other = attached.find((one) => one.mac === mac)?.containerId;
+  const other = attached.find((one) => one.mac === mac && one.network === own.network)?.containerId;
   if (other !== undefined) {
     const text = `${container} and ${other} have the same MAC ${mac}: give one of them another`;
     throw apiError("MAC_TAKEN", text, { container, mac });

@@ -3,6 +3,9 @@
  * them: the bridge gets all addresses of these two owners again after a restart, a reboot, or when another program
  * removed them. `host/gateway.ts` describes the translations. Exposed subnets are translated in both directions;
  * subnets of CNI networks with `ipMasq` only towards the outside, so that services see the containers' addresses.
+ *
+ * The owners' interface is the bridge of a network. An exposed address keeps a separate network on this host. A gateway does
+ * not: its address waits for the bridge, and is released when the mesh no longer has the network.
  */
 
 import type { AddressRequest } from "../api/address-notation.ts";
@@ -13,7 +16,7 @@ import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import type { Attachment } from "../host/attachment.ts";
 import { overlayBridge } from "../host/bridge.ts";
-import { allowForwarding } from "../host/firewall.ts";
+import { allowForwarding, separateBridges } from "../host/firewall.ts";
 import {
   addBridgeAddresses,
   ensureTranslation,
@@ -25,14 +28,19 @@ import {
 import { sameAddress } from "../host/inside.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
 import { allAddresses, ipv4Addresses } from "../host/link.ts";
+import { anyBridge, bridgeOf, defaultNetwork, networkOfBridge } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { routesOverlapping } from "../host/route.ts";
 import { oneAtATime } from "../host/turns.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted, type RequestIpam } from "./address-requests.ts";
+import { requestIn } from "./placement.ts";
 
 export interface ExposurePorts {
   readonly request: RequestIpam;
+  readonly networks: Networks;
   ipam(): IpamStatus;
   event(event: EventOutput): void;
   /** The bridge lost addresses, and with the last one all its routes. */
@@ -50,22 +58,33 @@ export interface Exposure {
   readonly name: string;
   readonly tasks: readonly Task[];
   /** Gives the host addresses as users write them (`net:default` when none); repeats give the same. */
-  expose(texts: readonly string[], signal?: AbortSignal): Promise<readonly Cidr[]>;
-  /** Takes them away again: those given, or all. */
-  hide(texts: readonly string[]): Promise<readonly Cidr[]>;
+  expose(texts: readonly string[], network?: string, signal?: AbortSignal): Promise<readonly Cidr[]>;
+  /** Takes them away again: those given, or all; without `network` in all networks. */
+  hide(texts: readonly string[], network?: string): Promise<readonly Cidr[]>;
   /** The host's address for containers; `masquerade`: what they send beyond the mesh bears the host's address. */
-  gateway(requested: AddressRequest, masquerade: boolean): Promise<Gateway>;
-  /** All addresses that the host itself has on the mesh, with prefix length. */
+  gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<Gateway>;
+  /** All addresses that the host itself has on the default network, with prefix length. */
   addresses(): Promise<readonly string[]>;
   /** Restores the host's addresses and translations. A failure is reported and left to the next sweep. */
   begin(attached: readonly Attachment[]): Promise<void>;
+  /** Shared values changed, so a network may be gone. */
+  update(): void;
 }
 
-const exposed: AddressOwner = { container: "weave:expose", interface: overlayBridge };
-const gateways: AddressOwner = { container: "weave:gateway", interface: overlayBridge };
+const exposed = "weave:expose";
+const gateways = "weave:gateway";
+const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
+const passFirewalls = (bridge: string) => allowForwarding(bridge === overlayBridge ? bridge : separateBridges);
+const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
 const sweepEveryMs: Millis = 20_000;
 /** A launch may wait long for a ring; the claims wait with it. */
 const claimTimeoutMs: Millis = 3_600_000;
+
+interface Held {
+  readonly owner: AddressOwner;
+  readonly network: number;
+  readonly cidr: Cidr;
+}
 
 export interface ExposureOptions {
   readonly mtu: number;
@@ -84,8 +103,16 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   const inTurn = oneAtATime();
   let translates = false;
 
-  const heldBy = (owner: AddressOwner) =>
-    ports.ipam().allocations.find((one) => one.owner.container === owner.container)?.addresses ?? [];
+  /** The separate networks in which this host has a gateway. */
+  let withGateway = new Set<number>();
+
+  const held = (): readonly Held[] =>
+    ports.ipam().allocations.flatMap(({ owner, addresses }) => {
+      const network = [exposed, gateways].includes(owner.container) ? networkOfBridge(owner.interface) : undefined;
+      return network === undefined ? [] : addresses.map((cidr) => ({ owner, network, cidr }));
+    });
+  const heldIn = (network: number) => held().flatMap((one) => (one.network === network ? [one.cidr] : []));
+  const heldBy = (container: string) => held().filter(({ owner }) => owner.container === container);
 
   async function ipv6For(addresses: readonly Cidr[]): Promise<readonly string[]> {
     const prefix = ports.ipam().ipv6Prefix;
@@ -93,23 +120,30 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     return addresses.map((cidr) => ipv6Of(prefix, cidr));
   }
 
-  const heldByHost = () => [...heldBy(exposed), ...heldBy(gateways)];
-
-  /** Makes bridge and table those of what is held now; true when something was missing. */
-  async function apply(): Promise<boolean> {
-    const held = heldByHost();
-    await setForwarding(held.length > 0);
-    const present = held.length === 0 ? [] : await allAddresses(overlayBridge);
+  /** True when an address was missing. */
+  async function addAddresses(bridge: string, wanted: readonly Cidr[]): Promise<boolean> {
+    const present = await allAddresses(bridge);
     const isMissing = (address: string) => !present.some((one) => sameAddress(one, address));
-    const missing = held.filter((cidr) => isMissing(formatCidr(cidr)));
+    const missing = wanted.filter((cidr) => isMissing(formatCidr(cidr)));
     // Apart: the host may forward IPv6 since a moment ago only.
-    const ipv6 = await ipv6For(held);
+    const ipv6 = await ipv6For(wanted);
     const missingIpv6 = (ipv6.length === 0 ? [] : [linkLocal, ...ipv6]).filter(isMissing);
     const isIncomplete = missing.length + missingIpv6.length > 0;
-    await addBridgeAddresses(overlayBridge, missing, missingIpv6);
+    await addBridgeAddresses(bridge, missing, missingIpv6);
     // Past other people's firewalls; what stands in the way still is the next look's to tell.
-    if (isIncomplete) await allowForwarding(overlayBridge);
-    const entering = distinctSubnets(heldBy(exposed));
+    if (isIncomplete) await passFirewalls(bridge);
+    return isIncomplete;
+  }
+
+  /** Makes bridges and table those of what is held now; true when something was missing. */
+  async function apply(): Promise<boolean> {
+    withGateway = new Set(heldBy(gateways).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
+    const all = held().filter(({ network }) => ports.networks.here().includes(network));
+    await setForwarding(all.length > 0);
+    let isIncomplete = false;
+    for (const network of new Set(all.map((one) => one.network)))
+      if (await addAddresses(bridgeOf(network), heldIn(network))) isIncomplete = true;
+    const entering = distinctSubnets(heldBy(exposed).map(({ cidr }) => cidr));
     const leaving = distinctSubnets([...entering, ...masqueraded.values()]);
     if (leaving.length === 0 && !translates) return isIncomplete;
     translates = leaving.length > 0;
@@ -117,7 +151,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       ipv4: subnet,
       ipv6: (await ipv6For([subnet]))[0],
     });
-    const changed = await ensureTranslation(overlayBridge, {
+    const changed = await ensureTranslation(anyBridge, {
       range: await translated(ports.ipam().range ?? options.range),
       leaving: await Promise.all(leaving.map(translated)),
       entering: await Promise.all(entering.map(translated)),
@@ -137,9 +171,9 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     return address as Cidr;
   }
 
-  async function standing(requested: AddressRequest, masquerade: boolean): Promise<Gateway> {
+  async function standing(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateway> {
     // Many wait for it at once: that one of them gives up ends nothing.
-    const ipv4 = await take(gateways, requested, undefined);
+    const ipv4 = await take(ownerIn(network.number, gateways), requestIn(network, requested), undefined);
     const subnet = subnetOf(ipv4);
     if (masquerade) masqueraded.set(formatCidr(subnet), subnet);
     await inTurn(apply);
@@ -152,22 +186,47 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       if (masquerade !== true) continue;
       for (const subnet of distinctSubnets(addresses)) masqueraded.set(formatCidr(subnet), subnet);
     }
-    const held = new Set(heldByHost().map(formatCidr));
-    // A router that lost its state: containers have these as their gateway.
-    for (const address of await ipv4Addresses(overlayBridge)) {
-      if (held.has(formatCidr(address)) || !cidrContains(ports.ipam().range ?? options.range, address.address))
-        continue;
-      ports.request({ kind: "claim", owner: gateways, address }, claimTimeoutMs).catch((error: Error) =>
-        ports.event(
-          event("warn", "claim-refused", {
-            container: gateways.container,
-            address: formatCidr(address),
-            reason: error.message,
-          }),
-        ),
-      );
-    }
+    for (const network of new Set(heldBy(exposed).map((one) => one.network))) await hold(ports.networks.find(network));
+    for (const network of ports.networks.here()) await claimGateways(network);
     await inTurn(apply);
+  }
+
+  async function hold(network: Network | undefined): Promise<void> {
+    if (network !== undefined) await ports.networks.hold(network.name, holderOf(network));
+  }
+
+  async function releaseIfHidden(network: Network | undefined): Promise<void> {
+    if (network === undefined || heldBy(exposed).some((one) => one.network === network.number)) return;
+    await ports.networks.release(holderOf(network));
+  }
+
+  async function releaseOrphanedGateways(): Promise<void> {
+    for (const network of withGateway) {
+      if (ports.networks.find(network) !== undefined || ports.networks.here().includes(network)) continue;
+      withGateway.delete(network);
+      ready.clear();
+      await ports.request({ kind: "release", owner: ownerIn(network, gateways), address: undefined });
+    }
+  }
+
+  /** For a router that lost its state: containers have the bridge's addresses as their gateway. */
+  async function claimGateways(network: number): Promise<void> {
+    const known = new Set(heldIn(network).map(formatCidr));
+    for (const address of await ipv4Addresses(bridgeOf(network))) {
+      if (known.has(formatCidr(address)) || !cidrContains(ports.ipam().range ?? options.range, address.address))
+        continue;
+      ports
+        .request({ kind: "claim", owner: ownerIn(network, gateways), address }, claimTimeoutMs)
+        .catch((error: Error) =>
+          ports.event(
+            event("warn", "claim-refused", {
+              container: gateways,
+              address: formatCidr(address),
+              reason: error.message,
+            }),
+          ),
+        );
+    }
   }
 
   async function sweep({ interfaces, rules }: KernelChanges): Promise<void> {
@@ -176,45 +235,63 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     if (await inTurn(apply)) ports.event(event("warn", "exposure-restored", {}));
   }
 
+  ports.networks.watch(async () => void (await inTurn(apply)));
+
   return {
     name: "exposure",
     tasks: [{ everyMs: sweepEveryMs, run: sweep }],
 
-    async expose(texts, signal) {
+    update: () => void releaseOrphanedGateways().catch(() => {}),
+
+    async expose(texts, name, signal) {
+      const network = ports.networks.get(name ?? defaultNetworkName);
+      const addressRequests = addressRequestsOf(texts).map((requested) => requestIn(network, requested));
       const taken: Cidr[] = [];
-      for (const requested of addressRequestsOf(texts)) taken.push(await take(exposed, requested, signal));
+      await hold(network);
+      try {
+        for (const requested of addressRequests)
+          taken.push(await take(ownerIn(network.number, exposed), requested, signal));
+      } finally {
+        await releaseIfHidden(network);
+      }
       await inTurn(apply);
       return taken;
     },
 
-    async hide(texts) {
+    async hide(texts, name) {
       const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
-      const { defaultSubnet } = ports.ipam();
+      const only = name === undefined ? undefined : ports.networks.get(name);
+      const { subnet } = only ?? ports.networks.get(defaultNetworkName);
       const isMeant = (cidr: Cidr) =>
         addressRequests === undefined ||
         addressRequests.some((requested) =>
           requested.kind === "exact"
             ? requested.address.address === cidr.address
-            : formatCidr(subnetOf(cidr)) ===
-              formatCidr(requested.kind === "subnet" ? requested.subnet : (defaultSubnet ?? options.range)),
+            : formatCidr(subnetOf(cidr)) === formatCidr(requested.kind === "subnet" ? requested.subnet : subnet),
         );
-      const hidden = heldBy(exposed).filter(isMeant);
-      return inTurn(async () => {
-        const ipv6 = await ipv6For(hidden);
-        await removeBridgeAddresses(overlayBridge, [...hidden.map(formatCidr), ...ipv6]);
-        for (const { address } of hidden) await ports.request({ kind: "release", owner: exposed, address });
-        if (heldByHost().length === 0) await removeBridgeAddresses(overlayBridge, [linkLocal]);
+      const hidden = heldBy(exposed).filter(
+        ({ network, cidr }) => network === (only?.number ?? network) && isMeant(cidr),
+      );
+      await inTurn(async () => {
+        for (const { owner, network, cidr } of hidden) {
+          const isLast = heldIn(network).length === 1;
+          const addresses = [formatCidr(cidr), ...(await ipv6For([cidr])), ...(isLast ? [linkLocal] : [])];
+          if (ports.networks.here().includes(network)) await removeBridgeAddresses(owner.interface, addresses);
+          await ports.request({ kind: "release", owner, address: cidr.address });
+        }
         await apply();
         await ports.hidden();
         // Without an address here the host is no way out any more.
-        if (hidden.length > 0) await allowForwarding(overlayBridge);
-        return hidden;
+        for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
       });
+      for (const { network } of hidden) await releaseIfHidden(ports.networks.find(network));
+      return hidden.map(({ cidr }) => cidr);
     },
 
-    gateway(requested, masquerade) {
-      const key = `${JSON.stringify(requested)} ${masquerade}`;
-      const known = ready.get(key) ?? standing(requested, masquerade);
+    async gateway(requested, masquerade, name) {
+      const network = ports.networks.get(name ?? defaultNetworkName);
+      const key = `${JSON.stringify(requested)} ${masquerade} ${network.number} ${formatCidr(network.subnet)}`;
+      const known = ready.get(key) ?? standing(requested, masquerade, network);
       ready.set(key, known);
       // The next caller tries again.
       known.catch(() => ready.delete(key));
@@ -222,8 +299,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     },
 
     async addresses() {
-      const held = heldByHost();
-      return [...held.map(formatCidr), ...(await ipv6For(held))];
+      const own = heldIn(defaultNetwork);
+      return [...own.map(formatCidr), ...(await ipv6For(own))];
     },
 
     begin: (attached) =>

@@ -7,6 +7,7 @@ import { ipv6Of } from "../base/ipv6.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
 import { carriesIpv6 } from "../host/sysctl.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import { granted, type RequestIpam } from "./address-requests.ts";
 import type { Containers, Joining } from "./attach.ts";
 import type { Exposure } from "./exposure.ts";
@@ -18,6 +19,7 @@ export interface DualAddress {
 }
 
 export interface Overlay {
+  readonly networks: Networks;
   /** Of containers' interfaces when the network names none. */
   readonly mtu: number;
   /** The bridge's. */
@@ -40,7 +42,7 @@ export interface Overlay {
   /** All that hangs on the bridge. */
   attachments(): Promise<readonly Attachment[]>;
   /** An address of the host's own; `masquerade`: what containers send beyond the mesh bears the host's address. */
-  gateway(requested: AddressRequest, masquerade: boolean): Promise<DualAddress>;
+  gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<DualAddress>;
   /** Addresses without an interface. Repeats give the same. */
   allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal): Promise<DualAddress>;
   release(owner: AddressOwner): Promise<void>;
@@ -53,6 +55,7 @@ export interface Overlay {
 export interface OverlayParts {
   readonly containers: Containers;
   readonly exposure: Exposure;
+  readonly networks: Networks;
   readonly request: RequestIpam;
   ipam(): IpamStatus;
   ready(): Promise<ReadyView>;
@@ -69,6 +72,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
   return {
     mtu,
     mac: parts.mac,
+    networks: parts.networks,
     subnet: () => parts.ipam().defaultSubnet ?? parts.subnet,
     range: () => parts.ipam().range ?? parts.range,
     isRouted: () => parts.ipam().mode === "routed",
@@ -78,7 +82,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     unplug: (owner) => containers.unplug(owner),
     releaseIfGone: (owner) => containers.releaseIfGone(owner),
     attachments: () => listAttached(),
-    gateway: (requested, masquerade) => exposure.gateway(requested, masquerade),
+    gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
     async allocate(owner, requested, signal) {
       const [first] = await granted(request, owner, requested, signal);
       const ipv4 = first as Cidr;

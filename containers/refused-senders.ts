@@ -10,6 +10,7 @@ import { isAllowed } from "../host/allowed-address.ts";
 import { containerInterface } from "../host/attach.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
 import { sameAddress } from "../host/inside.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { type RefusedSender, readPortDrops } from "../host/spoof.ts";
 import { isDockers } from "./owners.ts";
@@ -61,10 +62,11 @@ function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
   );
 }
 
-function remedy({ containerId, interface: name, tag }: Attachment, allowed: string): string {
+function remedy({ containerId, interface: name, tag, network }: Attachment, allowed: string): string {
   if (isDockers({ container: containerId })) return "";
   if (tag !== undefined) return `. To allow them, add "allowAddresses": ["${allowed}"] to its network's configuration`;
-  const flag = name === containerInterface ? "" : ` --interface ${name}`;
+  const where = network === defaultNetwork ? "" : " --network NAME";
+  const flag = where + (name === containerInterface ? "" : ` --interface ${name}`);
   return `. To allow them: weave attach --allow-address ${allowed}${flag} ${containerId}`;
 }
 

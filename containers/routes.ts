@@ -5,6 +5,7 @@ import type {
   AttachedView,
   AttachRequest,
   ExposedView,
+  ExposeRequest,
   OwnerRequest,
 } from "../api/containers.ts";
 import { apiError } from "../api/error.ts";
@@ -40,9 +41,10 @@ export function containersHandlers(operations: ContainersOperations): Pick<Handl
   return {
     "GET /v1/containers": () => containers.list(),
     "POST /v1/containers": (request, signal) => attach(operations, request, signal),
-    "DELETE /v1/containers/{container}": (request) => containers.detach(request.container, request.interface),
-    "POST /v1/expose": ({ addresses }, signal) => expose(operations, addresses, signal),
-    "POST /v1/hide": ({ addresses }) => hide(operations, addresses),
+    "DELETE /v1/containers/{container}": (request) =>
+      containers.detach(request.container, request.interface, request.network),
+    "POST /v1/expose": (request, signal) => expose(operations, request, signal),
+    "POST /v1/hide": (request) => hide(operations, request),
     "POST /v1/gateway": (_request, signal) => gateway(operations, signal),
     "GET /v1/addresses/{container}/{interface}": (owner) => lookup(operations, owner),
     "PUT /v1/addresses/{container}/{interface}": (request, signal) => allocate(operations, request, signal),
@@ -71,15 +73,18 @@ function attach(
 
 async function expose(
   { exposure }: ContainersOperations,
-  addresses: readonly string[],
+  { addresses, network }: Parsed<typeof ExposeRequest>,
   signal: AbortSignal,
 ): Promise<ExposedView> {
-  const exposed = await exposure.expose(addresses, signal);
+  const exposed = await exposure.expose(addresses, network, signal);
   return { addresses: exposed.map(formatCidr) };
 }
 
-async function hide({ exposure, names }: ContainersOperations, addresses: readonly string[]): Promise<ExposedView> {
-  const hidden = await exposure.hide(addresses);
+async function hide(
+  { exposure, names }: ContainersOperations,
+  { addresses, network }: Parsed<typeof ExposeRequest>,
+): Promise<ExposedView> {
+  const hidden = await exposure.hide(addresses, network);
   const texts = hidden.map(({ address }) => formatIpv4(address));
   if (texts.length > 0) await names.remove(({ owner }) => owner === hostItself, texts);
   return { addresses: hidden.map(formatCidr) };

@@ -37,9 +37,9 @@ export function besideDocker(containers: Containers): Containers {
   return {
     ...containers,
     list,
-    async detach(text, interfaceName) {
+    async detach(text, interfaceName, network) {
       try {
-        return await containers.detach(text, interfaceName);
+        return await containers.detach(text, interfaceName, network);
       } catch (error) {
         if ((error as WeaveError).code !== "CONTAINER_UNKNOWN") throw error;
         const container = await resolveContainer(text).catch(() => undefined);

@@ -152,7 +152,10 @@ export async function reconcileAttachments(hostNetns?: string): Promise<readonly
   for (const name of halfMade) await deleteLink(name, hostNetns);
   for (const one of complete.filter(({ hostInterface }) => loose.includes(hostInterface))) {
     const options = { isolated: false, learning: hasOtherMacs(one) };
-    await addBridgePort(bridgeOf(one.network), one.hostInterface, options, hostNetns);
+    const bridge = bridgeOf(one.network);
+    // The caller creates a missing bridge and calls again.
+    if ((await showLink(bridge, hostNetns)) !== undefined)
+      await addBridgePort(bridge, one.hostInterface, options, hostNetns);
   }
   await switchOffIpv6(
     complete.map(({ hostInterface }) => hostInterface),

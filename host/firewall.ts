@@ -8,10 +8,14 @@
 import { existsSync } from "node:fs";
 import { ipv4Addresses } from "./link.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
+import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devices.ts";
 import { type ListedChain, listChains } from "./nftables/listing.ts";
 import { hooks } from "./nftables/transaction.ts";
 import { run } from "./run.ts";
 import { readSysctl } from "./sysctl.ts";
+
+/** As `bridge`: those of all separate networks, as iptables and firewalld write it. network-isolation.ts keeps them apart. */
+export const separateBridges = `${separateBridgePrefix}+`;
 
 export interface ForwardingState {
   /** What was told to let our traffic pass. */
@@ -27,7 +31,7 @@ export interface ForwardingState {
  */
 export async function allowForwarding(bridge: string, netns?: string, isRouted = false): Promise<ForwardingState> {
   const allowedIn: ("docker" | "docker-ipv6" | "firewalld")[] = [];
-  const isGateway = !isRouted && (await ipv4Addresses(bridge, netns)).length > 0;
+  const isGateway = !isRouted && (await hasAddress(bridge, netns));
   const last = isGateway ? gatewayRulesFor(bridge) : [];
   const first = isRouted ? routedRulesFor(bridge) : [ruleFor(bridge)];
   if (await allowInDocker("iptables", bridge, { first, last }, netns)) allowedIn.push("docker");
@@ -53,6 +57,12 @@ export async function withdrawForwarding(bridge: string, netns?: string): Promis
   if (netns !== undefined || !(await firewalldIsOurs())) return;
   for (const where of firewalldsMemories)
     await run("firewall-cmd", [...where, ...trustedZone, `--remove-interface=${bridge}`], { acceptStatus: anyStatus });
+}
+
+async function hasAddress(bridge: string, netns: string | undefined): Promise<boolean> {
+  const names = bridge === separateBridges ? (await separateNetworks(netns)).map(bridgeOf) : [bridge];
+  for (const name of names) if ((await ipv4Addresses(name, netns).catch(() => [])).length > 0) return true;
+  return false;
 }
 
 const trustedZone = ["--zone=trusted"];

@@ -15,6 +15,9 @@ export const networksPerHostMax = 64;
 
 export const separateBridgePrefix = "weavenet";
 
+/** For rules on IP packets: matches the bridges of all networks. Their ports `weave-*` have no IP stack. */
+export const anyBridge = `${overlayBridge}*`;
+
 const hex = (network: number) => network.toString(16).padStart(4, "0");
 
 export function bridgeOf(network: number): string {

@@ -4,7 +4,7 @@
  * bridge or is its own.
  */
 import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
-import { overlayBridge } from "./bridge.ts";
+import { networkOfBridge } from "./network-devices.ts";
 import { run } from "./run.ts";
 import { overlayTap } from "./tap.ts";
 
@@ -28,8 +28,8 @@ export async function routesOverlapping(range: Cidr, netns?: string): Promise<re
   return [...taken, ...alone].map(({ to, device }) => ({ destination: formatCidr(to), device }));
 }
 
-/** The second has an address in a mesh that routes. */
-const ours = [overlayBridge, overlayTap];
+/** The TAP device has an address in a mesh that routes. */
+const isOurs = (device: string) => device === overlayTap || networkOfBridge(device) !== undefined;
 
 interface Route {
   readonly to: Cidr;
@@ -41,6 +41,6 @@ async function routesIn(which: readonly string[], netns: string | undefined): Pr
   const rows = JSON.parse(stdout.trim() || "[]") as { dst?: string; dev?: string }[];
   return rows.flatMap(({ dst = "default", dev: device = "none" }) => {
     const to = parseAddressWithPrefix(dst.includes("/") ? dst : `${dst}/32`);
-    return to === undefined || to.prefixLength === 0 || ours.includes(device) ? [] : [{ to, device }];
+    return to === undefined || to.prefixLength === 0 || isOurs(device) ? [] : [{ to, device }];
   });
 }

@@ -8,6 +8,7 @@
  */
 import { namePrefix } from "./attachment.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
+import { anyBridge } from "./network-devices.ts";
 import {
   accept,
   add,
@@ -193,7 +194,7 @@ const portRules: readonly Rule[] = [
   [fromPort, drop],
   [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
   // The kernel takes them where `route_localnet` is set, as kube-proxy does (CVE-2020-8558).
-  [match("iifname", "==", overlayBridge), match("ip daddr", "==", { from: "127.0.0.0", to: "127.255.255.255" }), drop],
+  [match("iifname", "==", anyBridge), match("ip daddr", "==", { from: "127.0.0.0", to: "127.255.255.255" }), drop],
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];

@@ -10,7 +10,7 @@ import { givable, holderText, inUse, type Refusal, refusal, wrongAddress, wrongS
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { AddressOwner, IpamReply, IpamRequest } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
-import { contains, type Range, rangeOf, sizeOf, within } from "./range.ts";
+import { alignedBlocks, contains, joined, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 import type { Donor, SearchOutcome, SpaceRequests } from "./space-request.ts";
@@ -20,6 +20,10 @@ const pendingMax = 4_096;
 /** Peers that an error names. */
 const namedMax = 4;
 
+/** Each comparison reads all addresses in use. */
+const blocksComparedMax = 16;
+
+type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
 
 const wayBack = "reconnect the host, or remove it with weave eject (in a mesh without admins: weave rmpeer)";
@@ -116,7 +120,7 @@ export class Allocator {
       case "prime":
         return this.#replica.ring ? { ok: true, done: true } : undefined;
       case "allocate":
-        return moment.left ? hasLeft : this.#allocate(moment, body.owner, body.subnet);
+        return moment.left ? hasLeft : this.#allocate(moment, body);
       case "claim":
         return moment.left ? hasLeft : this.#claim(moment, body.owner, body.address);
     }
@@ -132,7 +136,7 @@ export class Allocator {
     return { ok: true, addresses: held };
   }
 
-  #allocate(moment: Moment, owner: AddressOwner, asked: Cidr | undefined): IpamReply | undefined {
+  #allocate(moment: Moment, { owner, subnet: asked, avoid = [] }: AllocateRequest): IpamReply | undefined {
     const range = this.#replica.ring?.genesis.cidr;
     if (!range) return undefined;
     const subnet = asked ?? this.#options.defaultSubnet ?? range;
@@ -145,9 +149,21 @@ export class Allocator {
     const held = this.#assigned.of(owner).find(isOfSubnet);
     if (held) this.#assigned.told(held.address);
     if (held) return { ok: true, addresses: [held] };
-    const address = this.#assigned.pick(this.#ownedWithin(givable(subnet)), moment.now);
-    if (address === undefined) return this.#failure(this.#search(moment, subnet), subnet);
-    this.#spaceRequests.end(subnet);
+    const preferred = preferredIn(subnet, avoid);
+    const pick = (windows: readonly Range[]) =>
+      this.#assigned.pick(
+        windows.flatMap((window) => within(this.#ownedWithin(window), givable(subnet))),
+        moment.now,
+      );
+    let address = pick(preferred ?? [rangeOf(subnet)]);
+    if (address === undefined) {
+      const wanted = (preferred && this.#emptiestBlock(preferred, moment.present)) ?? subnet;
+      const outcome = preferred && wanted === subnet ? undefined : this.#search(moment, wanted);
+      if (outcome?.kind === "searching") return undefined;
+      address = preferred && pick([rangeOf(subnet)]);
+      if (address === undefined) return this.#failure(outcome ?? this.#search(moment, subnet), subnet);
+    }
+    for (const searched of [subnet, ...largestBlocks(preferred ?? [])]) this.#spaceRequests.end(searched);
     const given = { address, prefixLength: subnet.prefixLength };
     this.#assigned.allocate(owner, given);
     return { ok: true, addresses: [given] };
@@ -259,6 +275,15 @@ export class Allocator {
     return donors;
   }
 
+  /** The block in which reachable peers have the most free addresses; undefined: they have none. */
+  #emptiestBlock(ranges: readonly Range[], present: ReadonlySet<PeerKey>): Cidr | undefined {
+    const freeIn = (block: Cidr) =>
+      this.#donors(block, present).reduce((sum, donor) => sum + (donor.present ? donor.free : 0), 0);
+    const blocks = largestBlocks(ranges).map((block) => ({ block, free: freeIn(block) }));
+    // The first and the last address of the subnet are never given.
+    return blocks.toSorted((a, b) => b.free - a.free).find(({ free }) => free > 2)?.block;
+  }
+
   /** Searches for an address that a container of ours has and another host owns. */
   reclaim(moment: Moment, address: Ipv4): SearchOutcome {
     return this.#search(moment, { address, prefixLength: 32 });
@@ -267,6 +292,19 @@ export class Allocator {
   #ownedWithin(window: Range): readonly Range[] {
     return within(this.#replica.owned(), window);
   }
+}
+
+/** What is left of `subnet` without the smaller subnets in `avoid`; undefined: none of them lies in it. */
+function preferredIn(subnet: Cidr, avoid: readonly Cidr[]): readonly Range[] | undefined {
+  const whole = rangeOf(subnet);
+  const holes = avoid.filter((one) => one.prefixLength > subnet.prefixLength && contains(whole, one.address));
+  return holes.length === 0 ? undefined : without(whole, joined(holes.map(rangeOf)));
+}
+
+/** A space request names one block, of at least four addresses. */
+function largestBlocks(ranges: readonly Range[]): readonly Cidr[] {
+  const blocks = ranges.flatMap(alignedBlocks).filter(({ prefixLength }) => prefixLength <= 30);
+  return blocks.toSorted((a, b) => a.prefixLength - b.prefixLength).slice(0, blocksComparedMax);
 }
 
 /** How many addresses each peer has given to its containers in `window`, as far as the records tell. */

@@ -3,7 +3,7 @@
  * has the address. Also which hosts are asked meanwhile.
  */
 import { describe, expect, it } from "vitest";
-import { type Cidr, formatIpv4, parseCidr } from "../base/address.ts";
+import { type Cidr, cidrContains, formatIpv4, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
@@ -48,6 +48,31 @@ function fill(world: World, node: number): { readonly reply: IpamReply; readonly
 }
 
 const refusedWith = ({ reply }: { readonly reply: IpamReply }) => (reply.ok ? "ok" : `${reply.code} ${reply.message}`);
+
+describe("subnets to avoid", () => {
+  const takeAll = (world: World, avoid: readonly Cidr[]) => {
+    const taken: number[] = [];
+    for (;;) {
+      const { reply } = ask(world, 0, { kind: "allocate", owner: eth0(`c${taken.length}`), subnet: undefined, avoid });
+      if (!("addresses" in reply)) return { taken, code: refusedWith({ reply }) };
+      taken.push((reply.addresses[0] as Cidr).address);
+    }
+  };
+
+  it("are used last, also by a host that owns nothing else", { timeout: 60_000 }, () => {
+    const world = meshOf(2);
+    const own = { address: world.node(0).ipam!.status().owned[0]!.start, prefixLength: 25 };
+    const { taken, code } = takeAll(world, [own]);
+    // The last few addresses of another host are not worth a search.
+    expect(taken.findIndex((address) => cidrContains(own, address))).toBeGreaterThan(120);
+    expect([taken.length, code]).toEqual([254, expect.stringMatching(/^IPAM_NO_SPACE/)]);
+  });
+
+  it("take no address away, even if they cover the range", { timeout: 60_000 }, () => {
+    const halves = ["10.9.0.0/25", "10.9.0.128/25"].map((text) => parseCidr(text) as Cidr);
+    expect(takeAll(meshOf(2), halves).taken).toHaveLength(254);
+  });
+});
 
 describe("no address is left", () => {
   it("is reported within a second when all present hosts refused, also while all released addresses rest", {

@@ -83,7 +83,13 @@ export interface AddressOwner {
 }
 
 export type IpamRequest =
-  | { readonly kind: "allocate"; readonly owner: AddressOwner; readonly subnet: Cidr | undefined }
+  | {
+      readonly kind: "allocate";
+      readonly owner: AddressOwner;
+      readonly subnet: Cidr | undefined;
+      /** Parts of `subnet` whose addresses are given only if there are no others: the subnets of separate networks. */
+      readonly avoid?: readonly Cidr[];
+    }
   | { readonly kind: "claim"; readonly owner: AddressOwner; readonly address: Cidr }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
   /** One address, or all of the owner's. */
@@ -202,6 +208,8 @@ export interface IpamStatus {
   readonly ownerOf: (address: Ipv4) => PeerKey | undefined;
   /** The whole range in order; empty without a ring. */
   readonly parts: () => readonly RingPart[];
+  /** Given out by all hosts, as far as their records tell. O(addresses). */
+  readonly usedAddresses: () => readonly Ipv4[];
   /** What peers are or were called, also those that are gone. */
   readonly remembered: ReadonlyMap<PeerKey, { readonly name: PeerName; readonly nickname: string }>;
   readonly explainAddress: (address: Ipv4) => AddressExplanation;

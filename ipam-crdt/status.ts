@@ -61,6 +61,7 @@ export function statusOf({
     addressOwners: replica.ring?.addressOwners,
     ownerOf: (address) => ownerOf(replica, address),
     parts: () => ringParts(replica),
+    usedAddresses: () => [...(replica.ring?.usages() ?? [])].flatMap(([, { blocks }]) => blocks.flatMap(usedIn)),
     get remembered() {
       return nicknames.remembered();
     },

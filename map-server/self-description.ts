@@ -11,7 +11,7 @@ import {
   type Description,
   eventsMax,
 } from "../gossip/survey/description.ts";
-import { overlayBridge } from "../host/bridge.ts";
+import { networkOfBridge } from "../host/network-devices.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
 
@@ -133,7 +133,9 @@ function weightOf({ path, bytesInPerSecond, bytesOutPerSecond }: MapPathView): n
 
 /** With an interface, and without the host itself; one that has several is one. */
 function containersOf(containers: readonly ContainerView[]): readonly DescribedContainer[] {
-  const here = containers.filter(({ hostInterface }) => hostInterface !== null && hostInterface !== overlayBridge);
+  const here = containers.filter(
+    ({ hostInterface }) => hostInterface !== null && networkOfBridge(hostInterface) === undefined,
+  );
   return [...Map.groupBy(here, ({ id }) => id)].map(([id, interfaces]) => ({
     id,
     name: interfaces.find(({ name }) => name !== undefined)?.name ?? null,

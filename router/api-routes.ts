@@ -13,6 +13,8 @@ import { type ContainersOperations, containersHandlers, ringTimeoutMs } from "..
 import { namesHandlers } from "../dns/routes.ts";
 import { answerDockersCall } from "../docker/docker.ts";
 import { type MembersOperations, membersHandlers } from "../members/routes.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { networksHandlers } from "../networks/routes.ts";
 import { answerNetavark } from "../podman/answer.ts";
 import { type PolicyOperations, policyHandlers } from "../policy/routes.ts";
 import { checkTarget, type LogLevel } from "./config/config.ts";
@@ -41,6 +43,7 @@ export interface Operations extends Omit<ContainersOperations, "request" | "over
   version(): VersionView;
   ring(): AnswerOf<"GET /v1/ring">;
   readonly request: Drive<unknown>["request"];
+  readonly networks: Networks;
   readonly members: MembersOperations;
   readonly policy: PolicyOperations;
   /** What the CNI plugins see of the router. */
@@ -93,6 +96,7 @@ export function apiHandlers(operations: Operations): Handlers {
     "GET /v1/ipam/explain": ({ about }) => operations.explain(about),
 
     ...containersHandlers(operations),
+    ...networksHandlers(operations.networks),
     ...membersHandlers(operations.members),
     ...namesHandlers(operations),
     ...policyHandlers(operations.policy),

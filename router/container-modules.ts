@@ -13,6 +13,7 @@ import { HostNames } from "../dns/host-names.ts";
 import { HostDocker } from "../docker/host-docker.ts";
 import { HostFlows } from "../flows/host-flows.ts";
 import { DnsAddress } from "../host/dns-address.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import { HostPolicy } from "../policy/host-policy.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
@@ -33,11 +34,12 @@ interface ContainerModuleParts {
   readonly now: () => number;
   readonly report: (event: EventOutput) => void;
   readonly request: ReturnType<typeof requestUnlessRefused>;
+  readonly networks: Networks;
   readonly kernelPath: KernelPath;
 }
 
 export function containerModules(parts: ContainerModuleParts) {
-  const { config, paths, core, store, key, name, mtu, now, report, request, kernelPath } = parts;
+  const { config, paths, core, store, key, name, mtu, now, report, request, networks, kernelPath } = parts;
   const ipam = () => core.ipamStatus();
   const share = (name: string, value: Uint8Array | undefined) => request({ kind: "share", name, value });
   const policy = new HostPolicy(
@@ -82,6 +84,7 @@ export function containerModules(parts: ContainerModuleParts) {
   const containers = containersOf(
     {
       request,
+      networks,
       ipam,
       now,
       event: report,
@@ -93,10 +96,10 @@ export function containerModules(parts: ContainerModuleParts) {
       attached: (container, attachment, wanted) => names.greet(container, attachment, wanted),
       departed: (container) => policy.dismiss(container),
     },
-    { mtu, mac: name, range: config.range, defaultSubnet: config.defaultSubnet },
+    { mtu, mac: name },
   );
   const exposure = exposureOf(
-    { request, ipam, event: report, hidden: () => dnsAddress.restore() },
+    { request, networks, ipam, event: report, hidden: () => dnsAddress.restore() },
     { mtu, mac: name, range: config.range },
   );
   const flows = new HostFlows(config.countFlows, (reason) => report(event("warn", "flows-not-counted", { reason })));

@@ -34,6 +34,7 @@ import {
 } from "../host/underlay-devices.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import { Times } from "../metrics/times.ts";
+import type { HostNetworks } from "../networks/host-networks.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
@@ -53,6 +54,7 @@ import { NetworkPorts } from "./network-ports.ts";
 import { operationsOf } from "./operations.ts";
 import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
 import { requestUnlessRefused } from "./refused-allocations.ts";
+import { avoidingSubnets, networksOf } from "./separate-networks.ts";
 import { Servers } from "./servers.ts";
 import { validateValue } from "./shared-value-validation.ts";
 import { type Ends, endsOf } from "./shutdown.ts";
@@ -134,7 +136,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     },
     crash: (error, lastInputs) => parts.crash(error, lastInputs),
   });
-  const request = requestUnlessRefused(driver);
+  const request = avoidingSubnets(requestUnlessRefused(driver), () => networks.separate());
   const ipam = () => core.ipamStatus();
   const addresses = watchKernel();
   const transport = new TcpTransport(
@@ -189,6 +191,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     warnings: network.warnings,
     log,
     isRouted: () => kernelPath.isRouted,
+    hasSeparateNetworks: () => ports.present().length > 0,
     foreignControlPorts() {
       const topology = core.topology();
       // The rules close this host's own port at every address.
@@ -204,6 +207,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       report(event("warn", "fast-path-not-mended", { reason: (error as Error).message }));
     }
   });
+  const networks: HostNetworks = networksOf({ config, core, key, request, devices: ports, report });
+  networks.watch(() => hostNetwork.allowForwarding());
   const { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders } = containerModules({
     config,
     paths,
@@ -215,6 +220,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     now,
     report,
     request,
+    networks,
     kernelPath,
   });
 
@@ -233,6 +239,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       },
       tasks: [{ everyMs: tellTimeEveryMs, run: async () => tellTime() }],
     },
+    networks,
     // In force before a container is attached. Those that are here have had their rules all along.
     policy,
     flows,
@@ -280,6 +287,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     config,
     mtu,
     drive: driver,
+    request,
+    networks,
     ipam,
     now,
     containers,

@@ -30,11 +30,12 @@ import {
   guardFastPath,
   removeFastPath,
 } from "../host/fast-path.ts";
-import { allowForwarding, withdrawForwarding } from "../host/firewall.ts";
+import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
 import { endCountingFlows } from "../host/flows.ts";
 import { removeTranslation } from "../host/gateway.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
+import { isolateNetworks } from "../host/network-isolation.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings, removeRouted } from "../host/routed.ts";
 import { removeSpoofTable } from "../host/spoof.ts";
@@ -120,6 +121,7 @@ interface HostNetworkParts {
   readonly warnings: readonly string[];
   readonly log: RouterLog;
   isRouted(): boolean;
+  hasSeparateNetworks(): boolean;
   /** Addresses and ports at which other hosts listen for control connections, if not at this host's port. */
   foreignControlPorts(): readonly Endpoint[];
 }
@@ -179,6 +181,7 @@ export class HostNetwork {
   allowForwarding(): Promise<void> {
     return this.#inTurn(async () => {
       const before = this.#warnings;
+      if (this.#parts.hasSeparateNetworks()) await allowForwarding(separateBridges);
       this.#warnings = await forwardingWarnings(this.#parts.isRouted());
       for (const warning of this.#warnings) if (!before.includes(warning)) this.#parts.log.logger.warn(warning);
     });
@@ -215,7 +218,7 @@ async function forwardingWarnings(isRouted: boolean): Promise<readonly string[]>
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
 export async function takeDownNetwork(): Promise<void> {
   await removeAttachments();
-  await withdrawForwarding(overlayBridge);
+  for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeFastPath();
   await removeRouted();
   await removeDnsAddress();
@@ -223,6 +226,7 @@ export async function takeDownNetwork(): Promise<void> {
   for (const network of await separateNetworks()) await removeSeparateDevices(network);
   await removeTap(overlayTap);
   await removeBridge(overlayBridge);
+  await isolateNetworks([]);
   await removeTranslation();
   await removeSpoofTable();
   await endCountingFlows();

@@ -18,6 +18,7 @@ import { overlayBridge } from "../host/bridge.ts";
 import type { FastPathCounters } from "../host/fast-path-entries.ts";
 import { readPortDrops } from "../host/spoof.ts";
 import { MeshMap } from "../map-server/mesh-map.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
 import { explainView } from "../status/explain-view.ts";
 import { endsKnown } from "../status/flow-ends.ts";
@@ -31,7 +32,6 @@ import type { Operations } from "./api-routes.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { Drive } from "./drive.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
-import { requestUnlessRefused } from "./refused-allocations.ts";
 import type { Ends } from "./shutdown.ts";
 
 const portDropsFreshMs = 1_000;
@@ -45,6 +45,9 @@ export interface OperationsParts {
   ipam(): RouterStatus["ipam"];
   readonly containers: Containers;
   readonly exposure: Exposure;
+  readonly networks: Networks;
+  /** As `drive.request`, and allocations avoid the subnets of separate networks. */
+  readonly request: Drive<RouterStatus>["request"];
   readonly policy: HostPolicy;
   readonly names: HostNames;
   readonly flows: HostFlows;
@@ -155,7 +158,8 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       const shown = statusView(drive.status(), noShellFacts).ipam;
       return { state: shown.state, range: shown.range, meshId: shown.meshId };
     },
-    request: requestUnlessRefused(drive),
+    request: parts.request,
+    networks: parts.networks,
     containers,
     exposure: parts.exposure,
     policy: parts.policy,
@@ -182,7 +186,8 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       ...overlayOfRouter({
         containers,
         exposure: parts.exposure,
-        request: drive.request.bind(drive),
+        networks: parts.networks,
+        request: parts.request,
         ipam: () => parts.ipam(),
         ready,
         mtu: parts.mtu,

@@ -77,9 +77,13 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   host: { job: "everything that changes the host's network", imports: ["base"] },
   api: { job: "the HTTP API, and files and options that router and commands share", imports: ["base"] },
+  networks: {
+    job: "separate networks: which ones the mesh has, and which ones this host uses",
+    imports: ["base", "host", "api", "gossip", "ipam-crdt"],
+  },
   containers: {
     job: "attach, detach, adopt, expose: what the API, CNI and Docker have in common",
-    imports: ["base", "host", "api", "ipam-crdt", "dns"],
+    imports: ["base", "host", "api", "ipam-crdt", "dns", "networks"],
   },
   cni: {
     job: "the CNI plugins: their executable, and the router's answers to it",
@@ -161,6 +165,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "datapath/kernel",
       "host",
       "api",
+      "networks",
       "containers",
       "cni",
       "docker",

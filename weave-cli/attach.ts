@@ -4,11 +4,13 @@ import { WeaveClient } from "../api/client.ts";
 import { WeaveError } from "../base/error.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
+import { clientFor } from "./network.ts";
 import { note, print } from "./output.ts";
 
 export interface AttachOptions {
   readonly json?: boolean;
-  readonly interface: string;
+  readonly network?: string;
+  readonly interface?: string;
   readonly allowAddress?: readonly string[];
   /** `app=web`. */
   readonly label?: readonly string[];
@@ -24,9 +26,11 @@ export async function attach(words: readonly string[], options: AttachOptions): 
   const names = options.withoutDns === true ? [] : options.name === undefined ? undefined : [options.name];
   const name = container.split("/").at(-1) ?? container;
   const labelled = label && { namespace, name, labels: Object.fromEntries(label.map(splitLabel)) };
-  const attaching = new WeaveClient().call("POST /v1/containers", {
+  const client = await clientFor(options.network);
+  const attaching = client.call("POST /v1/containers", {
     container,
     addresses,
+    network: options.network,
     interface: options.interface,
     ...(options.allowAddress && { allowedAddresses: options.allowAddress }),
     labelled,
@@ -84,10 +88,11 @@ export function splitWords(words: readonly string[]): {
 
 export async function detach(
   container: string,
-  options: { readonly json?: boolean; readonly interface?: string },
+  options: { readonly json?: boolean; readonly interface?: string; readonly network?: string },
 ): Promise<void> {
-  const detached = await new WeaveClient().call("DELETE /v1/containers/{container}", {
+  const detached = await (await clientFor(options.network)).call("DELETE /v1/containers/{container}", {
     container,
+    network: options.network,
     interface: options.interface,
   });
   print({ json: options.json ?? false }, detached, (view) =>

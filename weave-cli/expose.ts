@@ -1,24 +1,30 @@
 /** `weave expose [ADDRESS...]` and `weave hide [ADDRESS...]`: the host itself on the mesh. */
-import { WeaveClient } from "../api/client.ts";
 import type { ExposedView } from "../api/containers.ts";
 import { explainingWait } from "./address-wait.ts";
+import { clientFor } from "./network.ts";
 import { print } from "./output.ts";
+
+interface Options {
+  readonly json?: boolean;
+  readonly network?: string;
+}
 
 /** Prints the host's addresses, one a line, without prefix length. */
 export async function expose(
   addresses: readonly string[],
-  { json = false, name }: { readonly json?: boolean; readonly name?: string },
+  { json = false, name, network }: Options & { readonly name?: string },
 ): Promise<void> {
-  const client = new WeaveClient();
-  const exposed = await explainingWait(client.call("POST /v1/expose", { addresses }), json);
+  const client = await clientFor(network);
+  const exposed = await explainingWait(client.call("POST /v1/expose", { addresses, network }), json);
   if (name !== undefined)
     await client.call("POST /v1/names", { container: "weave:expose", name, addresses: exposed.addresses });
   print({ json }, exposed, addressesText);
 }
 
 /** Prints the removed addresses. */
-export async function hide(addresses: readonly string[], options: { readonly json?: boolean }): Promise<void> {
-  print({ json: options.json ?? false }, await new WeaveClient().call("POST /v1/hide", { addresses }), addressesText);
+export async function hide(addresses: readonly string[], { json = false, network }: Options): Promise<void> {
+  const client = await clientFor(network);
+  print({ json }, await client.call("POST /v1/hide", { addresses, network }), addressesText);
 }
 
 function addressesText({ addresses }: ExposedView): string {

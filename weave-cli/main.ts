@@ -8,6 +8,7 @@ import { addDiagnosisCommands } from "./commands/diagnosis.ts";
 import { addDnsCommands } from "./commands/dns.ts";
 import { addInstallationCommands } from "./commands/installation.ts";
 import { addMeshCommands } from "./commands/mesh.ts";
+import { addNetworkCommands } from "./commands/networks.ts";
 import { addPolicyCommands } from "./commands/policy.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
 import { reportError } from "./output.ts";
@@ -34,6 +35,7 @@ const program = new Command("weave")
 
 addMeshCommands(program);
 addContainerCommands(program);
+addNetworkCommands(program);
 addDnsCommands(program);
 addPolicyCommands(program);
 addDiagnosisCommands(program);

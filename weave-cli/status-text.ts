@@ -340,10 +340,12 @@ export function datapathText(datapath: DatapathView): string {
 
 export function containersText(containers: readonly ContainerView[]): string {
   const isNamed = containers.some(({ name }) => name !== undefined);
+  const hasNetworks = containers.some(({ network }) => network !== undefined);
   return table(
     containers.map((one) => [
       one.id.length === 64 ? one.id.slice(0, 12) : one.id,
       ...(isNamed ? [one.name ?? ""] : []),
+      ...(hasNetworks ? [one.network ?? "weave"] : []),
       one.interface,
       one.mac ?? "(no interface here)",
       [...one.addresses, ...one.ipv6].join(" "),

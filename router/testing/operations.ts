@@ -148,6 +148,21 @@ const attachment: Attachment = {
   addresses: [address],
   ipv6: [],
 };
+const network = { name: "db", number: 1, subnet: range };
+const networks: Operations["networks"] = {
+  find: () => network,
+  get: (name) => (name === "weave" ? { ...network, name, number: 0 } : network),
+  separate: () => [],
+  list: () => [{ ...network, subnet: "10.32.0.0/12", hosts: ["h1"], warnings: [] }],
+  create: async () => network,
+  remove: async () => {},
+  hold: async () => network,
+  release: async () => {},
+  during: (_name, attach) => attach(network),
+  prune: async () => {},
+  here: () => [0],
+  watch: () => {},
+};
 const end = { address: "10.32.0.1", pod: null, here: false, isolatedBy: ["n/p"] };
 const passes = { egressRule: null, ingressRule: "n/p ingress 1" };
 /** Who follows events. */
@@ -266,7 +281,9 @@ export const operations: Operations = {
     hide: async () => [address],
     addresses: async () => [],
   },
+  networks,
   overlay: {
+    networks,
     mtu: 1376,
     mac: "02:00:00:00:00:01",
     subnet: () => range,

@@ -8,7 +8,7 @@ interface Json {
 }
 
 const addressHelp =
-  "ADDRESS is 10.2.1.3/24 (exactly this address), net:10.2.1.0/24 (a free address in this subnet) or net:default (a free address in the default subnet). Without ADDRESS it is net:default.";
+  "ADDRESS is 10.2.1.3/24 (exactly this address), net:10.2.1.0/24 (a free address in this subnet) or net:default (a free address in the network's subnet). Without ADDRESS it is net:default.";
 
 export function addContainerCommands(program: Command): void {
   program.commandsGroup("Containers:");
@@ -19,12 +19,14 @@ export function addContainerCommands(program: Command): void {
     examples: [
       ["attach web", ""],
       ["attach 10.2.1.3/24 net:default web", "two addresses"],
+      ["attach --network db postgres", "see weave network"],
       ["attach /run/netns/blue", "a network namespace"],
       ["attach --label app=web --namespace shop web", "for weave policy"],
     ],
   })
     .usage("[options] [ADDRESS...] CONTAINER")
-    .option("--interface <NAME>", "name of the interface inside the container", "ethwe")
+    .option("--network <NAME>", "the network; attach again for a further one (default: weave)")
+    .option("--interface <NAME>", "name of the interface inside the container (default: ethwe, or ethweXXXX)")
     .option(
       "--allow-address <CIDR>",
       "further source address, network or MAC that the container may use; repeatable",
@@ -50,7 +52,8 @@ export function addContainerCommands(program: Command): void {
     ],
   })
     .option("--interface <NAME>", "only this interface")
-    .action(async (container: string, options: Json & { interface?: string }) =>
+    .option("--network <NAME>", "only from this network")
+    .action(async (container: string, options: Json & { interface?: string; network?: string }) =>
       (await import("../attach.ts")).detach(container, options),
     );
 
@@ -66,7 +69,7 @@ export function addContainerCommands(program: Command): void {
   command(program, {
     usage: "expose [addresses...]",
     summary: "Give this host an address on the mesh",
-    details: `The host and all containers of the mesh can then reach each other. ${addressHelp}`,
+    details: `The host and all containers of the network can then reach each other. ${addressHelp}`,
     examples: [
       ["expose", ""],
       ["expose net:10.2.1.0/24", "one address of this subnet"],
@@ -74,7 +77,8 @@ export function addContainerCommands(program: Command): void {
     ],
   })
     .option("--name <NAME>", "DNS name of this host on the mesh")
-    .action(async (addresses: string[], options: Json & { name?: string }) =>
+    .option("--network <NAME>", "the network (default: weave)")
+    .action(async (addresses: string[], options: Json & { name?: string; network?: string }) =>
       (await import("../expose.ts")).expose(addresses, options),
     );
 
@@ -83,5 +87,9 @@ export function addContainerCommands(program: Command): void {
     summary: "Remove this host's addresses from the mesh",
     details: "Without ADDRESSES, removes all addresses that weave expose added.",
     examples: [["hide", ""]],
-  }).action(async (addresses: string[], options: Json) => (await import("../expose.ts")).hide(addresses, options));
+  })
+    .option("--network <NAME>", "only from this network")
+    .action(async (addresses: string[], options: Json & { network?: string }) =>
+      (await import("../expose.ts")).hide(addresses, options),
+    );
 }

@@ -1,0 +1,36 @@
+/** Networks in the API. */
+import * as v from "valibot";
+import { about, integer, type Json, subnet, word } from "./schema.ts";
+
+const NetworkRequest = v.object({ name: word });
+
+const CreateNetworkRequest = v.object({
+  name: about(word, "Up to 128 letters, digits and `_.-`."),
+  subnet: v.optional(about(subnet, "A part of the mesh's range. Absent: a free one.")),
+});
+
+export type NetworkView = Json<typeof NetworkView>;
+export const NetworkView = v.object({
+  name: v.string(),
+  number: about(integer, "Travels in each frame; 0 for the default network `weave`."),
+  subnet: v.string(),
+  hosts: about(v.nullable(v.array(v.string())), "Nicknames of the reachable hosts that use it. Null: all hosts."),
+  warnings: about(v.array(v.string()), "Conflicts with what other hosts declared."),
+});
+
+/** A part of `routes.ts`. */
+export const networkRoutes = {
+  "GET /v1/networks": { summary: "List the networks of the mesh", answer: v.array(NetworkView) },
+  "POST /v1/networks": {
+    summary: "Create a network in the whole mesh. Repeating the request is safe",
+    request: CreateNetworkRequest,
+    answer: NetworkView,
+    errors: ["NETWORK_INVALID", "NETWORK_REFUSED"],
+  },
+  "DELETE /v1/networks/{name}": {
+    summary: "Remove a network from the whole mesh",
+    request: NetworkRequest,
+    answer: v.object({ done: v.literal(true) }),
+    errors: ["NETWORK_UNKNOWN", "NETWORK_IN_USE", "NETWORK_REFUSED"],
+  },
+} as const;

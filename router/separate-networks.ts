@@ -1,0 +1,52 @@
+/** Connects the module for separate networks (`networks/`) to the router's core. */
+import type { EventOutput } from "../base/machine.ts";
+import type { PeerKey } from "../base/peer-name.ts";
+import { ringTimeoutMs } from "../containers/routes.ts";
+import { HostNetworks, type NetworksPorts } from "../networks/host-networks.ts";
+import type { Network } from "../networks/network.ts";
+import type { RouterStatus } from "../status/router-status.ts";
+import type { RouterConfig } from "./config/config.ts";
+import type { RouterCore } from "./core.ts";
+import { presentIn, standingOf } from "./core-overlay.ts";
+import type { Drive } from "./drive.ts";
+
+type Request = Drive<RouterStatus>["request"];
+
+interface NetworksParts {
+  readonly config: RouterConfig;
+  readonly core: RouterCore;
+  readonly key: PeerKey;
+  readonly request: Request;
+  readonly devices: NetworksPorts["devices"];
+  readonly report: (event: EventOutput) => void;
+}
+
+export function networksOf({ config, core, key, request, devices, report }: NetworksParts): HostNetworks {
+  let last = { topology: core.topology(), present: presentIn(core.topology()) };
+  return new HostNetworks({
+    self: key,
+    values: core.values,
+    share: (name, value) => request({ kind: "share", name, value }),
+    present() {
+      const topology = core.topology();
+      if (topology !== last.topology) last = { topology, present: presentIn(topology) };
+      return last.present;
+    },
+    nicknameOf: (host) => standingOf(core.topology(), host)?.nickname || host.slice(0, 12),
+    ipam: () => core.ipamStatus(),
+    awaitRing: (signal) => request({ kind: "prime" }, ringTimeoutMs, signal),
+    defaultSubnet: config.defaultSubnet ?? config.range,
+    devices,
+    event: report,
+  });
+}
+
+/** Keeps allocations in a wider subnet out of the networks' subnets, so that a container can be on both. */
+export function avoidingSubnets(request: Request, separate: () => readonly Network[]): Request {
+  return (body, timeoutMs, signal) =>
+    request(
+      body.kind === "allocate" ? { ...body, avoid: separate().map(({ subnet }) => subnet) } : body,
+      timeoutMs,
+      signal,
+    );
+}

@@ -1,0 +1,46 @@
+/** `weave network ...`. */
+import type { Command } from "commander";
+import { command } from "./command.ts";
+
+interface Json {
+  readonly json?: boolean;
+}
+
+export function addNetworkCommands(program: Command): void {
+  const network = command(program, {
+    usage: "network",
+    summary: "Create, list and remove separate networks",
+    details: "Containers of different networks do not hear or reach each other. The default network is weave.",
+    examples: [
+      ["network create db", ""],
+      ["attach --network db postgres", ""],
+    ],
+  }).enablePositionalOptions();
+
+  command(network, {
+    usage: "create <name>",
+    summary: "Create a network for the whole mesh",
+    details: "Run it on any host. Prints the network's subnet. If the network exists, nothing changes.",
+    examples: [
+      ["network create db", ""],
+      ["network create cameras --subnet 10.40.1.0/24", ""],
+    ],
+  })
+    .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")
+    .action(async (name: string, options: Json & { subnet?: string }) =>
+      (await import("../network.ts")).create(name, options),
+    );
+
+  command(network, {
+    usage: "ls",
+    summary: "List the networks and the hosts that use them",
+    examples: [["network ls", ""]],
+  }).action(async (options: Json) => (await import("../network.ts")).list(options));
+
+  command(network, {
+    usage: "rm <name>",
+    summary: "Remove a network from the whole mesh",
+    details: "Run it on any host. It fails while a reachable host uses the network.",
+    examples: [["network rm db", ""]],
+  }).action(async (name: string, options: Json) => (await import("../network.ts")).remove(name, options));
+}

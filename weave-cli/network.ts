@@ -1,0 +1,44 @@
+/** `weave network create`, `ls` and `rm`. */
+import { WeaveClient } from "../api/client.ts";
+import type { NetworkView } from "../api/networks.ts";
+import { explainingWait } from "./address-wait.ts";
+import { note, print } from "./output.ts";
+import { table } from "./render.ts";
+
+interface Options {
+  readonly json?: boolean;
+  readonly subnet?: string;
+}
+
+/** Prints the subnet. */
+export async function create(name: string, { json = false, subnet }: Options): Promise<void> {
+  const created = await explainingWait(new WeaveClient().call("POST /v1/networks", { name, subnet }), json);
+  print({ json }, created, (network) => network.subnet);
+}
+
+export async function list({ json = false }: Options): Promise<void> {
+  const networks = await new WeaveClient().call("GET /v1/networks");
+  print({ json }, networks, (all) =>
+    table([["NAME", "SUBNET", "HOSTS"], ...all.map((one) => [one.name, one.subnet, hostsText(one)])]),
+  );
+  if (!json) for (const warning of networks.flatMap(({ warnings }) => warnings)) note(`weave: warning: ${warning}`);
+}
+
+export async function remove(name: string, { json = false }: Options): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/networks/{name}", { name }), () => "");
+}
+
+/** A router of an older release ignores `network` in a request and would use the default network. So this fails there. */
+export async function clientFor(network: string | undefined): Promise<WeaveClient> {
+  const client = new WeaveClient();
+  if (network !== undefined) await client.call("GET /v1/networks");
+  return client;
+}
+
+const hostsShownMax = 8;
+
+function hostsText({ hosts }: NetworkView): string {
+  if (hosts === null) return "all";
+  const more = hosts.length > hostsShownMax ? ` and ${hosts.length - hostsShownMax} more` : "";
+  return hosts.slice(0, hostsShownMax).join(" ") + more || "-";
+}
