@@ -431,6 +431,58 @@ paths:
         default:
           description: Failure, FLOWS_NOT_COUNTED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/multicast:
+    get:
+      summary: List multicast groups with their listeners and rates
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  groups:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network: {type: string, description: The network's name.}
+                        group: {type: string, description: "`239.1.2.3` or `ff05::2`."}
+                        hosts:
+                          type: array
+                          items:
+                            type: object
+                            properties: {name: {type: string}, nickname: {type: string}}
+                            required: [name, nickname]
+                          description: The hosts that have listeners, also this one.
+                        local:
+                          type: array
+                          items: {type: string}
+                          description: "The listeners on this host: ids of containers, names of other ports, or the bridge's name for the host
+                            itself."
+                        sentBytesPerSecond:
+                          type: integer
+                          description: From this host to others, in the last second. A frame counts once.
+                        receivedBytesPerSecond: {type: integer, description: "From other hosts, in the last second."}
+                      required: [network, group, hosts, local, sentBytesPerSecond, receivedBytesPerSecond]
+                    description: Groups with listeners in the mesh, or with traffic on this host. Link-local control groups are not listed.
+                  unfiltered:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        host:
+                          type: object
+                          properties: {name: {type: string}, nickname: {type: string}}
+                          required: [name, nickname]
+                        network: {anyOf: [{type: string}, {type: "null"}], description: "Null: all networks."}
+                      required: [host, network]
+                    description: "Hosts that receive all groups: they run release 0.2.0, have just started, or have too many groups."
+                required: [groups, unfiltered]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/events:
     get:
       summary: "Follow events: connections, paths, hosts, addresses, names, drops. A comment arrives every 15 s"

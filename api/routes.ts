@@ -32,6 +32,7 @@ import {
   RecoveryKey,
 } from "./members.ts";
 import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
+import { MulticastView } from "./multicast.ts";
 import { NameRequest, NamesView, RegisteredName, RemoveNamesRequest } from "./names.ts";
 import { networkRoutes } from "./networks.ts";
 import {
@@ -230,6 +231,10 @@ export const routes = {
     summary: "List the connections of this host's containers in the last hour: the 1,000 with the most traffic",
     answer: FlowsView,
     errors: ["FLOWS_NOT_COUNTED"],
+  },
+  "GET /v1/multicast": {
+    summary: "List multicast groups with their listeners and rates",
+    answer: MulticastView,
   },
   "GET /v1/events": {
     summary: "Follow events: connections, paths, hosts, addresses, names, drops. A comment arrives every 15 s",

@@ -68,6 +68,13 @@ export interface AddressBlock {
   readonly usedHigh: number;
 }
 
+/** The multicast groups that have listeners on a host, in one network. */
+export interface NetworkGroups {
+  readonly network: number;
+  /** IP addresses. Absent: any group may have listeners. */
+  readonly groups?: readonly string[] | undefined;
+}
+
 /** Commands of the router. */
 export type ToProcess =
   /** Asks for `state`, `counters` and `macs`. */
@@ -110,6 +117,13 @@ export type ToProcess =
       readonly set: readonly FastPathEntry[];
       readonly remove: readonly number[];
     }
+  /**
+   * For a process whose `state` has `multicast`: become the querier of each bridge, and report `groups` now and at each change
+   * (native/multicast.cc). Until then it floods all multicast.
+   */
+  | { readonly kind: "start-multicast" }
+  /** The peer gets the frames of these groups only. Without `networks`, as at first, it gets all. */
+  | { readonly kind: "groups"; readonly peer: number; readonly networks?: readonly NetworkGroups[] | undefined }
   /** How often idle paths are probed so that NATs keep their mappings; 2 s at first. */
   | { readonly kind: "keep-alive"; readonly intervalMs: number }
   /** Measures whether the way from the peer to us stays open through this silence, in whole seconds. */
@@ -146,6 +160,8 @@ const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
 /** The separate networks whose TAP devices the process has. */
 const networks = list(integer(1, 65_535), 1_024);
 const endpoint = v.object({ host: text(/^[0-9a-f:.]{2,45}$/), port: integer(1, 65_535) });
+const network = integer(0, 0xffff);
+const group = text(/^[0-9a-f:.]{2,39}$/);
 const counts = v.record(text(/^[a-zA-Z]{1,40}$/), count);
 const pathState = v.picklist(["unknown", "alive", "dead"]);
 /**
@@ -227,6 +243,8 @@ const peerCounters = v.object({
   observedAddress: v.optional(endpoint),
   /** That is not an address of this host, so there is a NAT between us. */
   isBehindNat: v.optional(v.boolean()),
+  /** The process has the peer's multicast groups. */
+  hasGroups: v.optional(v.boolean()),
   /** The kernel's own path; absent unless the process probes it. */
   fast: v.optional(
     v.object({
@@ -257,6 +275,8 @@ const event = v.variant("kind", [
     underlayMtu: count,
     /** Whether it has the packet socket for the kernel's own path. */
     fastPath: v.boolean(),
+    /** It knows the commands `start-multicast` and `groups`. */
+    multicast: v.optional(v.boolean()),
     /** As in `configure`. */
     shortId: idOrNone,
     relayKbits: v.optional(count),
@@ -298,6 +318,16 @@ const event = v.variant("kind", [
   v.object({ kind: v.literal("macs"), macs: list(v.tuple([macInNetwork, idOrNone]), 512) }),
   /** The kernel's own path to a peer was taken or left. */
   v.object({ kind: v.literal("fast-path"), peer: id, live: v.boolean() }),
+  /** The groups that have listeners on this host, as `NetworkGroups`. */
+  v.object({
+    kind: v.literal("groups"),
+    networks: list(v.object({ network, groups: v.optional(list(group, 1_024)) }), 256),
+  }),
+  /** After a second with traffic of groups: bytes a second to and from other hosts. */
+  v.object({
+    kind: v.literal("group-rates"),
+    rates: list(v.object({ network, group, sent: count, received: count }), 1_024),
+  }),
   /** Every second, and after `query`: totals since the start by name, and counters of each peer. */
   v.object({ kind: v.literal("counters"), totals: counts, peers: list(peerCounters, entriesMax), macs: count }),
 ]);

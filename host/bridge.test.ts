@@ -22,16 +22,16 @@ test("the bridge is made once, made right again, and keeps its MAC and MTU whate
   expect(first).toMatchObject({
     address: options.mac,
     mtu: 1400,
-    linkinfo: { info_data: { mcast_snooping: 0, stp_state: 0 } },
+    linkinfo: { info_data: { mcast_snooping: 1, stp_state: 0 } },
   });
   await ensureTap("weave-tap", 1400, host.path);
   await addBridgePort("weave", "weave-tap", { isolated: true, learning: false }, host.path);
   await host.run("ip", "link", "add", "small", "mtu", "1000", "type", "bridge");
   await host.run("ip", "link", "set", "weave", "address", "02:00:00:00:00:77", "mtu", "900");
-  await host.run("ip", "link", "set", "weave", "type", "bridge", "mcast_snooping", "1");
+  await host.run("ip", "link", "set", "weave", "type", "bridge", "mcast_snooping", "0");
   const again = await ensureBridge(options, host.path);
   expect(again).toMatchObject({ ifindex: first.ifindex, address: options.mac, mtu: 1400 });
-  expect(again.linkinfo?.info_data?.["mcast_snooping"]).toBe(0);
+  expect(again.linkinfo?.info_data?.["mcast_snooping"]).toBe(1);
   expect((await showLink("weave-tap", host.path))?.linkinfo?.info_slave_data).toMatchObject({
     isolated: true,
     learning: false,

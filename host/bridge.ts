@@ -1,7 +1,7 @@
 /**
  * The bridge `weave`: one layer-2 network of the host's containers and of the ports that lead to other hosts. Its MAC
- * is fixed by the router, so that it does not change as ports come and go; no spanning tree, no forward delay, no
- * multicast snooping (multicast is flooded, as the overlay promises), and no IPv6 address that the kernel chose, so that
+ * is fixed by the router, so that it does not change as ports come and go; no spanning tree, no forward delay,
+ * multicast snooping with the datapath process as querier (decision 0044), and no IPv6 address that the kernel chose, so that
  * no container reaches the host through it unasked: the addresses of a gateway come from the router (gateway.ts). All
  * functions may be repeated; what is right is left alone.
  */
@@ -47,7 +47,7 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
     });
   }
   // Frames that no bridge forwards teach it nothing: some pass no rule of ours (spoof.ts).
-  const settings = "stp_state 0 forward_delay 0 mcast_snooping 0 no_linklocal_learn 1";
+  const settings = "stp_state 0 forward_delay 0 mcast_snooping 1 mcast_querier 0 no_linklocal_learn 1";
   await ipBatch(
     [
       ...(found === undefined ? [`link add name ${name} address ${mac} mtu ${mtu} type bridge ${settings}`] : []),
@@ -95,6 +95,8 @@ export async function addBridgePort(
     [
       `link set dev ${port} arp off master ${bridge}`,
       `link set dev ${port} type bridge_slave isolated ${onOff(options.isolated)} learning ${onOff(options.learning)}`,
+      // A TAP device gets every group's frames and all reports: only the datapath process knows who listens on other hosts.
+      ...(port.startsWith(`${overlayBridge}-tap`) ? [`link set dev ${port} type bridge_slave mcast_router 2`] : []),
       `link set dev ${port} up`,
     ],
     netns,

@@ -73,6 +73,7 @@ const fromOwnMac = mayUse("ether saddr", macs);
 const arpFromOwnMac = mayUse("arp saddr ether", macs);
 /** IEEE 802.1Q and 802.1ad. */
 const vlanTags = [0x8100, 0x88a8];
+const hopByHop = 0;
 const dhcpClient = 68;
 const dhcpServer = 67;
 const dhcpv6Client = 546;
@@ -94,7 +95,7 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
       fromOwnMac,
       mayUse("ip saddr", addresses4),
       match("th dport", "!=", dhcpClient),
-      match("meta l4proto", "!=", "icmp"),
+      match("meta l4proto", ">", "igmp"),
       accept,
     ],
     [fromPort, goto("checked")],
@@ -137,9 +138,15 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
     [match("icmpv6 type", "==", "nd-neighbor-solicit"), mayUse("@th,64,128", networks6), accept],
     [counterNamed("spoofed"), drop],
   ],
+  /** A query could make the bridge forget other containers' groups, and a report that it does not snoop could suppress theirs. */
+  igmp: [
+    [match("meta pkttype", "==", "multicast"), match("igmp type", "!=", "membership-query"), accept],
+    [counterNamed("spoofed"), drop],
+  ],
   /** All but answers of a DHCP server, and errors about packets that were not for this port. Only the first fragment has ports. */
   sent4: [
-    [match("meta l4proto", "!=", ["icmp", "udp"]), accept],
+    [match("meta l4proto", "!=", ["icmp", "igmp", "udp"]), accept],
+    [match("meta l4proto", "==", "igmp"), goto("igmp")],
     [match("udp dport", "!=", dhcpClient), accept],
     [match("icmp type", "!=", errors4), accept],
     [match("icmp type", "==", errors4), mayUse("@th,192,32", addresses4), accept],
@@ -150,8 +157,11 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
   ],
   /** All but claims to others' addresses, errors as above, and what only routers and DHCP servers send. */
   sent6: [
+    // The bridge looks for MLD behind an authentication header, and these rules cannot.
+    [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), counterNamed("spoofed"), drop],
     [match("meta l4proto", "!=", ["icmpv6", "udp"]), accept],
     [match("udp dport", "!=", dhcpv6Client), accept],
+    [match("icmpv6 type", "==", "mld-listener-query"), counterNamed("spoofed"), drop],
     [match("icmpv6 type", "!=", [...errors6, "nd-neighbor-advert", "nd-router-advert", "nd-redirect"]), accept],
     [match("icmpv6 type", "==", errors6), mayUse("@th,256,128", addresses6), accept],
     [match("icmpv6 type", "==", errors6), mayUse("@th,256,128", networks6), accept],

@@ -2,6 +2,7 @@
 
 import type { ExplainView, TraceView } from "../api/diagnosis.ts";
 import type { EventView, FlowsView, MapLinkView, MapView } from "../api/mesh-map.ts";
+import type { MulticastView } from "../api/multicast.ts";
 import type { ReportView } from "../api/report.ts";
 import type { AnswerOf, Handlers, Subscribe } from "../api/routes.ts";
 import type { ReadyView, StatusView, VersionView } from "../api/status.ts";
@@ -31,6 +32,7 @@ export interface Operations extends Omit<ContainersOperations, "request" | "over
   pastEvents(): readonly EventView[];
   /** @throws FLOWS_NOT_COUNTED */
   flows(): Promise<FlowsView>;
+  multicast(): Promise<MulticastView>;
   /** The whole mesh; other hosts are asked from now on for a while. */
   map(): Promise<MapView>;
   setLogLevel(level: LogLevel): void;
@@ -86,6 +88,7 @@ export function apiHandlers(operations: Operations): Handlers {
     "GET /v1/map": () => operations.map(),
     "POST /v1/map/link": () => operations.mapLink(),
     "GET /v1/flows": () => operations.flows(),
+    "GET /v1/multicast": () => operations.multicast(),
     "GET /v1/events": () => operations.events,
     "GET /v1/events/past": () => operations.pastEvents(),
 

@@ -34,6 +34,7 @@ import {
 } from "../host/underlay-devices.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
 import { Times } from "../metrics/times.ts";
+import { HostMulticast } from "../multicast/host-multicast.ts";
 import type { HostNetworks } from "../networks/host-networks.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -156,6 +157,16 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     if (input.kind === "process") times.take(input.message);
     driver.feed(input);
     ports.heard(input);
+    if (input.kind === "process") multicast.take(input.message);
+  });
+  const multicast = new HostMulticast({
+    self: key,
+    values: core.values,
+    share: (name, value) => request({ kind: "share", name, value }),
+    peers: () => core.topology()?.peers,
+    isRouted: () => kernelPath.isRouted,
+    send: (message) => datapath.send(message),
+    event: report,
   });
   let underlayAddresses: readonly string[] = [];
   const useUnderlay = (found: readonly UnderlayDevice[]) => {
@@ -257,6 +268,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       changed: useUnderlay,
     }),
     docker,
+    multicast,
     refusedSenders,
     passwords,
   ];
@@ -296,6 +308,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     policy,
     names,
     flows,
+    multicast,
     refusedSenders,
     survey: () => core.survey(),
     ends,

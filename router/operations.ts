@@ -18,6 +18,7 @@ import { overlayBridge } from "../host/bridge.ts";
 import type { FastPathCounters } from "../host/fast-path-entries.ts";
 import { readPortDrops } from "../host/spoof.ts";
 import { MeshMap } from "../map-server/mesh-map.ts";
+import type { HostMulticast } from "../multicast/host-multicast.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
 import { explainView } from "../status/explain-view.ts";
@@ -51,6 +52,7 @@ export interface OperationsParts {
   readonly policy: HostPolicy;
   readonly names: HostNames;
   readonly flows: HostFlows;
+  readonly multicast: HostMulticast;
   readonly refusedSenders: RefusedSenders;
   survey(): SurveyStatus;
   readonly ends: Ends;
@@ -136,6 +138,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       const endOf = endsKnown(drive.status(), parts.names.status().names, await containers.list());
       return parts.flows.view({ endOf, judge: parts.policy.judge() });
     },
+    multicast: () => parts.multicast.view((network) => parts.networks.find(network)?.name ?? String(network)),
     map: () => map.view(),
     describe: () => map.describe(),
     setLogLevel: (level) => parts.setLogLevel(level),

@@ -122,6 +122,10 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "host", "api", "ipam-crdt", "gossip", "policy/objects", "policy/compiler"],
   },
   flows: { job: "counts which addresses communicate", imports: ["base", "host", "api", "ipam-crdt", "policy"] },
+  multicast: {
+    job: "which hosts listen to which multicast groups",
+    imports: ["base", "host", "api", "gossip", "mesh", "datapath"],
+  },
   kube: {
     job: "the Kubernetes agent, a process beside the router",
     imports: ["base", "host", "api"],
@@ -175,6 +179,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "policy/objects",
       "policy/compiler",
       "flows",
+      "multicast",
       "status",
       "metrics",
       "map-server",

@@ -8,6 +8,7 @@ import { namesText } from "./dns.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { membersText } from "./members.ts";
+import { multicastText } from "./multicast-text.ts";
 import { print } from "./output.ts";
 import * as text from "./status-text.ts";
 
@@ -37,10 +38,11 @@ export async function status(view: string | undefined, options: StatusOptions): 
   if (view === undefined) return print(output, await client.call("GET /v1/status"), text.statusText);
   if (view === "members") return print(output, await client.call("GET /v1/members"), membersText);
   if (view === "dns") return print(output, await client.call("GET /v1/names"), namesText);
+  if (view === "multicast") return print(output, await client.call("GET /v1/multicast"), multicastText);
   if (!isPart(view)) {
     throw new WeaveError(
       "API_REQUEST_INVALID",
-      `unknown view ${view}. Use dns, members, ${Object.keys(renderers).join(", ")}`,
+      `unknown view ${view}. Use dns, members, multicast, ${Object.keys(renderers).join(", ")}`,
       {
         field: "view",
       },

@@ -210,6 +210,34 @@ Command fastPaths(const Json &from) {
   };
 }
 
+Command startMulticast(const Json &) {
+  return [](Datapath &self) { self.startMulticast(); };
+}
+
+// The addresses are another host's. One that is not valid matches no frame.
+Command groups(const Json &from) {
+  std::optional<PeerGroups> all;
+  const auto readGroup = [](const Json &item) {
+    Group group;
+    memcpy(group.data(), parseAddress(item.get<std::string>(), 1).ip, group.size());
+    return group;
+  };
+  if (from.contains("networks")) {
+    all.emplace();
+    for (const Json &item : list(from, "networks", entriesMax, [](const Json &one) { return one; })) {
+      const auto network = static_cast<uint16_t>(number(item, "network", 0, UINT16_MAX));
+      if (!item.contains("groups")) {
+        all->networksWithAllGroups.push_back(network);
+        continue;
+      }
+      for (const Group &group : list(item, "groups", groupsMax, readGroup)) all->groups.emplace_back(network, group);
+    }
+    std::sort(all->groups.begin(), all->groups.end());
+    std::sort(all->networksWithAllGroups.begin(), all->networksWithAllGroups.end());
+  }
+  return [shortId = id(from, "peer"), all](Datapath &self) { self.setGroups(shortId, all); };
+}
+
 Command keepAlive(const Json &from) {
   const Micros interval = number(from, "intervalMs", 0, 600'000) * 1_ms;
   return [=](Datapath &self) { self.setKeepAlive(interval); };
@@ -256,6 +284,8 @@ const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"take-taps", takeTaps},
     {"underlay", underlay},
     {"fast-paths", fastPaths},
+    {"start-multicast", startMulticast},
+    {"groups", groups},
     {"keep-alive", keepAlive},
     {"measure-nat-timeout", measureNatTimeout},
     {"probe-path", probePath},

@@ -27,6 +27,10 @@ namespace weave {
   count(macsLearned) count(macsMoved) count(macsRefused) count(eventsLost)                                             \
   /* Reports that two hosts claim a MAC in turn, and claims that were ignored because of that. */                      \
   count(macsFlapping) count(macsDamped)                                                                                \
+  /* IGMP and MLD: frames that end in this process, from containers or from hosts of release 0.2.0. */                 \
+  count(membershipFrames)                                                                                              \
+  /* No other host listens to the multicast group. */                                                                  \
+  count(dropNoListener)                                                                                                \
   /* The datagram is too short or contradicts itself. */                                                               \
   count(dropMalformed)                                                                                                 \
   /* Another version of the wire format, or a type, kind or critical flag of a newer one. */                           \

@@ -6,6 +6,7 @@
 //   heartbeat.cc                        liveness of paths and sessions
 //   endpoint.cc, hole_punching.cc, nat_keepalive.cc, tcp_fallback.cc    NAT traversal
 //   relay.cc, mtu_probe.cc, fast_path.cc    relay selection and limits, path MTU discovery, the kernel's own path
+//   multicast.cc                        IGMP and MLD; frames for the listeners of a group
 //   commands.cc, events.cc              messages from and to the router
 //
 // JavaScript calls `post` only; events leave by the `Emit` that it gave. The thread never waits for JavaScript.
@@ -102,6 +103,9 @@ class Datapath {
   void setFastDevices(FastDevices devices);
   void setFastPath(const FastPathEntry &entry);
   void removeFastPath(uint32_t shortId);
+  void startMulticast();
+  // Without `groups` the peer gets the frames of all groups.
+  void setGroups(uint32_t shortId, std::optional<PeerGroups> groups);
   void emitMacs();
   void emitState();
   void emitCounters();
@@ -172,6 +176,15 @@ class Datapath {
   void learn(uint64_t mac, uint32_t owner);
   int64_t ownerOf(uint64_t mac) const;
   void noteAuthentic(Session &session, const Address *from);
+
+  // multicast.cc
+  void sendToGroup(uint16_t network, const uint8_t *body, size_t length);
+  bool isReachedByFloodsOnly(Peer &peer);
+  bool admitsToGroup(uint16_t network, const uint8_t *frame, size_t bytes);
+  void takeReport(uint16_t network, const uint8_t *frame, size_t bytes);
+  void tickMulticast();
+  void reportGroups();
+  void emitGroupRates(Micros time);
 
   // loss_recovery.cc
   void scheduleRecovery(Peer &source);
@@ -331,6 +344,7 @@ class Datapath {
   std::unordered_map<uint64_t, uint32_t> names_;  // Peers by the MAC that is their name.
   FloodRateLimit ownFloods_{ownFloodRates, randombytes_random()};
   FloodTime floodTime_;
+  Multicast multicast_;
   RelayRateLimit relayLimit_;
   // In 1/255: of our limit, or of the thread's time, whichever is nearer to its end.
   uint8_t relayLoad_ = 0;

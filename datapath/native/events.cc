@@ -147,6 +147,7 @@ void Datapath::emitState() {
                 {"networks", taps_.separateNetworks()},
                 {"port", options_.port},
                 {"fastPath", options_.fastPath},
+                {"multicast", true},
                 {"underlayMtu", underlayMtu_},
                 {"shortId", shortId_},
                 {"sessions", std::move(sessions)},
@@ -192,6 +193,7 @@ nlohmann::json Datapath::countersOf(const Peer &peer) const {
     counters["observedAddress"] = toJson(peer.observedAddress);
     counters["isBehindNat"] = std::count(ownAddresses_.begin(), ownAddresses_.end(), peer.observedAddress) == 0;
   }
+  if (peer.groups.has_value()) counters["hasGroups"] = true;
   const FastPath &fast = peer.fast;
   if (fast.agreed) {
     counters["fast"] = {{"state", nameOf(fast.state)},   {"live", fast.live},

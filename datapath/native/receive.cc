@@ -202,7 +202,7 @@ void Datapath::deliverRun() {
   const bool isPlain = run_.inRow() >= bodyHeaderBytes + ethernetBytes && run_.length() <= bodyBytesMax &&
                        isKnownBody(run_.body()) && loadOffload(run_.body(), &offload) &&
                        (offload.kind != offloadUdp || taps_.hasUso()) &&
-                       !AddressTable::mayClaim(frame, run_.inRow() - bodyHeaderBytes) &&
+                       !isGroupMac(loadMac(frame)) && !AddressTable::mayClaim(frame, run_.inRow() - bodyHeaderBytes) &&
                        deriveVnet(offload, frame, run_.inRow() - bodyHeaderBytes, bytes, &vnet);
   if (!isPlain) return breakRun();
   if (!isTcp(offload)) coalescer_.flush();
@@ -227,6 +227,7 @@ void Datapath::deliver(Peer &source, uint16_t network, uint8_t *body, size_t len
   if (AddressTable::mayClaim(frame, bytes) && !addresses_.admits(frame, bytes, senderOf(source))) {
     return drop(Counter::dropClaimed, &source);
   }
+  if (isGroupMac(loadMac(frame)) && !admitsToGroup(network, frame, bytes)) return;
   // A UDP frame that may be joined with others gets its offload header later.
   const bool mayJoin = stays && taps_.hasUso() && offload.needsChecksum && offload.kind == offloadNone;
   if (mayJoin && coalescer_.add(network, frame, bytes)) return noteDelivered(source, network, frame, bytes);

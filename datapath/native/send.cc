@@ -25,7 +25,7 @@ void Datapath::sendFrame(uint16_t network, uint8_t *body, size_t length) {
   if (isForRules(frame)) return drop(Counter::dropLocal);
   learn(macIn(network, loadMac(frame + 6)), 0);
   const uint64_t destination = macIn(network, loadMac(frame));
-  if (isGroupMac(destination)) return sendFlood(network, body, length);
+  if (isGroupMac(destination)) return sendToGroup(network, body, length);
   const int64_t owner = ownerOf(destination);
   if (owner == 0 && macs_.isHere(destination, now_)) return drop(Counter::dropLocal);
   Peer *peer = owner <= 0 ? nullptr : findPeer(static_cast<uint32_t>(owner));

@@ -140,12 +140,17 @@ void Datapath::chooseCurrent(Peer &peer) {
 // Always reports, because the router waits for the result.
 void Datapath::takeTaps() {
   uint16_t network;
-  for (std::vector<int> queues; tapInbox_.take(&network, &queues);) taps_.add(network, queues);
+  for (std::vector<int> queues; tapInbox_.take(&network, &queues);) {
+    taps_.add(network, queues);
+    if (taps_.has(network)) multicast_.queriers.try_emplace(network);
+  }
   emitNetworks();
 }
 
 // The network's device is gone. Its MACs may be elsewhere when it returns, so the router forgets them as well.
 void Datapath::removeNetwork(uint16_t network) {
+  multicast_.queriers.erase(network);
+  multicast_.isReportDue = true;
   taps_.remove(network);
   std::vector<std::pair<uint64_t, uint32_t>> forgotten;
   macs_.forEach([&](uint64_t mac, uint32_t) {

@@ -3,6 +3,7 @@
 #pragma once
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "counters.h"
 #include "flood_rate_limit.h"
 #include "liveness.h"
+#include "multicast.h"
 #include "path_mtu.h"
 #include "candidates.h"
 #include "reassembly.h"
@@ -178,6 +180,8 @@ struct Peer {
   uint32_t hopInUse = 0;
   RelayChoice relays{randombytes_random()};
   RelayShare relayShare;
+  // Unset: it gets the frames of all groups.
+  std::optional<PeerGroups> groups;
 };
 
 using PeerTable = std::unordered_map<uint32_t, std::unique_ptr<Peer>>;

@@ -30,6 +30,7 @@ void Datapath::tick() {
     drop(Counter::dropQueueFull, &peer, peer.pending.displaced());
   }
   checkNatTest();
+  tickMulticast();
   std::vector<uint32_t> expired;
   for (auto &entry : sessions_) {
     if (now_ >= entry.second->expires) {
@@ -47,6 +48,7 @@ void Datapath::tick() {
   if (hasNews_ && now_ - lastCounters_ >= newsInterval) emitCounters();
   if (now_ - lastSecond_ < 1_s) return;
   noteRelayed(now_ - lastSecond_);
+  emitGroupRates(now_ - lastSecond_);
   lastSecond_ = now_;
   macEvents_ = 0;
   tooBigAnswers_ = 0;

@@ -87,10 +87,13 @@ const table = {
   "ip frag-off": payload("fragment_bits", "ip", "network", 6, 2),
   "ip saddr": payload("ipv4_addr", "ip", "network", 12, 4),
   "ip daddr": payload("ipv4_addr", "ip", "network", 16, 4),
+  "ip6 nexthdr": payload("inet_proto", "ip6", "network", 6, 1),
   "ip6 saddr": payload("ipv6_addr", "ip6", "network", 8, 16),
   "ip6 daddr": payload("ipv6_addr", "ip6", "network", 24, 16),
   "icmp type": payload("icmp_type", "icmp", "transport", 0, 1),
   "icmpv6 type": payload("icmpv6_type", "icmpv6", "transport", 0, 1),
+  /** For a rule that has matched the protocol. */
+  "igmp type": payload("igmp_type", undefined, "transport", 0, 1),
   "tcp sport": payload("inet_service", "tcp", "transport", 0, 2),
   "tcp dport": payload("inet_service", "tcp", "transport", 2, 2),
   "udp sport": payload("inet_service", "udp", "transport", 0, 2),

@@ -63,6 +63,8 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
       [
         [match("ct state", "==", established === "keep" ? ["established", "related"] : "related"), accept],
         [match("icmpv6 type", "==", neighbourDiscovery), accept],
+        // Without its reports a pod gets no multicast that a policy allows.
+        [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         // A pod may always reach itself, also by a Service.
         ...families.map((family) => [

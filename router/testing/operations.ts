@@ -247,6 +247,19 @@ export const operations: Operations = {
   ready: async () => ({ ready: true, checks: [{ name: "bridge", ok: true, detail: "up" }] }),
   pastEvents: () => [{ time: 1, level: "info", name: "connection-up", facts: { peer: "h2" } }],
   flows: async () => ({ flows: [flow], missed: 0 }),
+  multicast: async () => ({
+    groups: [
+      {
+        network: "weave",
+        group: "239.1.2.3",
+        hosts: [{ name: "02:00:00:00:00:02", nickname: "h2" }],
+        local: ["web"],
+        sentBytesPerSecond: 12_500,
+        receivedBytesPerSecond: 0,
+      },
+    ],
+    unfiltered: [{ host: { name: "02:00:00:00:00:03", nickname: "h3" }, network: null }],
+  }),
   map: async () => mapped,
   explain: (about) => explained(about),
   trace: async () => ({

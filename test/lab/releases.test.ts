@@ -8,6 +8,7 @@ import { hostNamed, readLab } from "../../lab/state.ts";
 import { awaitConnections } from "../../lab/up.ts";
 import { installPreviousRelease } from "../previous-release.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { awaitListeners, listen, startStream } from "./multicast-programs.ts";
 
 let previous = "";
 beforeAll(async () => {
@@ -40,6 +41,15 @@ test("containers of both releases reach each other and know each other's names",
   await findsByName("h4", "h1c1");
 });
 
+test("multicast passes between the releases, and the older hosts get all groups", async () => {
+  await awaitListeners(lab, "h4", "239.1.2.3", [], ["h1", "h3"]);
+  const streams = [startStream(lab, "h4c1", "239.1.2.3"), startStream(lab, "h1c1", "239.1.2.4")];
+  const listeners = await Promise.all([listen(lab, "h1c1", "239.1.2.3"), listen(lab, "h4c1", "239.1.2.4")]);
+  // The report of h1c1 is flooded to h2, which does not believe it.
+  await awaitListeners(lab, "h2", "239.1.2.3", [], ["h1", "h3"]);
+  await Promise.all([...streams, ...listeners].map((program) => program.stop()));
+});
+
 test("an upgraded router reads the older state, and keeps the older datapath process", async () => {
   const upgraded = { ...(await readLab(lab.name)), launchers: {} };
   const host = hostNamed(upgraded, "h1");
@@ -50,6 +60,9 @@ test("an upgraded router reads the older state, and keeps the older datapath pro
   expect([await runsPrevious("h1", "router"), await runsPrevious("h1", "datapath")]).toEqual([false, true]);
   expect(await lab.ok("h1", "weave", "ps")).toContain(lab.address("h1c1"));
   await allReachAll(false);
+  const stream = startStream(lab, "h1c1", "239.1.2.5");
+  await (await listen(lab, "h2c1", "239.1.2.5")).stop();
+  await stream.stop();
 });
 
 test("an older host obeys the ejection by an upgraded admin", async () => {

@@ -17,11 +17,13 @@ export function addDiagnosisCommands(program: Command): void {
   command(program, {
     usage: "status [view]",
     summary: "Show the router's status",
-    details: "VIEW is members, peers, connections, targets, dns, ipam, gossip or datapath. Without it: a summary.",
+    details:
+      "VIEW is members, peers, connections, targets, dns, multicast, ipam, gossip or datapath. Without it: a summary.",
     examples: [
       ["status", ""],
       ["status members", "who may take part in the mesh"],
       ["status connections", "why a host is not connected"],
+      ["status multicast", "groups, their listeners and rates"],
       ["status ipam --json", ""],
       ["status --ready --wait 30", "wait up to 30 s until packets pass"],
     ],

@@ -33,6 +33,7 @@ class FuzzGround {
     for (uint32_t source = ourId; source < 2 + peersTotal; source++) datapath_.setFlood(source, everyPeer);
     for (uint32_t peer = 0; peer < peersTotal; peer++) pushSession(2 + peer);
     datapath_.configure(ourId, false);
+    datapath_.startMulticast();
   }
 
   ~FuzzGround() { close(nothing_); }
@@ -128,6 +129,27 @@ class FuzzGround {
     }
     pushPeer(peer);
     pushSession(peer);
+    if (!oneOf(4)) datapath_.setGroups(peer, PeerGroups{{}, {static_cast<uint16_t>(below(networksTotal))}});
+  }
+
+  // Makes it a frame to a group, mostly an IGMP or MLD message. Its lengths and counts sometimes lie.
+  void addressToGroup(std::vector<uint8_t> &bytes) {
+    const auto put = [&](size_t at, unsigned value) {
+      if (at < bytes.size() && !oneOf(30)) bytes[at] = static_cast<uint8_t>(value);
+    };
+    const bool four = oneOf(2);
+    const size_t message = four ? 34 : 62;
+    for (size_t at = ethernetBytes; at < std::min<size_t>(bytes.size(), 400); at++) put(at, below(4) / 3);
+    bytes[0] = 1;
+    store16(&bytes[12], four ? 0x0800 : 0x86dd);
+    put(14, four ? 0x45 : 0x60);
+    put(four ? 17 : 19, byte());
+    put(four ? 23 : 20, oneOf(4) ? 17 : four ? 2 : 0);
+    if (!four) put(54, 58), put(55, 0);
+    const uint8_t types[2][3] = {{131, 132, 143}, {0x16, 0x17, 0x22}};
+    put(message, types[four][below(3)]);
+    put(message + 7, below(8));
+    for (size_t at : {size_t{four ? 30u : 38u}, message + 4, message + 8, message + 12}) put(at, four ? 239 : 0xff), put(at + 1, below(6));
   }
 
   void fill(std::vector<uint8_t> &bytes, size_t from) {
@@ -139,6 +161,7 @@ class FuzzGround {
     std::vector<uint8_t> bytes(length);
     fill(bytes, 0);
     if (length < 14 || oneOf(10)) return bytes;
+    if (oneOf(10)) return addressToGroup(bytes), bytes;
     for (size_t at = 0; at < 12; at++) bytes[at] = 0;
     bytes[0] = oneOf(6) ? 0xff : 2;
     bytes[5] = static_cast<uint8_t>(below(4));

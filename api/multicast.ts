@@ -1,0 +1,29 @@
+/** Multicast groups in the API. */
+import * as v from "valibot";
+import { about, integer, type Json } from "./schema.ts";
+
+const Host = v.object({ name: v.string(), nickname: v.string() });
+
+export type MulticastView = Json<typeof MulticastView>;
+export const MulticastView = v.object({
+  groups: about(
+    v.array(
+      v.object({
+        network: about(v.string(), "The network's name."),
+        group: about(v.string(), "`239.1.2.3` or `ff05::2`."),
+        hosts: about(v.array(Host), "The hosts that have listeners, also this one."),
+        local: about(
+          v.array(v.string()),
+          "The listeners on this host: ids of containers, names of other ports, or the bridge's name for the host itself.",
+        ),
+        sentBytesPerSecond: about(integer, "From this host to others, in the last second. A frame counts once."),
+        receivedBytesPerSecond: about(integer, "From other hosts, in the last second."),
+      }),
+    ),
+    "Groups with listeners in the mesh, or with traffic on this host. Link-local control groups are not listed.",
+  ),
+  unfiltered: about(
+    v.array(v.object({ host: Host, network: about(v.nullable(v.string()), "Null: all networks.") })),
+    "Hosts that receive all groups: they run release 0.2.0, have just started, or have too many groups.",
+  ),
+});

@@ -1,0 +1,146 @@
+#include "group_frames.h"
+
+#include <algorithm>
+
+#include "offload.h"
+
+namespace weave {
+namespace {
+
+constexpr uint16_t etherIpv4 = 0x0800, etherIpv6 = 0x86dd;
+constexpr size_t ipv4Bytes = 20, ipv6Bytes = 40;
+constexpr uint8_t hopByHop = 0, protocolIgmp = 2, protocolUdp = 17, protocolIcmp6 = 58;
+
+struct MessageTypes {
+  uint8_t query, oldestReport, oldReport, leave, report;
+};
+constexpr MessageTypes igmp = {0x11, 0x12, 0x16, 0x17, 0x22};
+constexpr MessageTypes mld = {130, 131, 131, 132, 143};
+enum ReportRecord : uint8_t { modeIsInclude = 1, changeToInclude = 3, blockOldSources = 6 };
+
+// Locally administered. The same on all hosts, because queries never cross the overlay.
+constexpr uint8_t querierMac[6] = {0x02, 'w', 'e', 'a', 'v', 'e'};
+constexpr uint8_t robustness = 2;
+
+Group groupAt(const uint8_t *address, size_t bytes) {
+  Group group = allGroups4;
+  memcpy(group.data() + group.size() - bytes, address, bytes);
+  return group;
+}
+
+// Whether it is a multicast address whose listeners are tracked. Listeners of IPv4's control groups need not report (RFC 4541,
+// 2.1.2). IPv6's would cost a record for each container, and neighbour discovery must not depend on one.
+bool isTracked(const uint8_t *address, size_t bytes) {
+  if (bytes == 4) return address[0] >> 4 == 0xe && load32(address) >> 8 != 0xe00000;
+  return address[0] == 0xff && address[1] > 2;
+}
+
+void storeChecksum(uint8_t *at, uint64_t sum) {
+  const uint16_t checksum = static_cast<uint16_t>(~foldSum(sum));
+  memcpy(at, &checksum, 2);
+}
+
+size_t writeIgmpQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
+  constexpr size_t header = ipv4Bytes + 4, message = 12;
+  const uint32_t to = group == allGroups4 ? 0xe0000001 : load32(group.data() + 12);
+  store16(frame, 0x0100);
+  store32(frame + 2, 0x5e000000 | (to & 0x7fffff));
+  store16(frame + 12, etherIpv4);
+  // From 0.0.0.0, as a switch without an address does (RFC 4541, 2.1.1).
+  uint8_t *ip = frame + ethernetBytes;
+  store32(ip, 0x46c00000 | (header + message));
+  ip[8] = 1;
+  ip[9] = protocolIgmp;
+  store32(ip + 16, to);
+  store32(ip + ipv4Bytes, 0x94040000);  // Router alert.
+  storeChecksum(ip + 10, addWords(0, ip, header));
+  uint8_t *query = ip + header;
+  query[0] = igmp.query;
+  query[1] = static_cast<uint8_t>(answerWithin / 100_ms);
+  memcpy(query + 4, group.data() + 12, 4);
+  query[8] = robustness;
+  query[9] = queryInterval / 1_s;
+  storeChecksum(query + 2, addWords(0, query, message));
+  return ethernetBytes + header + message;
+}
+
+size_t writeMldQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
+  constexpr size_t options = 8, message = 28;
+  // A broadcast, which the bridge does not snoop. If it knew of a querier it would filter all IPv6 groups but ff02::1, and a
+  // container whose report is late or blocked would lose neighbour discovery (decision 0044).
+  memset(frame, 0xff, 6);
+  store16(frame + 12, etherIpv6);
+  uint8_t *ip = frame + ethernetBytes;
+  ip[0] = 0x60;
+  store16(ip + 4, options + message);
+  ip[7] = 1;
+  // The highest link-local address, so that any querier on a LAN wins the election.
+  store16(ip + 8, 0xfe80);
+  memset(ip + 16, 0xff, 8);
+  const Group to = group == allGroups6 ? Group{0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1} : group;
+  memcpy(ip + 24, to.data(), to.size());
+  const uint8_t routerAlert[options] = {protocolIcmp6, 0, 5, 2, 0, 0, 1, 0};
+  memcpy(ip + ipv6Bytes, routerAlert, options);
+  uint8_t *query = ip + ipv6Bytes + options;
+  query[0] = mld.query;
+  store16(query + 4, static_cast<uint16_t>(answerWithin / 1_ms));
+  memcpy(query + 8, group.data(), group.size());
+  query[24] = robustness;
+  query[25] = queryInterval / 1_s;
+  Transport transport;
+  transport.ipVersion = 6;
+  transport.protocol = protocolIcmp6;
+  storeChecksum(query + 2, addWords(pseudoHeaderSum(ip, transport, message), query, message));
+  return ethernetBytes + ipv6Bytes + options + message;
+}
+
+}  // namespace
+
+GroupFrame classifyGroupFrame(const uint8_t *frame, size_t length, Group *group) {
+  const uint8_t *ip = frame + ethernetBytes;
+  const bool isIpv4 = length >= ethernetBytes + ipv4Bytes && load16(frame + 12) == etherIpv4;
+  const bool isIpv6 = length > ethernetBytes + ipv6Bytes && load16(frame + 12) == etherIpv6;
+  if (!isIpv4 && !isIpv6) return GroupFrame::flooded;
+  // MLD begins with hop-by-hop options. The bridge finds it behind any further headers, so only UDP is known to be something else.
+  if (isIpv4 ? ip[9] == protocolIgmp : ip[6] == hopByHop && ip[ipv6Bytes] != protocolUdp) return GroupFrame::membership;
+  const uint8_t *destination = ip + (isIpv4 ? 16 : 24);
+  const size_t bytes = isIpv4 ? 4 : 16;
+  if (!isTracked(destination, bytes)) return GroupFrame::flooded;
+  *group = groupAt(destination, bytes);
+  return GroupFrame::data;
+}
+
+void readReport(const uint8_t *frame, size_t length, const std::function<void(const Group &, bool)> &each) {
+  const uint8_t *ip = frame + ethernetBytes;
+  const bool isIpv4 = load16(frame + 12) == etherIpv4;
+  const size_t end = std::min<size_t>(length - ethernetBytes, isIpv4 ? load16(ip + 2) : ipv6Bytes + load16(ip + 4));
+  if (!isIpv4 && (end < ipv6Bytes + 2 || ip[ipv6Bytes] != protocolIcmp6)) return;
+  const size_t start = isIpv4 ? (ip[0] & 15u) * 4 : ipv6Bytes + (ip[ipv6Bytes + 1] + 1u) * 8;
+  if (start + 8 > end) return;
+  const size_t bytes = isIpv4 ? 4 : 16;
+  const auto found = [&](size_t at, bool mayHaveLeft) {
+    if (at + bytes <= end && isTracked(ip + at, bytes)) each(groupAt(ip + at, bytes), mayHaveLeft);
+  };
+  const MessageTypes &types = isIpv4 ? igmp : mld;
+  const uint8_t type = ip[start];
+  if (type == types.oldestReport || type == types.oldReport || type == types.leave) {
+    return found(start + (isIpv4 ? 4 : 8), type == types.leave);
+  }
+  if (type != types.report) return;
+  // A record: type, words of auxiliary data, number of sources, group, sources, auxiliary data.
+  size_t at = start + 8;
+  for (unsigned left = load16(ip + start + 6); left > 0 && at + 4 <= end; left--) {
+    const size_t sources = load16(ip + at + 2);
+    const bool wantsNone = sources == 0 && (ip[at] == modeIsInclude || ip[at] == changeToInclude);
+    found(at + 4, wantsNone || ip[at] == blockOldSources);
+    at += 4 + (1 + sources) * bytes + 4u * ip[at + 1];
+  }
+}
+
+size_t writeQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
+  memset(frame, 0, queryBytesMax);
+  memcpy(frame + 6, querierMac, sizeof querierMac);
+  return group[10] == 0xff && group[0] == 0 ? writeIgmpQuery(group, answerWithin, frame) : writeMldQuery(group, answerWithin, frame);
+}
+
+}  // namespace weave

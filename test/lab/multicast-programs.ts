@@ -1,0 +1,151 @@
+/** Senders and listeners of multicast groups in a lab, and counters of what each host gets on the underlay. */
+import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
+
+/** No other datagram between hosts has about this size. */
+const payloadBytes = 1_000;
+
+const preamble = `import socket, struct, sys, time
+device = socket.if_nametoindex(sys.argv[1])
+def open_for(group):
+  family = socket.AF_INET6 if ":" in group else socket.AF_INET
+  return socket.socket(family, socket.SOCK_DGRAM), family
+def join(s, family, group):
+  address = socket.inet_pton(family, group)
+  if family == socket.AF_INET: s.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, address + struct.pack("Ii", 0, device))
+  else: s.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_JOIN_GROUP, address + struct.pack("I", device))
+group = sys.argv[2]
+s, family = open_for(group)
+`;
+
+const sender = `${preamble}
+if family == socket.AF_INET: s.setsockopt(socket.IPPROTO_IP, socket.IP_MULTICAST_IF, struct.pack("IIi", 0, 0, device))
+else: s.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_IF, device)
+for number in range(2 ** 31):
+  s.sendto(struct.pack("I", number).ljust(${payloadBytes}), (group, 5004))
+  time.sleep(1 / int(sys.argv[3]))`;
+
+const listener = `${preamble}
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+s.bind((group, 5004) if family == socket.AF_INET else (group, 5004, 0, device))
+began = time.monotonic()
+join(s, family, group)
+first = struct.unpack_from("I", s.recv(2000))[0]
+print("first", round(1000 * (time.monotonic() - began)))
+for count in range(1, 2 ** 31):
+  number = struct.unpack_from("I", s.recv(2000))[0]
+  if count % 10 == 0: print("got", count, "lost", number - first - count)`;
+
+/** A socket may join 20 groups. */
+const hoarder = `${preamble}
+import resource
+resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
+sockets = []
+for number in range(int(sys.argv[3])):
+  if number % 20 == 0: sockets.append(open_for(group)[0])
+  join(sockets[-1], family, socket.inet_ntoa(struct.pack(">I", struct.unpack(">I", socket.inet_aton(group))[0] + number)))
+time.sleep(3600)`;
+
+export function startStream(
+  lab: MeshLab,
+  member: string,
+  group: string,
+  perSecond = 100,
+  device = "ethwe",
+): LabProgram {
+  return lab.start(member, "python3", "-c", sender, device, group, String(perSecond));
+}
+
+/** Waits until the container's host drops a frame for which no host has a listener. */
+export async function awaitUnheard(lab: MeshLab, container: string): Promise<void> {
+  const client = lab.client(container.replace(/c\d+$/, ""));
+  const dropped = async () => (await client.call("GET /v1/status")).datapath.totals["dropNoListener"] ?? 0;
+  const before = await dropped();
+  await until(async () => (await dropped()) > before, {
+    what: `no host to want the stream of ${container}`,
+    everyMs: 200,
+  });
+}
+
+/** Joins `count` IPv4 groups from `first` on, and reads nothing. */
+export function joinMany(lab: MeshLab, member: string, first: string, count: number): LabProgram {
+  return lab.start(member, "python3", "-c", hoarder, "ethwe", first, String(count));
+}
+
+export interface Listener {
+  /** From the join to the first datagram. */
+  readonly firstMs: number;
+  received(): { readonly count: number; readonly lost: number };
+  /** Waits until so many more datagrams have come. */
+  receives(more: number): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Joins the group, and returns when the first datagram has come. */
+export async function listen(lab: MeshLab, member: string, group: string, device = "ethwe"): Promise<Listener> {
+  const program = lab.start(member, "python3", "-uc", listener, device, group);
+  await program.printed(/first \d+\n/);
+  const received = () => {
+    const [, count = 0, lost = 0] =
+      [
+        ...program
+          .stdout()
+          .slice(-100)
+          .matchAll(/got (\d+) lost (-?\d+)\n/g),
+      ].at(-1) ?? [];
+    return { count: Number(count), lost: Number(lost) };
+  };
+  return {
+    firstMs: Number(/first (\d+)/.exec(program.stdout())?.[1]),
+    received,
+    async receives(more) {
+      const wanted = received().count + more;
+      await until(async () => received().count >= wanted, { what: `${member} to receive ${group}` });
+    },
+    stop: () => program.stop(),
+  };
+}
+
+export interface UnderlayCount {
+  /** Datagrams that have the size of a stream's. */
+  readonly stream: number;
+  /** Of all packets. */
+  readonly bytes: number;
+}
+
+/** Counts from now on what arrives at these hosts' own addresses. The result reads the counters. */
+export async function countUnderlay(
+  lab: MeshLab,
+  hosts: readonly string[],
+): Promise<() => Promise<Readonly<Record<string, UnderlayCount>>>> {
+  const rules = `table inet count; delete table inet count
+    table inet count { chain arriving { type filter hook input priority -400; iifname != { "lo", "weave" } counter
+    udp dport 6783 meta length ${payloadBytes}-${payloadBytes + 200} counter; }; }`;
+  for (const host of hosts) await lab.ok(host, "nft", rules);
+  return async () => {
+    const counts: Record<string, UnderlayCount> = {};
+    for (const host of hosts) {
+      const [all, stream] = (await lab.ok(host, "nft", "list table inet count")).matchAll(/packets (\d+) bytes (\d+)/g);
+      counts[host] = { stream: Number(stream?.[1]), bytes: Number(all?.[2]) };
+    }
+    return counts;
+  };
+}
+
+/** Waits until `host` knows that exactly these hosts listen to the group, and that no host needs all groups but `unfiltered`. */
+export async function awaitListeners(
+  lab: MeshLab,
+  host: string,
+  group: string,
+  listeners: readonly string[],
+  unfiltered: readonly string[] = [],
+): Promise<void> {
+  await until(
+    async () => {
+      const view = await lab.client(host).call("GET /v1/multicast");
+      const found = view.groups.find((one) => one.group === group)?.hosts.map(({ nickname }) => nickname) ?? [];
+      const others = view.unfiltered.map((one) => one.host.nickname);
+      return found.toSorted().join() === listeners.join() && others.toSorted().join() === unfiltered.join();
+    },
+    { what: `${host} to know the listeners [${listeners.join()}] of ${group}`, everyMs: 200 },
+  );
+}

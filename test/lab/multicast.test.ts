@@ -1,0 +1,113 @@
+/** Listeners of multicast groups come and go, processes restart, and containers try to cut each other off. */
+import { expect, test } from "vitest";
+import { labKill, labStart } from "../../lab/power.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { awaitListeners, awaitUnheard, countUnderlay, joinMany, listen, startStream } from "./multicast-programs.ts";
+
+const lab = meshLab({ hosts: 3, containers: 2, encrypt: true });
+
+test.each([
+  { protocol: "IGMPv3", group: "239.1.0.3", setting: "net.ipv4.conf.ethwe.force_igmp_version=0" },
+  { protocol: "IGMPv2", group: "239.1.0.2", setting: "net.ipv4.conf.ethwe.force_igmp_version=2" },
+  { protocol: "MLDv2", group: "ff05::1:2", setting: "net.ipv6.conf.ethwe.force_mld_version=0" },
+  { protocol: "MLDv1", group: "ff05::1:1", setting: "net.ipv6.conf.ethwe.force_mld_version=1" },
+])("$protocol: a host gets a stream until its last listener leaves", async ({ protocol, group, setting }) => {
+  for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting);
+  const stream = startStream(lab, "h1c1", group);
+  await awaitUnheard(lab, "h1c1");
+  const counted = await countUnderlay(lab, ["h2", "h3"]);
+  const stays = await listen(lab, "h2c1", group);
+  console.log(`${protocol}: ${stays.firstMs} ms from the join to the first frame`);
+  await (await listen(lab, "h2c2", group)).stop();
+  // For longer than the queries after a leave take.
+  await stays.receives(350);
+  await stays.stop();
+  await awaitUnheard(lab, "h1c1");
+  await stream.stop();
+  const { h2, h3 } = await counted();
+  expect(h2?.stream).toBeGreaterThan(0);
+  expect(h3?.stream).toBe(0);
+  for (const container of ["h2c1", "h2c2"]) await lab.ok(container, "sysctl", setting.replace(/\d$/, "0"));
+});
+
+test("only the containers that joined get the frames, and the status shows listeners and rates", async () => {
+  const group = "239.1.1.1";
+  await lab.ok(
+    "h2c2",
+    "nft",
+    `table netdev seen { chain in { type filter hook ingress device ethwe priority 0; ip daddr ${group} meta l4proto udp counter; }; }`,
+  );
+  await lab.ok("h3", "weave", "expose");
+  const stream = startStream(lab, "h1c1", group);
+  const listeners = await Promise.all([listen(lab, "h2c1", group), listen(lab, "h3", group, "weave")]);
+  await awaitListeners(lab, "h1", group, ["h2", "h3"]);
+  const shown = (host: string, pattern: RegExp) =>
+    until(async () => pattern.test(await lab.ok(host, "weave", "status", "multicast")), {
+      what: `${host} to show ${pattern}`,
+    });
+  await shown("h1", /^weave +239\.1\.1\.1 +\d+ kbit\/s +- +h[23], h[23] +-$/m);
+  await shown("h2", /^weave +239\.1\.1\.1 +- +\d+ kbit\/s +h[23], h[23] +\S*h2c1$/m);
+  await shown("h3", /^weave +239\.1\.1\.1 .* weave$/m);
+  expect(await lab.ok("h2c2", "nft", "list table netdev seen")).toContain("packets 0 ");
+  await Promise.all([stream, ...listeners].map((program) => program.stop()));
+});
+
+test("a stream continues while routers are away, and a new datapath process finds the listeners", async () => {
+  const group = "239.1.1.2";
+  const stream = startStream(lab, "h1c1", group);
+  await awaitUnheard(lab, "h1c1");
+  const counted = await countUnderlay(lab, ["h3"]);
+  const listener = await listen(lab, "h2c1", group);
+  for (const host of ["h1", "h2"]) {
+    await labKill(lab.name, host, "router");
+    await listener.receives(50);
+    await labStart(lab.name, host);
+    await listener.receives(50);
+  }
+  expect((await counted())["h3"]?.stream).toBe(0);
+  await labKill(lab.name, "h2", "datapath");
+  // For longer than a new process takes all groups.
+  await listener.receives(350);
+  await awaitListeners(lab, "h1", group, ["h2"]);
+  await Promise.all([stream.stop(), listener.stop()]);
+});
+
+/** Frames that would make a bridge forget a group after 0.2 s, or take the sender for the MLD querier. Listeners ignore them. */
+const forgedQueries = `import socket, struct, sys
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW); s.bind(("ethwe", 0)); mac = s.getsockname()[4]
+def summed(data, at, before=b""):
+  total = sum(struct.unpack(">%dH" % (len(before + data) // 2), before + data)) % 0xffff
+  return data[:at] + struct.pack(">H", 0xffff - total) + data[at + 2:]
+def igmp(kind, offset):
+  ip = struct.pack(">BBHHHBBH", 0x45, 0, 28, 0, offset, 1, 2, 0) + socket.inet_aton(sys.argv[1]) + socket.inet_aton("224.0.0.99")
+  message = summed(bytes([kind, 1, 0, 0]) + socket.inet_aton(sys.argv[2]), 2)
+  s.send(bytes.fromhex("01005e000063") + mac + b"\\x08\\x00" + summed(ip, 10) + message)
+def mld(following, hiding):
+  ends = socket.inet_pton(socket.AF_INET6, "fe80::%02x%02x:%02xff:fe%02x:%02x%02x" % (mac[0] ^ 2, *mac[1:])) + socket.inet_pton(socket.AF_INET6, "ff02::1")
+  query = summed(bytes([130, 0, 0, 0, 0, 1]) + bytes(22), 2, ends + struct.pack(">II", 28, 58))
+  rest = bytes([following, 0, 5, 2, 0, 0, 1, 0]) + hiding + query
+  s.send(bytes.fromhex("333300000001") + mac + b"\\x86\\xdd" + struct.pack(">IHBB", 6 << 28, len(rest), 0, 1) + ends + rest)
+igmp(0x11, 0); igmp(0x11, 1); mld(58, b""); mld(51, bytes([58, 2]) + bytes(14))
+igmp(0x17, 0)`;
+
+test("a container cannot send queries, and its forged leave ends no membership", async () => {
+  const group = "239.1.1.3";
+  const stream = startStream(lab, "h1c1", group);
+  const listener = await listen(lab, "h2c1", group);
+  const spoofed = async () => (await lab.client("h2").call("GET /v1/status")).datapath.spoofed ?? 0;
+  const before = await spoofed();
+  await lab.ok("h2c2", "python3", "-c", forgedQueries, lab.address("h2c2"), group);
+  await listener.receives(350);
+  expect((await spoofed()) - before).toBe(4);
+  await Promise.all([stream.stop(), listener.stop()]);
+});
+
+test("a container that joins more groups than bridge and router hold cuts no listener off", async () => {
+  const group = "239.1.1.4";
+  const hoarder = joinMany(lab, "h2c2", "239.2.0.0", 5_000);
+  await awaitListeners(lab, "h1", group, [], ["h2"]);
+  const stream = startStream(lab, "h1c1", group);
+  await listen(lab, "h2c1", group);
+  expect(await lab.ok("h1", "weave", "status", "multicast")).toMatch(/receive all groups.*: h2 \(network weave\)/);
+  await Promise.all([stream.stop(), hoarder.stop()]);
+});

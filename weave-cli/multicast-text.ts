@@ -1,0 +1,33 @@
+/** `weave status multicast` as text. Pure. */
+import type { MulticastView } from "../api/multicast.ts";
+import { rate, table } from "./render.ts";
+
+const namesShownMax = 4;
+
+/**
+ * @example
+ * NETWORK  GROUP      SENT        RECEIVED  HOSTS   LISTENERS HERE
+ * weave    239.1.2.3  4.1 Mbit/s  -         h1, h3  camera
+ */
+export function multicastText({ groups, unfiltered }: MulticastView): string {
+  const rows = groups.map((one) => [
+    one.network,
+    one.group,
+    one.sentBytesPerSecond === 0 ? "-" : rate(one.sentBytesPerSecond),
+    one.receivedBytesPerSecond === 0 ? "-" : rate(one.receivedBytesPerSecond),
+    some(one.hosts.map(({ name, nickname }) => nickname || name)),
+    some(one.local.map((id) => (/^[0-9a-f]{64}$/.test(id) ? id.slice(0, 12) : id))),
+  ]);
+  const head = ["NETWORK", "GROUP", "SENT", "RECEIVED", "HOSTS", "LISTENERS HERE"];
+  const text = rows.length === 0 ? "no multicast group has listeners" : table([head, ...rows]);
+  if (unfiltered.length === 0) return text;
+  const hosts = unfiltered.map(
+    ({ host, network }) => `${host.nickname || host.name}${network === null ? "" : ` (network ${network})`}`,
+  );
+  return `${text}\n\nThese hosts receive all groups, because they run release 0.2.0, have just started, or have too many groups: ${some(hosts)}`;
+}
+
+function some(names: readonly string[]): string {
+  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : "";
+  return names.length === 0 ? "-" : `${names.slice(0, namesShownMax).join(", ")}${more}`;
+}
