@@ -80,7 +80,7 @@ export const launchOptions: readonly LaunchOption[] = [
     "fast-path",
     "WHERE",
     "auto",
-    "send packets with the kernel's VXLAN, on the UDP port after --port (6784): auto (if the mesh is not encrypted), trusted=CIDR,... (to hosts in these networks, without encryption) or off",
+    "send packets with the kernel's VXLAN, on the UDP port after --port (6784; in a routed mesh by routes, IPIP or VXLAN on 6785): auto (if the mesh is not encrypted), trusted=CIDR,... (to hosts in these networks, without encryption) or off",
   ),
   option(
     "relay",

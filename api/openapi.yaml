@@ -1137,6 +1137,10 @@ components:
         path:
           anyOf: [{type: string}, {type: "null"}]
           description: "As in `DatapathPeerView`; null: the datapath does not know the peer yet."
+        carrier:
+          enum: [route, ipip, vxlan]
+          type: string
+          description: "How the kernel carries packets in a routed mesh, while the path is fast; route: without a tunnel."
         why: {type: string, description: The reason for the path.}
         suite:
           anyOf: [{type: string}, {type: "null"}]
@@ -1856,12 +1860,16 @@ components:
         path:
           enum: [fast, sleeve, relay]
           type: string
-          description: "fast: the kernel's VXLAN; sleeve: the datapath process; relay: through another host."
+          description: "fast: the kernel; sleeve: the datapath process; relay: through another host."
         via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
         state:
           enum: [in-use, ready, idle, down, unavailable]
           type: string
           description: "down: probes fail; unavailable: the hosts' settings exclude it."
+        carrier:
+          enum: [route, ipip, vxlan]
+          type: string
+          description: "How the kernel carries packets in a routed mesh, while the path is fast; route: without a tunnel."
         why: {type: string, description: The reason for the state.}
         blocked:
           anyOf: [{enum: [out, in, both], type: string}, {type: "null"}]

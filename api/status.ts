@@ -91,6 +91,10 @@ export const TrafficView = v.object({
   ),
 });
 
+const carrier = about(
+  v.optional(v.picklist(["route", "ipip", "vxlan"])),
+  "How the kernel carries packets in a routed mesh, while the path is fast; route: without a tunnel.",
+);
 const suite = about(v.nullable(v.string()), "The cipher of the session; null: there is no session.");
 const refusal = about(v.nullable(v.picklist(["no-common-suite"])), "Why the hosts cannot agree on a session.");
 
@@ -113,6 +117,7 @@ export const ConnectionView = v.object({
   reasonAgeMs: about(v.nullable(integer), "Time since that failure; null without a reason."),
   retryInMs: v.nullable(v.number()),
   path: about(v.nullable(v.string()), "As in `DatapathPeerView`; null: the datapath does not know the peer yet."),
+  carrier,
   why: about(v.string(), "The reason for the path."),
   suite,
   refusal,
@@ -209,13 +214,14 @@ export type PathView = Json<typeof PathView>;
 export const PathView = v.object({
   path: about(
     v.picklist(["fast", "sleeve", "relay"]),
-    "fast: the kernel's VXLAN; sleeve: the datapath process; relay: through another host.",
+    "fast: the kernel; sleeve: the datapath process; relay: through another host.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
   state: about(
     v.picklist(["in-use", "ready", "idle", "down", "unavailable"]),
     "down: probes fail; unavailable: the hosts' settings exclude it.",
   ),
+  carrier,
   why: about(v.string(), "The reason for the state."),
   blocked: about(v.nullable(v.picklist(["out", "in", "both"])), "The direction in which UDP does not arrive."),
   rttMicros: about(v.nullable(v.number()), "Of a relay: the round trip to the peer."),

@@ -3,6 +3,7 @@ import { flannel } from "./flannel.ts";
 import { kernelVxlan, raw } from "./kernel.ts";
 import { nebula, wireguard } from "./routed.ts";
 import type { Row } from "./row.ts";
+import { acrossSegments } from "./segments.ts";
 import { ours } from "./sleeve.ts";
 import { fastd, tinc } from "./switched.ts";
 import { weaveNet } from "./weave-net.ts";
@@ -35,6 +36,7 @@ export const rows: readonly Row[] = [
   raw,
   kernelVxlan,
   ...our,
+  ...acrossSegments,
   wireguard,
   nebula,
   tinc,

@@ -21,9 +21,13 @@ export interface OurRow {
   readonly path: "sleeve" | "fast";
   /** As `weave status connections` calls it; none: the mesh is not encrypted. */
   readonly cipher?: string;
+  /** In a routed mesh: what must carry the path `fast`. */
+  readonly carrier?: "vxlan";
+  /** Changes the underlay before the launch. */
+  prepare?(ground: Ground): Promise<void>;
 }
 
-export function ours({ name, what, words, path, cipher }: OurRow): Row {
+export function ours({ name, what, words, path, cipher, carrier, prepare }: OurRow): Row {
   return {
     name,
     what,
@@ -33,6 +37,7 @@ export function ours({ name, what, words, path, cipher }: OurRow): Row {
       return unknown === undefined ? undefined : `weave launch has no ${unknown}`;
     },
     async start(ground) {
+      await prepare?.(ground);
       const [one, two] = ground.places;
       const password = `${ground.folder}/password`;
       writeFileSync(password, "bench\n", { mode: 0o600 });
@@ -46,6 +51,10 @@ export function ours({ name, what, words, path, cipher }: OurRow): Row {
       const [, address] = [await attach(ground, 0), await attach(ground, 1)];
       // A path is made when traffic comes.
       await run("ping", ["-c", "1", "-W", "1", address], { netns: one.container, acceptStatus: [0, 1] });
+      if (carrier !== undefined) {
+        for (const index of [0, 1])
+          await status(ground, index, ({ connections }) => connections.some((one) => one.carrier === carrier));
+      }
       const { router, datapath } = await established(ground, 0, path, cipher);
       return {
         from: one.container,

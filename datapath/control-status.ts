@@ -112,7 +112,8 @@ function pathOf(
 ): { readonly path: DatapathPath; readonly why: string } {
   const none = (why: string) => ({ path: { kind: "none" } as const, why });
   const fast = sources.fastPathOf(peer.key);
-  if (fast.state === "in-use") return { path: { kind: "fast" }, why: fast.why };
+  if (fast.state === "in-use")
+    return { path: { kind: "fast", ...(fast.carrier && { carrier: fast.carrier }) }, why: fast.why };
   if (!sources.tables.facts) return none("the datapath process is not there");
   if (peer.hops.length === 0) return none("no established links lead to the peer");
   if (!sessions.current && refusal) return none(refusalText(refusal));

@@ -10,7 +10,7 @@ import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { UsedAddresses } from "./address-table.ts";
-import type { FastPathInput, FastPathKernel, FastPathOptions } from "./fast-path-types.ts";
+import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions } from "./fast-path-types.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
 import type { FromProcess, MtuState, RecordBatch, ToProcess } from "./process-messages.ts";
 import type { noCommonSuite } from "./session-refusal.ts";
@@ -199,7 +199,8 @@ export interface PathMtu {
 }
 
 export type DatapathPath =
-  | { readonly kind: "fast" }
+  /** `carrier`: only in a mesh that routes. */
+  | { readonly kind: "fast"; readonly carrier?: Carrier }
   | { readonly kind: "direct" }
   | { readonly kind: "relay"; readonly via: PeerKey }
   | { readonly kind: "none" };
@@ -235,6 +236,8 @@ export interface PathCandidate {
   readonly state: CandidateState;
   /** One sentence without a full stop. */
   readonly why: string;
+  /** Of the fast path in use, in a mesh that routes. */
+  readonly carrier?: Carrier;
   /** Of the direct path: where datagrams do not pass. */
   readonly blocked?: BlockedUdp | undefined;
   /** Of a relay: there and back through it, from end to end; undefined: not measured. */

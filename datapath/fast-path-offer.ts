@@ -3,10 +3,12 @@
  * beside those of session-extensions.ts.
  *
  *   kind 2, fast path   flags (1; bit 0: consents), VXLAN network identifier (3), UDP port (2), and in a
- *                       mesh that routes the sender's own address in the range (4), once it has one, big-endian
+ *                       mesh that routes the sender's own address in the range (4), once it has one, then
+ *                       those of its VXLAN and IPIP tunnels (4 each; 0: it has no such tunnel), big-endian
  */
 
 import type { Ipv4 } from "../base/address.ts";
+import type { TunnelAddresses } from "./fast-path-types.ts";
 
 export interface FastPathOffer {
   /** The sender agrees to use the fast path with the receiver. */
@@ -15,23 +17,28 @@ export interface FastPathOffer {
   readonly port: number;
   /** The sender's own address in a mesh that routes: probes of the direct route go there. */
   readonly hostAddress?: Ipv4 | undefined;
+  /** Sent only with `hostAddress`. */
+  readonly tunnelAddresses?: TunnelAddresses | undefined;
 }
 
 const kindFastPath = 2;
 const valueBytes = 6;
 const routedValueBytes = 10;
+const tunnelsValueBytes = 18;
 
-export function encodeFastPathOffer({ consents, vni, port, hostAddress }: FastPathOffer): Uint8Array {
+export function encodeFastPathOffer({ consents, vni, port, hostAddress, tunnelAddresses }: FastPathOffer): Uint8Array {
+  const ofTunnels = tunnelAddresses === undefined ? [] : [tunnelAddresses.vxlan ?? 0, tunnelAddresses.ipip ?? 0];
+  const addresses = hostAddress === undefined ? [] : [hostAddress, ...ofTunnels];
   return Uint8Array.of(
     kindFastPath,
-    hostAddress === undefined ? valueBytes : routedValueBytes,
+    valueBytes + 4 * addresses.length,
     consents ? 1 : 0,
     (vni >>> 16) & 255,
     (vni >>> 8) & 255,
     vni & 255,
     (port >>> 8) & 255,
     port & 255,
-    ...(hostAddress === undefined ? [] : [24, 16, 8, 0].map((shift) => (hostAddress >>> shift) & 255)),
+    ...addresses.flatMap((address) => [24, 16, 8, 0].map((shift) => (address >>> shift) & 255)),
   );
 }
 
@@ -43,11 +50,15 @@ export function decodeFastPathOffer(extensions: Uint8Array): FastPathOffer | und
     if (value.length < length) return undefined;
     if (kind === kindFastPath && length >= valueBytes) {
       const byte = (index: number) => value[index] as number;
+      const address = (first: number) => [0, 1, 2, 3].reduce((all, at) => all * 256 + byte(first + at), 0);
       return {
         consents: (byte(0) & 1) === 1,
         vni: (byte(1) << 16) | (byte(2) << 8) | byte(3),
         port: (byte(4) << 8) | byte(5),
-        ...(length >= routedValueBytes && { hostAddress: [6, 7, 8, 9].reduce((all, at) => all * 256 + byte(at), 0) }),
+        ...(length >= routedValueBytes && { hostAddress: address(6) }),
+        ...(length >= tunnelsValueBytes && {
+          tunnelAddresses: { vxlan: address(10) || undefined, ipip: address(14) || undefined },
+        }),
       };
     }
     at += 2 + length;

@@ -1,12 +1,14 @@
 /** The state of an agreed fast path, from the probes of the datapath process, with the reason in one sentence. Pure. */
 import type { CandidateState } from "./datapath-types.ts";
-import type { RouteState } from "./fast-path-types.ts";
+import type { Carrier, RouteState } from "./fast-path-types.ts";
 import type { PeerCounters } from "./process-messages.ts";
 
 export interface FastPathReason {
   readonly state: CandidateState;
   /** One sentence without a full stop. */
   readonly why: string;
+  /** Of a path in use, in a mesh that routes. */
+  readonly carrier?: Carrier;
 }
 
 /** For a peer that agreed a moment ago, in a mesh that routes. */

@@ -30,9 +30,17 @@ export interface FastPathPeer {
   readonly hops: readonly PeerKey[];
 }
 
+/** How the kernel carries packets to a peer in a mesh that routes: by a plain route, or by a tunnel. */
+export type Carrier = "route" | "ipip" | "vxlan";
+
+/** A host's own addresses in the range, one for each tunnel that it has. Probes of the tunnel go there. */
+export type TunnelAddresses = { readonly [Tunnel in "ipip" | "vxlan"]?: Ipv4 | undefined };
+
 /** The state of the direct route to a peer, in a mesh that routes. */
 export interface RouteState {
   readonly state: "in-use" | "down" | "unavailable";
+  /** While it is in use. */
+  readonly carrier?: Carrier;
   /** One sentence without a full stop. */
   readonly why: string;
 }
@@ -46,6 +54,7 @@ export interface FastPathKernel {
     readonly mac: string;
     /** The peer's own address in the range, in a mesh that routes. */
     readonly hostAddress: Ipv4 | undefined;
+    readonly tunnelAddresses?: TunnelAddresses | undefined;
   }[];
   /** Remote containers' MACs, and the short ids of the peers that they are behind. */
   readonly macs: ReadonlyMap<string, number>;
@@ -82,6 +91,7 @@ export type FastPathInput =
        * with it.
        */
       readonly hostAddress?: Ipv4 | undefined;
+      readonly tunnelAddresses?: TunnelAddresses;
     }
   /** In a mesh that routes: the state of the route to each peer that agrees. */
   | { readonly kind: "routes"; readonly routes: ReadonlyMap<PeerName, RouteState> }

@@ -254,6 +254,17 @@ describe("a mesh that routes", () => {
     testbed.run(200);
     expect(heard()).toEqual([[keyOf(2), 0x0a200007]]);
   });
+
+  it("offers the addresses of the tunnels that the host has, after the fields that older hosts read", () => {
+    const testbed = new Testbed().begin();
+    const addresses = { hostAddress: 0x0a200001, tunnelAddresses: { ipip: 0xfe200002 } };
+    testbed.step({ kind: "kernel", devices, unusable: undefined, isRouted: true, ...addresses });
+    const offer = testbed.machine.offerTo(keyOf(2));
+    expect(Buffer.from(offer).toString("hex")).toBe("021201001a7f1a800a20000100000000fe200002");
+    testbed.offered(2, offer);
+    testbed.run(200);
+    expect(testbed.kernel?.peers).toEqual([expect.objectContaining(addresses)]);
+  });
 });
 
 describe("remote containers' MACs", () => {

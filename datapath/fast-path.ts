@@ -102,7 +102,8 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const { port, vni } = this.#options;
     const peer = this.#peers.get(key);
     const consents = peer !== undefined && this.#objection(peer) === undefined;
-    return encodeFastPathOffer({ consents, port, vni, hostAddress: this.#kernel?.hostAddress });
+    const { hostAddress, tunnelAddresses } = this.#kernel ?? {};
+    return encodeFastPathOffer({ consents, port, vni, hostAddress, tunnelAddresses });
   }
 
   /** The state of the path to a peer, and why. */
@@ -355,6 +356,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
       address: address as string,
       mac: name,
       hostAddress: typeof offer === "object" ? offer.hostAddress : undefined,
+      tunnelAddresses: typeof offer === "object" ? offer.tunnelAddresses : undefined,
     }));
     const inherited = this.#settled ? undefined : this.#againstInherited();
     this.#outputs.push({ kind: "fast-path", kernel: { peers, macs, inherited } });

@@ -5,6 +5,7 @@
  */
 import { type Cidr, formatCidr } from "../base/address.ts";
 import { ipBatch } from "./link.ts";
+import { tunnelDevices } from "./routed-tunnels.ts";
 import { run } from "./run.ts";
 
 /** The control port's number, so that users recognize the table. */
@@ -72,9 +73,11 @@ export interface HostRoute {
   readonly device: string | undefined;
   /** The MAC of a next hop that answers no ARP. */
   readonly mac?: string | undefined;
+  /** The host does not fragment its own packets up to this size, whatever path MTU it has learned. */
+  readonly lockedMtu?: number | undefined;
 }
 
-/** The routes that are there, without MACs. */
+/** The routes that are there, without MACs and MTUs. */
 export async function listHostRoutes(netns?: string): Promise<readonly HostRoute[]> {
   const { status, stdout } = await run("ip", ["-j", "-4", "route", "show", "table", routeTable], {
     netns,
@@ -90,18 +93,24 @@ export async function listHostRoutes(netns?: string): Promise<readonly HostRoute
   }));
 }
 
-/** One program for any number of routes. @throws HOST_COMMAND_FAILED; those before the one that failed are set */
+/** Two programs for any number of routes. @throws HOST_COMMAND_FAILED; those before the one that failed are set */
 export async function setHostRoutes(routes: readonly HostRoute[], netns?: string): Promise<void> {
-  const lines = routes.flatMap(({ block, via, device, mac }) => [
-    ...(mac === undefined ? [] : [`neigh replace ${via} lladdr ${mac} dev ${device} nud permanent`]),
-    `route replace ${device === undefined ? `unreachable ${block}` : wayTo({ block, via, device, mac })} table ${routeTable}`,
-  ]);
+  const byVxlan = routes.filter(({ device }) => device === tunnelDevices.vxlan);
+  const entries = new Set(byVxlan.map(({ via, device, mac }) => `fdb replace ${mac} dev ${device} self dst ${via}\n`));
+  if (entries.size > 0) await run("bridge", ["-batch", "-"], { netns, input: [...entries].join("") });
+  const lines = routes.flatMap((route) => {
+    const { via, device, mac } = route;
+    const neighbour = mac === undefined ? [] : [`neigh replace ${via} lladdr ${mac} dev ${device} nud permanent`];
+    return [...neighbour, `route replace ${wayTo(route)} table ${routeTable}`];
+  });
   await ipBatch(lines, netns);
 }
 
-function wayTo({ block, via, device, mac }: HostRoute): string {
+function wayTo({ block, via, device, mac, lockedMtu }: HostRoute): string {
+  if (device === undefined) return `unreachable ${block}`;
   if (via === undefined) return `${block} dev ${device} scope link`;
-  return `${block} via ${via} dev ${device}${mac === undefined ? "" : " onlink"}`;
+  const onlink = mac !== undefined || device === tunnelDevices.ipip ? " onlink" : "";
+  return `${block} via ${via} dev ${device}${onlink}${lockedMtu === undefined ? "" : ` mtu lock ${lockedMtu}`}`;
 }
 
 /** What is gone already is no failure. */

@@ -1,7 +1,7 @@
 /**
  * The guard of a mesh that routes. Containers' packets leave the host through the sleeve, or directly to an owner that
- * agreed on a direct path. Packets are accepted from the sleeve, or with source addresses of blocks whose owners
- * agreed. Everything else is dropped and counted, whatever the routes say, so a missing or wrong route never sends a
+ * agreed on a direct path. Packets are accepted from the sleeve, from a tunnel (routed-tunnels.ts guards its outer
+ * packets), or with source addresses of blocks whose owners agreed on a plain route. Everything else is dropped and counted, whatever the routes say, so a missing or wrong route never sends a
  * container's packet unencrypted. Packets from outside for another host are not forwarded, so no packet loops while
  * hosts disagree on an owner. As in a mesh of one segment, the host itself answers only its containers' DNS questions,
  * and probes of other hosts' own addresses.
@@ -15,12 +15,22 @@ export const routedTable = { family: "inet", name: "weave_routed" } as const;
 
 const blocksOf = (name: string): NamedSet => ({ name, key: "ipv4_addr", flags: ["interval", "timeout"], size: 65_536 });
 
+const tunnelEnds = (name: string): NamedSet => ({
+  name,
+  key: ["ipv4_addr", "inet_proto"],
+  flags: ["timeout"],
+  size: 16_384,
+});
+
 /** Hosts with which direct routes are agreed. */
 export const agreed = {
   nextHops: { name: "next_hops", key: ["ifname", "ipv4_addr"], flags: ["timeout"], size: 16_384 },
   blocks: blocksOf("blocks"),
   formerBlocks: blocksOf("former_blocks"),
   hosts: { name: "hosts", key: "ipv4_addr", flags: ["timeout"], size: 16_384 },
+  tunnelBlocks: blocksOf("tunnel_blocks"),
+  tunnelPeers: tunnelEnds("tunnel_peers"),
+  formerTunnelPeers: tunnelEnds("former_tunnel_peers"),
 } as const satisfies Record<string, NamedSet>;
 
 interface GuardChain {
@@ -31,11 +41,14 @@ interface GuardChain {
 
 /** `port`: UDP, of probes. */
 export function guardChains(port: number): readonly GuardChain[] {
-  const { nextHops, blocks, formerBlocks, hosts } = agreed;
+  const { nextHops, blocks, formerBlocks, hosts, tunnelBlocks } = agreed;
   const ours = [overlayBridge, overlayTap];
   const fromContainers = match("iifname", "==", overlayBridge);
   const toContainers = match("oifname", "==", overlayBridge);
-  const fromSleeve = match("iifname", "==", overlayTap);
+  // The sleeve and the tunnels.
+  const fromOtherHosts = match("iifname", "==", "weave-*");
+  const toTunnel = match("oifname", "==", "weave-rt-*");
+  const toAgreedHop = match(["oifname", "rt ip nexthop"], "==", set(nextHops.name));
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
   const refused = [counterNamed("strangers"), drop];
   return [
@@ -44,19 +57,16 @@ export function guardChains(port: number): readonly GuardChain[] {
       hook: "forward",
       rules: [
         [fromContainers, match("oifname", "==", ours), accept],
-        [
-          fromContainers,
-          match("ip daddr", "==", set(blocks.name)),
-          match(["oifname", "rt ip nexthop"], "==", set(nextHops.name)),
-          accept,
-        ],
+        [fromContainers, match("ip daddr", "==", set(blocks.name)), toAgreedHop, accept],
+        [fromContainers, toTunnel, match("ip daddr", "==", set(tunnelBlocks.name)), toAgreedHop, accept],
         [fromContainers, counterNamed("unconsented"), drop],
-        [fromSleeve, toContainers, accept],
-        [fromSleeve, ...refused],
+        [fromOtherHosts, toContainers, accept],
+        [fromOtherHosts, ...refused],
         [isFrom(blocks), toContainers, accept],
         [isFrom(formerBlocks), toContainers, accept],
         [isFrom(blocks), ...refused],
         [match("oifname", "==", ours), ...refused],
+        [toTunnel, ...refused],
       ],
     },
     {
@@ -67,6 +77,7 @@ export function guardChains(port: number): readonly GuardChain[] {
         [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
         [match("iifname", "==", ours), drop],
         [isFrom(hosts), match("udp dport", "==", port), accept],
+        [fromOtherHosts, drop],
         [isFrom(blocks), ...refused],
         [isFrom(formerBlocks), ...refused],
       ],

@@ -11,12 +11,13 @@ import { type Cidr, formatIpv4, type Ipv4, parseIpv4 } from "../base/address.ts"
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
 import { ipBatch, ipv4Addresses, showLink } from "./link.ts";
 import { commit } from "./nftables/kernel.ts";
-import { listCounters, listIntervals, listRules } from "./nftables/listing.ts";
+import { listCounters, listElements, listIntervals, listRules } from "./nftables/listing.ts";
 import { removeTable } from "./nftables/remove-table.ts";
 import type { Element } from "./nftables/rules.ts";
 import { Transaction } from "./nftables/transaction.ts";
 import { ensureRouteRules, removeRouteTable, routeRulesHold } from "./route-table.ts";
 import { agreed, guardChains, routedGuard, routedTable } from "./routed-rules.ts";
+import { removeTunnel, tunnels } from "./routed-tunnels.ts";
 import { writeSysctls } from "./sysctl.ts";
 import { overlayTap } from "./tap.ts";
 
@@ -50,12 +51,24 @@ export function isRoutedTap(alias: string | undefined): boolean {
 export async function guardRouted({ port, consent }: RoutedSettings, netns?: string): Promise<void> {
   const isAsBefore = (await showLink(overlayTap, netns))?.ifalias === aliasPrefix + consent;
   await commit(routedGuard(port, !isAsBefore), netns);
-  // Of several launches in a row the first one found them all.
-  if (!isAsBefore || (await blocksIn("formerBlocks", netns)).length > 0) return;
-  const blocks = (await blocksIn("blocks", netns)).map((key) => ({ key, timeoutMs: formerMs }));
+  if (!isAsBefore) return;
+  const tunnelPeersIn = async (set: "tunnelPeers" | "formerTunnelPeers") =>
+    ((await listElements(routedTable, agreed[set], netns)) ?? []).map(({ key }) => key);
+  const ending = (key: Element["key"]): Element => ({ key, timeoutMs: formerMs });
   const former = changes();
-  former.addElements(agreed.formerBlocks, blocks);
+  // Of several launches in a row the first one found them all.
+  if ((await blocksIn("formerBlocks", netns)).length === 0)
+    former.addElements(agreed.formerBlocks, (await blocksIn("blocks", netns)).map(ending));
+  if ((await tunnelPeersIn("formerTunnelPeers")).length === 0)
+    former.addElements(agreed.formerTunnelPeers, (await tunnelPeersIn("tunnelPeers")).map(ending));
   await commit(former, netns);
+}
+
+/** Ends `formerMs` early for all tunnels: the guard does not know whose an address was. @throws HOST_NFTABLES_REFUSED */
+export async function refuseFormerTunnels(): Promise<void> {
+  const removal = changes();
+  removal.flushSet(agreed.formerTunnelPeers);
+  await commit(removal);
 }
 
 /** Ends `formerMs` early for the blocks that overlap `ranges`, whose ends are exclusive. @throws HOST_NFTABLES_REFUSED */
@@ -108,8 +121,9 @@ async function letForward(netns?: string): Promise<void> {
   await writeSysctls({ ...settings(overlayBridge), ...settings(overlayTap) }, netns);
 }
 
-/** Rules and routes are gone afterwards; the interfaces are others' to remove. */
+/** Tunnels, rules and routes are gone afterwards; bridge and TAP device are others' to remove. */
 export async function removeRouted(netns?: string): Promise<void> {
+  for (const tunnel of tunnels) await removeTunnel(tunnel, netns);
   await removeRouteTable(netns);
   await removeTable(routedTable, netns);
 }
@@ -138,25 +152,30 @@ async function ipv4On(name: string, netns?: string): Promise<readonly string[]> 
   return (await ipv4Addresses(name, netns)).map(({ address }) => formatIpv4(address));
 }
 
-/** The host's own address in the range: probes come from it. */
-export async function setHostAddress(address: string, netns?: string): Promise<void> {
-  const stale = (await ipv4On(overlayTap, netns)).filter((one) => one !== address);
-  const gone = stale.map((one) => `address del ${one}/32 dev ${overlayTap}`);
-  await ipBatch([...gone, `address replace ${address}/32 dev ${overlayTap}`], netns);
+/** An address of the host in the range: probes come from it. Each tunnel has one of its own. */
+export async function setHostAddress(address: string, netns?: string, device: string = overlayTap): Promise<void> {
+  const present = await ipv4On(device, netns);
+  const gone = present.filter((one) => one !== address).map((one) => `address del ${one}/32 dev ${device}`);
+  const added = present.includes(address) ? [] : [`address replace ${address}/32 dev ${device}`];
+  await ipBatch([...gone, ...added], netns);
 }
 
 /** The agreements on direct paths. */
 export interface RoutedConsent {
   readonly nextHops: readonly (readonly [device: string, address: string])[];
-  /** Blocks that they own. */
+  /** Blocks whose owners agreed on a plain route. */
   readonly blocks: ReadonlySet<string>;
   /** Their own addresses in the range, which probes come from. */
   readonly hosts: ReadonlySet<string>;
+  /** Blocks whose owners agreed on a tunnel. */
+  readonly tunnelBlocks?: ReadonlySet<string>;
+  /** Their underlay addresses, with the IP protocol of each agreed tunnel. */
+  readonly tunnelPeers?: readonly (readonly [address: string, protocol: number])[];
 }
 
 /** In one transaction; everything ends `forMs` later, unless it is set again. */
 export async function setRoutedConsent(
-  { nextHops, blocks, hosts }: RoutedConsent,
+  { nextHops, blocks, hosts, tunnelBlocks = new Set(), tunnelPeers = [] }: RoutedConsent,
   forMs: number | undefined,
   netns?: string,
 ): Promise<void> {
@@ -165,6 +184,8 @@ export async function setRoutedConsent(
     [agreed.nextHops, nextHops],
     [agreed.blocks, [...blocks]],
     [agreed.hosts, [...hosts]],
+    [agreed.tunnelBlocks, [...tunnelBlocks]],
+    [agreed.tunnelPeers, tunnelPeers],
   ] as const;
   const [change, nothing] = [changes(), changes()];
   for (const [set] of wanted) for (const one of [change, nothing]) one.flushSet(set);

@@ -9,6 +9,8 @@ import { readSysctl } from "./sysctl.ts";
 export interface Segment {
   /** Undefined: there is no route. */
   readonly device: string | undefined;
+  /** This host's address in packets that it sends there. */
+  readonly source?: string | undefined;
   /** Why packets of containers cannot be sent or taken there; undefined: they can, directly. */
   readonly why: string | undefined;
 }
@@ -17,6 +19,7 @@ interface UnderlayRoute {
   readonly dst: string;
   readonly dev: string;
   readonly gateway?: string;
+  readonly prefsrc?: string;
 }
 
 /** One program for all of them. */
@@ -34,11 +37,14 @@ export async function segmentsOf(addresses: readonly string[]): Promise<Readonly
   );
   return new Map(
     addresses.map((address): [string, Segment] => {
-      const { dev: device, gateway } = found.get(address) ?? {};
+      const { dev: device, gateway, prefsrc: source } = found.get(address) ?? {};
       if (device === undefined) return [address, { device, why: `this host has no route to ${address}` }];
+      // A tunnel must not lead into the mesh itself.
+      if (device.startsWith("weave"))
+        return [address, { device: undefined, why: `this host reaches ${address} only through the mesh` }];
       if (gateway !== undefined)
-        return [address, { device, why: `${address} is on another segment, behind the router ${gateway}` }];
-      return [address, { device, why: troubles.get(device) }];
+        return [address, { device, source, why: `${address} is on another segment, behind the router ${gateway}` }];
+      return [address, { device, source, why: troubles.get(device) }];
     }),
   );
 }

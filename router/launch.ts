@@ -24,7 +24,6 @@ import { handOverTap } from "../datapath/process-client.ts";
 import { watchKernel } from "../host/kernel-watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
-import { overlayTap } from "../host/tap.ts";
 import { sharedTurns, sparingly } from "../host/turns.ts";
 import {
   addressesOf,
@@ -183,8 +182,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     encrypted: !config.open,
     event: report,
     feed: (input) => driver.feed(input),
-    async allocateHostAddress() {
-      const owner = addressOwner("this-host", overlayTap);
+    async allocateHostAddress(device) {
+      const owner = addressOwner("this-host", device);
       const given = await request({ kind: "allocate", owner, subnet: undefined });
       return (given.addresses[0] as Cidr).address;
     },

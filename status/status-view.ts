@@ -194,6 +194,7 @@ function connectionView(
     reasonAgeMs: reason && failedAt !== undefined ? Math.max(0, Math.round(facts.now - failedAt)) : null,
     retryInMs: connection.retryInMs ?? null,
     path: overlay ? pathOf(overlay) : null,
+    ...(overlay?.path.kind === "fast" && overlay.path.carrier && { carrier: overlay.path.carrier }),
     why: overlay?.why ?? "",
     suite: overlay ? suiteOf(overlay, datapath) : null,
     refusal: overlay ? refusalOf(overlay) : null,
@@ -318,10 +319,11 @@ export function datapathPeerView(
     heardMs: agedMs(peer.heardMs, sinceStep),
     echoMs: agedMs(peer.echoMs, sinceStep),
     ...trafficOf(peer, facts),
-    candidates: peer.candidates.map(({ kind, via, state, why, blocked, rttMicros, load }) => ({
+    candidates: peer.candidates.map(({ kind, via, state, carrier, why, blocked, rttMicros, load }) => ({
       path: kind,
       via: via === undefined ? null : shown(named(via)),
       state,
+      ...(carrier && { carrier }),
       why,
       blocked: blocked ?? null,
       rttMicros: rttMicros ?? null,

@@ -168,7 +168,7 @@ function path({ to, reachable, path: way, via, sentence, candidates, rttMicros }
     }[direct.blocked];
     const instead =
       way === "fast"
-        ? "the fast path (VXLAN) still works, but broadcasts need a relay"
+        ? "the fast path still works, but broadcasts need a relay"
         : `containers' packets are ${way === "relay" ? `relayed by ${via}` : "carried by the control connection (TCP)"}, much slower`;
     return warn("udp", `UDP ${port} does not arrive ${where}`, instead, open);
   }
@@ -181,5 +181,6 @@ function path({ to, reachable, path: way, via, sentence, candidates, rttMicros }
     );
   const fast = candidates.find((one) => one.path === "fast");
   const slower = way === "sleeve" && fast !== undefined ? `; no fast path: ${fast.why}` : "";
-  return ok("path", `${name} answers probes (${way}, rtt ${roundTrip(rttMicros)})${slower}`);
+  const carried = fast?.carrier === undefined ? "" : `; ${fast.why}`;
+  return ok("path", `${name} answers probes (${way}, rtt ${roundTrip(rttMicros)})${slower}${carried}`);
 }

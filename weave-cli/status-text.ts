@@ -17,7 +17,7 @@ import { agoText, areBehindNats, failingConnections, failureText } from "./conne
 import { policyStateText } from "./policy-text.ts";
 import { pathInUse, relayedByText, relayingText } from "./relay-text.ts";
 import { bytes, duration, labelled, peer, plural, roundTrip, table } from "./render.ts";
-import { routesText } from "./routes-text.ts";
+import { carrierNames, routesText } from "./routes-text.ts";
 
 const width = 14;
 /** The order in `weave status`. */
@@ -195,7 +195,7 @@ function connectionDetail(connection: ConnectionView): readonly string[] {
       `rtt=${roundTrip((connection.path === "fast" ? connection.traffic?.fast?.rttMicros : undefined) ?? connection.rttMicros)}`,
       ...(connection.mtu === null ? [] : [`mtu=${connection.mtu}`]),
       ...(connection.traffic === null ? [] : trafficDetail(connection.traffic)),
-      ...(connection.path === "none" || connection.path === "relay" ? [connection.why] : []),
+      ...(needsReason(connection) ? [connection.why] : []),
       ...(connection.oneWay
         ? [`one-way: ${connection.outbound ? "it cannot dial this host" : "this host cannot dial it"}`]
         : []),
@@ -203,10 +203,14 @@ function connectionDetail(connection: ConnectionView): readonly string[] {
   ];
 }
 
-/** The fast path is never encrypted. Only VXLAN traffic is counted. */
-function sealing({ encrypted, path, suite, traffic }: ConnectionView): string {
+function needsReason({ path, carrier = "route" }: ConnectionView): boolean {
+  return path === "none" || path === "relay" || carrier !== "route";
+}
+
+/** The fast path is never encrypted. Only a bridged mesh counts its traffic. */
+function sealing({ encrypted, path, carrier, suite, traffic }: ConnectionView): string {
   if (!encrypted) return "plain";
-  if (path === "fast") return traffic?.fast ? "PLAINTEXT by VXLAN" : "PLAINTEXT by route";
+  if (path === "fast") return `PLAINTEXT by ${carrierNames[carrier ?? (traffic?.fast ? "vxlan" : "route")]}`;
   return `encrypted ${suite ?? ""}`.trimEnd();
 }
 

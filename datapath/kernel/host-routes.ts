@@ -8,25 +8,29 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerName } from "../../base/peer-name.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { deleteHostRoutes, type HostRoute, listHostRoutes, setHostRoutes } from "../../host/route-table.ts";
-import { refuseFormerBlocks, setRoutedConsent } from "../../host/routed.ts";
+import { refuseFormerBlocks, refuseFormerTunnels, setRoutedConsent } from "../../host/routed.ts";
+import { type Tunnel, tunnelDevices, tunnelProtocols } from "../../host/routed-tunnels.ts";
 import { overlayTap } from "../../host/tap.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
-import { type NextHop, type Plan, planOf, type Way } from "./route-plan.ts";
+import { type NextHop, planOf, type Way } from "./route-plan.ts";
 
 const retryMs = 1_000;
 /** After a launch the others come back one by one; until then none of them is taken for gone. */
 const returnMs = 120_000;
 /** So many renewals may fail. */
 const renewalsInTime = 3;
+const tunnelNames: readonly string[] = Object.values(tunnelDevices);
 
 /** What the routes follow from. */
 export interface Ingredients {
   readonly ownership: Ownership;
   /** Of those who agree and are on a segment of ours. */
   readonly hops: ReadonlyMap<PeerName, NextHop>;
-  /** Whose direct way works. */
+  /** Of those who agree, one for each tunnel that both hosts have. */
+  readonly tunnelHops: readonly { readonly name: PeerName; readonly tunnel: Tunnel; readonly hop: NextHop }[];
+  /** The best direct way that works. */
   readonly direct: ReadonlyMap<PeerName, NextHop>;
-  /** By a peer's own address in the range. */
+  /** By a peer's own addresses in the range. */
   readonly probes: ReadonlyMap<number, NextHop>;
   /** Names of hosts that are not members any more. */
   readonly ejected: ReadonlySet<string>;
@@ -35,12 +39,13 @@ export interface Ingredients {
 export class HostRoutes {
   readonly #event: (event: EventOutput) => void;
   readonly #consentMs: number | undefined;
+  readonly #mtu: number;
   readonly #returnedAt = performance.now() + returnMs;
   /** As the kernel has them, by block. */
   #present: ReadonlyMap<string, string> = new Map();
   /** `#present` is to be listed. */
   #isStale = true;
-  /** Of next hops in the sleeve, by block: what no listing of routes shows. */
+  /** Of next hops in the sleeve and in VXLAN, by block: what no listing of routes shows. */
   #macs: ReadonlyMap<string, string | undefined> = new Map();
   #consent = "";
   #renewAt = Number.POSITIVE_INFINITY;
@@ -49,7 +54,9 @@ export class HostRoutes {
   #work: Promise<void> | undefined;
   #notBefore = 0;
 
-  constructor(report: (event: EventOutput) => void, consentMs: number | undefined) {
+  /** `mtu`: of containers. */
+  constructor(report: (event: EventOutput) => void, consentMs: number | undefined, mtu: number) {
+    this.#mtu = mtu;
     this.#event = report;
     this.#consentMs = consentMs;
   }
@@ -66,9 +73,9 @@ export class HostRoutes {
 
   /** To be called often: costs O(peers) while nothing changed. */
   follow(now: number, ingredients: Ingredients): void {
-    const { ownership, hops, direct, probes, ejected } = ingredients;
+    const { ownership, hops, tunnelHops, direct, probes, ejected } = ingredients;
     const mayBeGone = now >= this.#returnedAt;
-    const ways = JSON.stringify([[...hops], [...direct.keys()], [...probes.keys()], [...ejected], mayBeGone]);
+    const ways = JSON.stringify([[...hops], tunnelHops, [...direct], [...probes], [...ejected], mayBeGone]);
     const isMade = this.#made?.ownership === ownership && this.#made.ways === ways;
     if (isMade && !this.#isStale && now < this.#renewAt) return;
     if (this.#work || now < this.#notBefore) return;
@@ -97,19 +104,21 @@ export class HostRoutes {
     await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined);
   }
 
-  async #change(now: number, { ownership, hops, direct, probes, ejected }: Ingredients): Promise<void> {
+  async #change(now: number, ingredients: Ingredients): Promise<void> {
+    const { ownership, direct, probes, ejected } = ingredients;
+    if (ejected.size > 0) await refuseFormerTunnels();
     const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.nameOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
     const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, direct, probes);
     const isStale = this.#isStale;
     this.#isStale = false;
     const present = isStale ? await this.#listed() : this.#present;
-    const wanted = [...plan].map(([block, way]) => routeOf(block, way));
+    const wanted = [...plan].map(([block, way]) => routeOf(block, way, this.#mtu));
     const changed = wanted.filter((route) => present.get(route.block) !== textOf(route));
     const isDirect = ({ block }: HostRoute) => plan.get(block)?.kind === "direct";
     await setHostRoutes(changed.filter((route) => !isDirect(route)));
     await deleteHostRoutes([...present.keys()].filter((block) => !plan.has(block)));
-    await this.#allow(now, planOf(ownership, hops, new Map()), hops, probes);
+    await this.#allow(now, ingredients);
     await setHostRoutes(changed.filter(isDirect));
     this.#present = new Map(wanted.map((route) => [route.block, textOf(route)]));
     this.#macs = new Map(wanted.map(({ block, mac }) => [block, mac]));
@@ -120,21 +129,30 @@ export class HostRoutes {
     return new Map(routes.map((route) => [route.block, textOf({ ...route, mac: this.#macs.get(route.block) })]));
   }
 
-  /** `plan`: as if every way of those who agree worked. */
-  async #allow(now: number, plan: Plan, hops: Ingredients["hops"], probes: Ingredients["probes"]): Promise<void> {
-    const hosts = new Set([...probes.keys()].map(formatIpv4));
-    const blocks = new Set([...plan].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])));
-    const nextHops = [...hops.values()].map(({ address, device }) => [device, address] as const);
-    const text = JSON.stringify([nextHops, [...blocks], [...hosts]]);
+  /** Allows every way that is agreed, whether it works or not. */
+  async #allow(now: number, { ownership, hops, tunnelHops, probes }: Ingredients): Promise<void> {
+    const blocksBehind = (owners: ReadonlyMap<PeerName, NextHop>) =>
+      new Set(
+        [...planOf(ownership, owners, new Map())].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])),
+      );
+    const allHops = [...hops.values(), ...tunnelHops.map(({ hop }) => hop)];
+    const consent = {
+      nextHops: allHops.map(({ address, device }) => [device, address] as const),
+      blocks: blocksBehind(hops),
+      hosts: new Set([...probes.keys()].map(formatIpv4)),
+      tunnelBlocks: blocksBehind(new Map(tunnelHops.map(({ name, hop }) => [name, hop]))),
+      tunnelPeers: tunnelHops.map(({ tunnel, hop }) => [hop.address, tunnelProtocols[tunnel]] as const),
+    };
+    const text = JSON.stringify(Object.values(consent).map((elements) => [...elements]));
     if (text === this.#consent && now < this.#renewAt) return;
-    await setRoutedConsent({ nextHops, blocks, hosts }, this.#consentMs);
+    await setRoutedConsent(consent, this.#consentMs);
     if (this.#consentMs !== undefined) this.#renewAt = now + this.#consentMs / renewalsInTime;
     this.#consent = text;
   }
 }
 
 /** A next hop for the owner's TAP device has the block's first address, which no other next hop has. */
-function routeOf(block: string, way: Way): HostRoute {
+function routeOf(block: string, way: Way, mtu: number): HostRoute {
   switch (way.kind) {
     case "bridge":
       return { block, via: undefined, device: overlayBridge };
@@ -142,8 +160,11 @@ function routeOf(block: string, way: Way): HostRoute {
       return { block, via: undefined, device: undefined };
     case "sleeve":
       return { block, via: block.split("/")[0], device: overlayTap, mac: way.owner };
-    case "direct":
-      return { block, via: way.address, device: way.device };
+    case "direct": {
+      // A tunnel reports a small MTU of the underlay to this host, which would then send its probes in fragments.
+      const lockedMtu = way.isProbe && tunnelNames.includes(way.device) ? mtu : undefined;
+      return { block, via: way.address, device: way.device, mac: way.mac, lockedMtu };
+    }
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * The kernel's own path to other hosts, whichever the mesh has: VXLAN beside its one segment (fast-path.ts), or plain routes
+ * The kernel's own path to other hosts, whichever the mesh has: VXLAN beside its one segment (fast-path.ts), or routes
  * (routed.ts). A host that joins learns which with the ring; it has no containers then, and changes over once.
  */
 import { createHash } from "node:crypto";
@@ -7,6 +7,7 @@ import type { Cidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
+import { overlayVni } from "../../host/fast-path.ts";
 import type { FastPathCounters } from "../../host/fast-path-entries.ts";
 import { allowForwarding } from "../../host/firewall.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -51,7 +52,7 @@ export function routedSettingsOf(
   };
 }
 
-interface KernelPathParts extends FastPathParts, Omit<RoutedParts, "settings" | "mtu"> {
+interface KernelPathParts extends FastPathParts, Omit<RoutedParts, "settings" | "tunnels" | "allowsTunnels"> {
   /** Should the mesh route. */
   readonly routed: RoutedSettings;
 }
@@ -119,7 +120,15 @@ export class KernelPath {
 
   #route(): void {
     const { settings, routed } = this.#parts;
-    this.#routed = new RoutedShell({ ...this.#parts, settings: routed, mtu: settings.mtu });
+    const { mode, mtu, controlPort } = settings;
+    // The port of a bridged mesh's VXLAN is taken: in a mesh that routes, probes use it.
+    const port = controlPort < 65_534 ? controlPort + 2 : controlPort - 2;
+    this.#routed = new RoutedShell({
+      ...this.#parts,
+      settings: routed,
+      tunnels: { mac: routed.mac, range: routed.range, mtu, port, vni: overlayVni },
+      allowsTunnels: mode === "plain" || mode === "trusted",
+    });
     this.#routed.begin();
     if (this.#isOpen) this.#routed.open();
     if (this.#wanted) this.#routed.want(this.#wanted);

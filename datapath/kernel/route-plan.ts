@@ -1,7 +1,7 @@
 /**
  * The routes of a host in a mesh that routes: a pure function of the ring (which host owns which addresses), and of the
  * peers whose direct path works. Each block that another host owns has one route: to that host's address on the common
- * segment, or into the sleeve. A block of a host that is gone has none, so that containers get an error at once and the
+ * segment or by a tunnel, or into the sleeve. A block of a host that is gone has none, so that containers get an error at once and the
  * sleeve does not search for the host. All other addresses of the range are routed to this host's own bridge, so that
  * its containers stay reachable whatever the ring says. Packets cannot loop: the owner of a block sends its packets
  * only to its own bridge.
@@ -17,10 +17,12 @@ export const blocksPerOwnerMax = 1_024;
 const blocksMax = 60_000;
 const ownersShown = 3;
 
-/** A host on a segment that is ours as well. */
+/** A host on a segment that is ours as well, or at the other end of a tunnel. */
 export interface NextHop {
   readonly address: string;
   readonly device: string;
+  /** Behind VXLAN: the MAC of the host's device. */
+  readonly mac?: string;
 }
 
 export type Way =

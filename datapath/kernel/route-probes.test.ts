@@ -87,9 +87,9 @@ test("one lost answer changes nothing, nor does a stall of our own; and a forged
   expect(probes.isAlive(peer)).toBe(true);
   const last = sent.at(-1) as Probe;
   probes.answered(0, last);
-  expect(probes.knows("10.32.0.1")).toBe(true);
+  expect(probes.isAlive(peer)).toBe(true);
   probes.follow(0, new Map());
-  expect([probes.knows("10.32.0.1"), probes.isAlive(peer)]).toEqual([false, false]);
+  expect(probes.isAlive(peer)).toBe(false);
 });
 
 test("a thousand ways cost no more than a hundred, and one that dies is noticed all the same", () => {

@@ -11,7 +11,6 @@
  * A host sends some 250 probes a second, to however many peers: beyond a hundred each is asked more seldom. Those that leave
  * a probe unanswered, and those that begin to answer, are asked quickly whatever their number, and before all others.
  */
-import type { PeerName } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 
 const quickMs: Millis = 400;
@@ -49,7 +48,7 @@ interface Way {
 }
 
 export class RouteProbes {
-  readonly #ways = new Map<PeerName, Way>();
+  readonly #ways = new Map<string, Way>();
   readonly #nonce: () => string;
   #lookedAt: Millis | undefined;
 
@@ -57,10 +56,10 @@ export class RouteProbes {
     this.#nonce = nonce;
   }
 
-  /** The peers to probe, and their addresses; what is known of others is forgotten. */
-  follow(now: Millis, peers: ReadonlyMap<PeerName, string>): void {
-    for (const [name, way] of this.#ways) if (peers.get(name) !== way.address) this.#ways.delete(name);
-    for (const [name, address] of peers) {
+  /** The ways to probe, by any name, and the address at the end of each; what is known of others is forgotten. */
+  follow(now: Millis, ways: ReadonlyMap<string, string>): void {
+    for (const [name, way] of this.#ways) if (ways.get(name) !== way.address) this.#ways.delete(name);
+    for (const [name, address] of ways) {
       if (this.#ways.has(name)) continue;
       const fresh = {
         isAlive: false,
@@ -115,18 +114,13 @@ export class RouteProbes {
     }
   }
 
-  /** Whether a peer with this address is probed. */
-  knows(address: string): boolean {
-    return [...this.#ways.values()].some((way) => way.address === address);
-  }
-
-  isAlive(peer: PeerName): boolean {
-    return this.#ways.get(peer)?.isAlive ?? false;
+  isAlive(name: string): boolean {
+    return this.#ways.get(name)?.isAlive ?? false;
   }
 
   /** How many more answers in a row are awaited; undefined while none comes. */
-  awaits(now: Millis, peer: PeerName): number | undefined {
-    const way = this.#ways.get(peer);
+  awaits(now: Millis, name: string): number | undefined {
+    const way = this.#ways.get(name);
     return way === undefined || way.answers === 0 ? undefined : answersNeeded(way, now) - way.answers;
   }
 }

@@ -3,6 +3,9 @@
  * of sessions, probes the direct ways to those that agree, and says what the host's routes follow from (host-routes.ts). It
  * looks every `lookEveryMs`, so a dead way is left some 1.5 s after it died.
  *
+ * A peer has up to three ways: a plain route, IPIP and VXLAN. The best one that works carries its packets. Each way has an
+ * address of its own in the range at both ends, so that a route selects the way of a probe.
+ *
  * While no router runs, the routes stay as they are. Other hosts stop using the direct path to this host, because their
  * probes are not answered, and send through the sleeve.
  */
@@ -21,29 +24,36 @@ import {
   routedHolds,
   setHostAddress,
 } from "../../host/routed.ts";
+import { type TunnelSettings, tunnelDevices, tunnels } from "../../host/routed-tunnels.ts";
 import { type Segment, segmentsOf, troubleOf } from "../../host/segment.ts";
+import { overlayTap } from "../../host/tap.ts";
+import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
-import type { FastPathKernel, RouteState } from "../fast-path-types.ts";
+import type { Carrier, FastPathKernel, RouteState, TunnelAddresses } from "../fast-path-types.ts";
 import { HostRoutes } from "./host-routes.ts";
+import { HostTunnels } from "./host-tunnels.ts";
 import { RangeSocket } from "./probe-socket.ts";
 import { type NextHop, owns } from "./route-plan.ts";
 import { RouteProbes } from "./route-probes.ts";
+import { type Attempt, routeStateOf } from "./route-reason.ts";
 import type { KernelPathInput } from "./vxlan-path.ts";
 
 const lookEveryMs = 200;
 /** The kernel is read when something changed. */
 const mendEveryMs = 2_000;
 const retryMs = 5_000;
+const devices = { route: overlayTap, ...tunnelDevices } as const;
 
 export interface RoutedParts {
   readonly settings: RoutedSettings;
-  /** Of containers. */
-  readonly mtu: number;
+  readonly tunnels: TunnelSettings;
+  /** False if this host agrees on a kernel path with no peer. */
+  readonly allowsTunnels: boolean;
   readonly encrypted: boolean;
   event(event: EventOutput): void;
-  /** Allocates the address that this host has in the range; repeats give the same. */
-  allocateHostAddress(): Promise<Ipv4>;
+  /** Allocates the address that this host has in the range on a device; repeats give the same. */
+  allocateHostAddress(device: string): Promise<Ipv4>;
   feed(input: KernelPathInput): void;
   ownership(): Ownership | undefined;
 }
@@ -55,6 +65,18 @@ interface Agreed {
   readonly address: string;
   /** Its own in the range, as it says. */
   readonly hostAddress: Ipv4 | undefined;
+  readonly tunnelAddresses?: TunnelAddresses | undefined;
+}
+
+/** A way to a peer that the settings of both hosts allow. */
+interface PeerWay {
+  /** For `RouteProbes`. */
+  readonly id: string;
+  readonly name: PeerName;
+  readonly carrier: Carrier;
+  readonly hop: NextHop;
+  /** The peer's address in the range for probes of this way; undefined: it offers none that it owns. */
+  readonly target: Ipv4 | undefined;
 }
 
 export class RoutedShell {
@@ -64,99 +86,148 @@ export class RoutedShell {
   #segments: ReadonlyMap<string, Segment> = new Map();
   #ejected: ReadonlySet<string> = new Set();
   #troubles = "";
-  /** This host's own in the range, since the TAP device has it. */
-  #hostAddress: string | undefined;
-  #socket: RangeSocket | undefined;
+  readonly #tunnels: HostTunnels;
+  /** This host's underlay addresses for which the tunnels were last mended. */
+  #sources: string | undefined;
+  /** For work on devices, addresses and guard. */
+  readonly #inTurn = oneAtATime();
+  /** Carriers for which `#openSocket` was called. */
+  readonly #opened = new Set<Carrier>();
+  /** This host's own in the range, since the carrier's device has it. */
+  readonly #addresses = new Map<Carrier, Ipv4>();
+  readonly #sockets = new Map<Carrier, RangeSocket>();
+  /** Peers' addresses in the range whose probes are answered, and the carrier of each. */
+  #targets: ReadonlyMap<string, Carrier> = new Map();
+  #offered = "";
   /** Since `begin`. */
   #routes: HostRoutes | undefined;
   #told = "";
-  #inUse: ReadonlySet<PeerName> = new Set();
-  #mending: Promise<void> = Promise.resolve();
+  #inUse: ReadonlyMap<PeerName, Carrier | undefined> = new Map();
   #looking: NodeJS.Timeout | undefined;
   #isEnded = false;
 
   constructor(parts: RoutedParts) {
     this.#parts = parts;
+    this.#tunnels = new HostTunnels(parts.tunnels, parts.allowsTunnels);
   }
 
   /** The guard stands and the TAP device is as `ensureRouted` leaves it. */
   begin(): void {
-    this.#routes = new HostRoutes((event) => this.#parts.event(event), this.#parts.settings.consentMs);
-    this.#tellKernel(undefined);
+    const { settings, tunnels } = this.#parts;
+    this.#routes = new HostRoutes((event) => this.#parts.event(event), settings.consentMs, tunnels.mtu);
+    this.#offer();
     this.#looking = setInterval(() => this.#look(), lookEveryMs).unref();
     startTasks([{ everyMs: mendEveryMs, run: (changed) => this.#mend(changed) }], (event) => this.#parts.event(event));
   }
 
-  #tellKernel(hostAddress: Ipv4 | undefined): void {
-    const { mtu, settings } = this.#parts;
-    const devices = { vxlan: 0, vxlan6: 0, tap: 0, mtu, mac: settings.mac };
-    this.#parts.feed({ kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true, hostAddress });
+  /** Reports the addresses at which this host answers probes, for its handshakes, when they changed. */
+  #offer(): void {
+    const addressOf = (carrier: Carrier) => (this.#sockets.has(carrier) ? this.#addresses.get(carrier) : undefined);
+    const tunnelAddresses = Object.fromEntries(this.#tunnels.present.map((tunnel) => [tunnel, addressOf(tunnel)]));
+    const addresses = { hostAddress: addressOf("route"), tunnelAddresses };
+    if (JSON.stringify(addresses) === this.#offered) return;
+    this.#offered = JSON.stringify(addresses);
+    const { mtu, mac } = this.#parts.tunnels;
+    const devices = { vxlan: 0, vxlan6: 0, tap: 0, mtu, mac };
+    this.#parts.feed({ kind: "fast-path-kernel", devices, unusable: undefined, isRouted: true, ...addresses });
   }
 
-  /** Asks for this host's address in the range. */
+  /** Asks for this host's addresses in the range. */
   open(): void {
-    void this.#openSocket();
+    void this.#openSocket("route");
+    this.#mendTunnelsSoon();
   }
 
   want({ peers, inherited }: FastPathKernel): void {
     this.#ejected = inherited?.ejected ?? new Set();
     this.#agreed = peers.map(({ mac, ...peer }) => ({ ...peer, name: mac as PeerName }));
-    this.#findSegments().catch((error: Error) =>
-      this.#parts.event(event("warn", "segments-not-found", { reason: error.message })),
+    this.#findSegments().then(
+      () => this.#mendTunnelsSoon(),
+      (error: Error) => this.#parts.event(event("warn", "segments-not-found", { reason: error.message })),
     );
   }
 
   /** What others may have changed of the host's network. */
   #mend(changed: KernelChanges): Promise<void> {
-    if (this.#isEnded) return Promise.resolve();
-    const mending = this.#mendNow(changed);
-    this.#mending = mending.catch(() => {});
-    return mending;
+    return this.#inTurn(async () => {
+      if (this.#isEnded) return;
+      await this.#mendRouted(changed);
+      await this.#mendTunnels(changed.interfaces || changed.routes || changed.rules);
+    });
   }
 
-  async #mendNow({ interfaces, routes, rules }: KernelChanges): Promise<void> {
+  async #mendRouted({ interfaces, routes, rules }: KernelChanges): Promise<void> {
     if (interfaces || routes) this.#routes?.doubt({ interfaces, rules: false });
     if (interfaces || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
-    if (!(interfaces || routes || rules) || (await routedHolds(this.#parts.settings, this.#hostAddress))) return;
+    const own = this.#addresses.get("route");
+    const hostAddress = own === undefined ? undefined : formatIpv4(own);
+    if (!(interfaces || routes || rules) || (await routedHolds(this.#parts.settings, hostAddress))) return;
     if (this.#isEnded) return;
     this.#parts.event(event("warn", "routed-network-restored"));
     await guardRouted(this.#parts.settings);
     await ensureRouted(this.#parts.settings);
-    if (this.#hostAddress !== undefined) await setHostAddress(this.#hostAddress);
+    if (hostAddress !== undefined) await setHostAddress(hostAddress);
     this.#routes?.doubt({ interfaces: true, rules: true });
+  }
+
+  /** After a failure the periodic `#mend` tries again. */
+  #mendTunnelsSoon(): void {
+    this.#inTurn(() => this.#mendTunnels(false)).catch((error: Error) =>
+      this.#parts.event(event("warn", "tunnels-not-changed", { reason: error.message })),
+    );
+  }
+
+  async #mendTunnels(isDoubted: boolean): Promise<void> {
+    // Tunnels need addresses, so they wait for `open`.
+    if (this.#isEnded || !this.#opened.has("route")) return;
+    const segments = [...this.#segments.values()];
+    const withoutRoute = segments.filter(({ why }) => why !== undefined);
+    const served = withoutRoute.length > 0 ? withoutRoute : segments;
+    const sources = [...new Set(served.flatMap(({ source }) => source ?? []))].sort();
+    if (!isDoubted && sources.join() === this.#sources) return;
+    this.#sources = undefined;
+    await this.#tunnels.mend(sources);
+    for (const tunnel of this.#tunnels.present) {
+      const address = this.#addresses.get(tunnel);
+      if (address !== undefined) await setHostAddress(formatIpv4(address), undefined, devices[tunnel]);
+      else if (!this.#opened.has(tunnel)) void this.#openSocket(tunnel);
+    }
+    this.#offer();
+    this.#sources = sources.join();
   }
 
   /** From now on nothing goes directly, nor is it taken. */
   async end(): Promise<void> {
     this.#isEnded = true;
     clearInterval(this.#looking);
-    this.#socket?.close();
-    await this.#mending;
-    await this.#routes?.withdraw();
+    for (const socket of this.#sockets.values()) socket.close();
+    await this.#inTurn(async () => this.#routes?.withdraw());
   }
 
   drops(): Promise<RoutedDrops | undefined> {
     return countRoutedDrops();
   }
 
-  async #openSocket(): Promise<void> {
-    const { settings, mtu } = this.#parts;
+  async #openSocket(carrier: Carrier): Promise<void> {
+    const { settings, tunnels } = this.#parts;
+    this.#opened.add(carrier);
     try {
-      const hostAddress = await this.#parts.allocateHostAddress();
-      const address = formatIpv4(hostAddress);
+      const own = await this.#parts.allocateHostAddress(devices[carrier]);
+      const address = formatIpv4(own);
       if (this.#isEnded) return;
-      await setHostAddress(address);
-      this.#hostAddress = address;
+      await setHostAddress(address, undefined, devices[carrier]);
+      this.#addresses.set(carrier, own);
       if (this.#isEnded) return;
-      this.#socket = await RangeSocket.open(address, settings.port, mtu, {
-        answers: (from) => this.#probes.knows(from),
+      const socket = await RangeSocket.open(address, settings.port, tunnels.mtu, {
+        answers: (from) => this.#targets.get(from) === carrier,
         answered: (probe) => this.#probes.answered(performance.now(), probe),
       });
-      this.#tellKernel(hostAddress);
+      this.#sockets.set(carrier, socket);
+      this.#offer();
     } catch (error) {
       if (this.#isEnded) return;
       this.#parts.event(event("warn", "no-host-address", { reason: (error as Error).message }));
-      setTimeout(() => void this.#openSocket(), retryMs).unref();
+      setTimeout(() => void this.#openSocket(carrier), retryMs).unref();
     }
   }
 
@@ -180,61 +251,90 @@ export class RoutedShell {
     const ownership = this.#parts.ownership();
     if (ownership === undefined) return;
     const now = performance.now();
-    const hops = this.#nextHops();
-    // A host may only claim an address that it owns.
-    const probed = this.#agreed.flatMap(({ key, name, hostAddress: address }) =>
-      address !== undefined && hops.has(name) && owns(ownership, key, address) ? [[name, address] as const] : [],
-    );
-    this.#probes.follow(now, new Map(probed.map(([name, address]) => [name, formatIpv4(address)])));
-    for (const probe of this.#probes.due(now)) this.#socket?.probe(probe);
-    const direct = new Map([...hops].filter(([name]) => this.#probes.isAlive(name)));
-    const probes = new Map(probed.map(([name, address]) => [address, hops.get(name) as NextHop]));
-    this.#tell(now, hops);
-    this.#routes?.follow(now, { ownership, hops, direct, probes, ejected: this.#ejected });
+    const byPeer = new Map(this.#agreed.map((peer) => [peer, this.#waysTo(peer, ownership)]));
+    this.#probe(now, [...byPeer.values()]);
+    this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.name, this.#stateOf(now, peer, ways)])));
+    const all = [...byPeer.values()].flat();
+    const best = [...byPeer.values()].flatMap((ways) => ways.find(({ id }) => this.#probes.isAlive(id)) ?? []);
+    this.#routes?.follow(now, {
+      ownership,
+      hops: new Map(all.flatMap(({ name, carrier, hop }) => (carrier === "route" ? [[name, hop]] : []))),
+      tunnelHops: all.flatMap(({ name, carrier, hop }) => (carrier === "route" ? [] : { name, tunnel: carrier, hop })),
+      direct: new Map(best.map(({ name, hop }) => [name, hop])),
+      probes: new Map(all.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]]))),
+      ejected: this.#ejected,
+    });
   }
 
-  /** Of those who agree and are on a segment of ours. */
-  #nextHops(): ReadonlyMap<PeerName, NextHop> {
-    return new Map(
-      this.#agreed.flatMap(({ name, address }) => {
-        const { device, why } = this.#segments.get(address) ?? {};
-        return device !== undefined && why === undefined ? [[name, { address, device }] as const] : [];
+  /** The best way first. */
+  #waysTo({ key, name, address, hostAddress, tunnelAddresses }: Agreed, ownership: Ownership): readonly PeerWay[] {
+    const { device, why } = this.#segments.get(address) ?? {};
+    if (device === undefined) return [];
+    const way = (carrier: Carrier, hop: NextHop, offered: Ipv4 | undefined): PeerWay => {
+      // A host may only claim an address that it owns.
+      const target = offered !== undefined && owns(ownership, key, offered) ? offered : undefined;
+      return { id: `${name} ${carrier}`, name, carrier, hop, target };
+    };
+    // A peer keeps its containers from sending a tunnel's packets only if it has that tunnel itself.
+    const common = this.#tunnels.present.filter((tunnel) => tunnelAddresses?.[tunnel] !== undefined);
+    return [
+      ...(why === undefined ? [way("route", { address, device }, hostAddress)] : []),
+      ...common.map((tunnel) => {
+        const hop = { address, device: devices[tunnel], ...(tunnel === "vxlan" && { mac: name }) };
+        return way(tunnel, hop, tunnelAddresses?.[tunnel]);
       }),
-    );
+    ];
   }
 
-  /** The state of each way, for status and `weave trace`, when it changed. */
-  #tell(now: number, hops: ReadonlyMap<PeerName, NextHop>): void {
-    const routes = new Map(this.#agreed.map((peer) => [peer.name, this.#reasonOf(now, peer, hops.get(peer.name))]));
+  /** Probes each peer's way in use and the better ones. So tunnels cost no probes where plain routes work. */
+  #probe(now: number, byPeer: readonly (readonly PeerWay[])[]): void {
+    const probed = new Map<string, string>();
+    const targets = new Map<string, Carrier>();
+    for (const ways of byPeer) {
+      let isServed = false;
+      for (const { id, carrier, target } of ways) {
+        if (target === undefined) continue;
+        const address = formatIpv4(target);
+        targets.set(address, carrier);
+        if (!isServed) probed.set(id, address);
+        isServed ||= this.#probes.isAlive(id);
+      }
+    }
+    this.#targets = targets;
+    this.#probes.follow(now, probed);
+    for (const probe of this.#probes.due(now)) this.#sockets.get(targets.get(probe.address) as Carrier)?.probe(probe);
+  }
+
+  /** The state of each peer's path, for status and `weave trace`, when it changed. */
+  #tell(routes: ReadonlyMap<PeerName, RouteState>): void {
     const text = JSON.stringify([...routes]);
     if (text === this.#told) return;
     this.#told = text;
-    for (const [name, { state, why }] of routes) {
-      if (this.#inUse.has(name) === (state === "in-use")) continue;
-      this.#parts.event(event("info", state === "in-use" ? "route-taken" : "route-left", { peer: name, why }));
+    for (const [name, { carrier, why }] of routes) {
+      if (this.#inUse.get(name) === carrier) continue;
+      this.#parts.event(event("info", carrier === undefined ? "route-left" : "route-taken", { peer: name, why }));
     }
-    this.#inUse = new Set([...routes].flatMap(([name, { state }]) => (state === "in-use" ? [name] : [])));
+    this.#inUse = new Map([...routes].map(([name, { carrier }]) => [name, carrier]));
     this.#parts.feed({ kind: "fast-path-routes", routes });
   }
 
-  #reasonOf(now: number, { name, address, hostAddress }: Agreed, hop: NextHop | undefined): RouteState {
+  #stateOf(now: number, { address }: Agreed, ways: readonly PeerWay[]): RouteState {
     const segment = this.#segments.get(address);
-    if (segment?.why !== undefined) return { state: "unavailable", why: segment.why };
-    if (hop === undefined) return notRoutedYet;
-    if (this.#probes.isAlive(name)) {
-      const plaintext = this.#parts.encrypted ? "; in plaintext, since both hosts trust the underlay" : "";
-      const why = `by a plain route to ${address} on ${hop.device}, where full-size probes pass in both directions${plaintext}`;
-      return { state: "in-use", why };
-    }
-    if (hostAddress === undefined) {
-      return { state: "down", why: "both hosts agree, and the peer's router has not said which address to probe" };
-    }
-    const awaited = this.#probes.awaits(now, name);
-    if (awaited !== undefined) {
-      const why = "probes of the direct route pass, and more in a row are awaited: the more, the oftener it failed";
-      return { state: "down", why };
-    }
-    const why = `probes of the direct route to ${address} on ${hop.device} are not answered: the segment drops packets of containers or UDP port ${this.#parts.settings.port}, or the peer does not take them, as its own weave status connections says`;
-    return { state: "down", why };
+    if (segment === undefined) return notRoutedYet;
+    if (segment.device === undefined) return { state: "unavailable", why: segment.why as string };
+    const attempts = (["route", ...tunnels] as const).map((carrier): Attempt => {
+      const way = ways.find((one) => one.carrier === carrier);
+      if (way !== undefined) return { carrier, state: this.#probedState(now, way), device: way.hop.device };
+      const why = carrier === "route" ? segment.why : this.#tunnels.whyLacking(carrier);
+      return { carrier, state: "unavailable", why: why ?? "the peer does not offer it" };
+    });
+    const { encrypted, settings, tunnels: vxlan } = this.#parts;
+    return routeStateOf(attempts, { address, encrypted, probePort: settings.port, vxlanPort: vxlan.port });
+  }
+
+  #probedState(now: number, { id, target }: PeerWay): Exclude<Attempt["state"], "unavailable"> {
+    if (target === undefined) return "unaddressed";
+    if (this.#probes.isAlive(id)) return "alive";
+    return this.#probes.awaits(now, id) === undefined ? "silent" : "recovering";
   }
 }

@@ -37,7 +37,7 @@ export async function shutOut(lab: Lab, from: string, ...receivers: readonly str
   for (const to of receivers) expect(await arrives(lab, from, to), `${from} to ${to}`).toBe(false);
 }
 
-async function echoRequestsOf(lab: Lab, container: string): Promise<number> {
+export async function echoRequestsOf(lab: Lab, container: string): Promise<number> {
   const lines = (await lab.ok(container, "cat", "/proc/net/snmp")).split("\n");
   const [names = [], counts = []] = lines.filter((line) => line.startsWith("Icmp:")).map((line) => line.split(" "));
   return Number(counts[names.indexOf("InEchos")]);

@@ -5,14 +5,20 @@
 import { describe, expect, test } from "vitest";
 import { arrives, reach, shutOut } from "./intrusion.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { carrierBecomes, moveToOwnSegment } from "./segments.ts";
 
 describe.each([
   { path: "VXLAN", flags: [] },
   { path: "plain routes", flags: ["--flag=--mode=routed"] },
-])("$path", ({ flags }) => {
+  { path: "tunnels between segments", flags: ["--flag=--mode=routed"], isApart: true },
+])("$path", ({ flags, isApart }) => {
   const lab = meshLab({ hosts: 3, encrypt: true, words: ["--flag=--fast-path=trusted=10.99.0.0/16", ...flags] });
 
   test("members drop the packets of an ejected host", async () => {
+    if (isApart) {
+      await moveToOwnSegment(lab, "h3");
+      for (const host of ["h1", "h2"]) await carrierBecomes(lab, ["h3", host], "ipip", "vxlan");
+    }
     for (const to of ["h1c1", "h2c1"]) await reach(lab, "h3c1", to);
     const peersOf = async (host: string) => (await lab.client(host).call("GET /v1/status")).datapath.peers;
     await until(async () => (await peersOf("h3")).every(({ path }) => path === "fast"), { what: "h3's fast paths" });

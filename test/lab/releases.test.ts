@@ -1,5 +1,5 @@
 /** Hosts of the previous release and of this tree in one closed mesh, and an upgrade of the older ones under traffic. */
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { awaitRouter, processesOf, startRouter } from "../../lab/host-process.ts";
 import { pingMatrix } from "../../lab/ping-matrix.ts";
 import { labKill } from "../../lab/power.ts";
@@ -7,8 +7,10 @@ import { commandLineOf } from "../../lab/process.ts";
 import { hostNamed, readLab } from "../../lab/state.ts";
 import { awaitConnections } from "../../lab/up.ts";
 import { installPreviousRelease } from "../previous-release.ts";
+import { pathBecomes, peerOf } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { awaitListeners, listen, startStream } from "./multicast-programs.ts";
+import { moveToOwnSegment } from "./segments.ts";
 
 let previous = "";
 beforeAll(async () => {
@@ -72,4 +74,16 @@ test("an older host obeys the ejection by an upgraded admin", async () => {
   });
   expect(await lab.ok("h3", "weave", "status", "members")).toMatch(/h4.*ejected/);
   await lab.ok("h3c1", "ping", "-c1", "-w30", lab.address("h1c1"));
+});
+
+describe("a routed mesh", () => {
+  const routed = meshLab({ hosts: 2, launchFlags: ["--mode=routed"], launchers: () => ({ h1: previous }) });
+
+  test("uses plain routes with a host of 0.2.0, and the sleeve when it is on another segment", async () => {
+    await pathBecomes(routed, "fast", ["h1", "h2"], ["h2", "h1"]);
+    await moveToOwnSegment(routed, "h1");
+    await pathBecomes(routed, "sleeve", ["h1", "h2"], ["h2", "h1"]);
+    await routed.ok("h1c1", "ping", "-c1", "-w30", routed.address("h2c1"));
+    expect((await peerOf(routed, "h2", "h1"))?.candidates[0]?.why).toContain("no VXLAN: the peer does not offer it");
+  });
 });

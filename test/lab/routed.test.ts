@@ -1,6 +1,6 @@
 /**
- * A mesh that routes, with real packets: containers' own packets on the underlay and no tunnel around them, the sleeve for a
- * host whose segment drops them, and back; and in a mesh with a password none of them, whatever the routes say.
+ * A mesh that routes, with real packets: containers' own packets on the underlay and no tunnel around them, a tunnel or the
+ * sleeve for a host whose segment drops them, and back; and in a mesh with a password none of them, whatever the routes say.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -18,6 +18,7 @@ import { addressOf, backMsMax, expectClean, netnsOf, pathBecomes } from "./fast-
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { container, netavarkCaller, network } from "./netavark-calls.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
+import { carrierBecomes } from "./segments.ts";
 import { hashTransferred } from "./transfer.ts";
 import { UnderlayCapture } from "./underlay-capture.ts";
 
@@ -79,8 +80,9 @@ describe("a mesh that routes, without a password", () => {
     await stream.stop();
   });
 
-  test("carries containers' packets as they are, and by the sleeve where the segment drops them", async () => {
-    await pathBecomes(lab, "fast", ["h1", "h2"], ["h1", "h3"], ["h3", "h1"], ["h2", "h3"], ["h3", "h2"]);
+  test("carries containers' packets as they are, and by a tunnel or the sleeve where the segment drops them", async () => {
+    for (const host of ["h2", "h3"]) await carrierBecomes(lab, ["h1", host], "route");
+    await carrierBecomes(lab, ["h2", "h3"], "route");
 
     // Other hosts themselves answer no container, by whichever address it calls them.
     const shown = await lab.ok("h2", "ip", "-4", "-o", "address", "show", "dev", "weave-tap");
@@ -123,6 +125,11 @@ add chain inet segment in { type filter hook prerouting priority -400; }
 add rule inet segment in iifname "eth0" ip saddr ${range} drop
 `;
     await run("nft", ["-f", "-"], { netns, input: rules });
+    await carrierBecomes(lab, ["h1", "h3"], "ipip", "vxlan");
+    expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 2 of 2 hosts directly, 1 by (IPIP|VXLAN)/);
+    expect((await lab.exec("h1", "weave", "doctor")).stdout).toMatch(/h3 answers .* by (IPIP|VXLAN) .*no plain route/);
+    for (const tunnel of ["ip protocol 4", "udp dport 6785"])
+      await run("nft", [`add rule inet segment in ${tunnel} drop`], { netns });
     await pathBecomes(lab, "sleeve", ["h1", "h3"], ["h3", "h1"]);
     expect(await pings(lab, "h3c1", "h1c1")).toBe(true);
     const { path: why } = await lab.json<{ readonly path: TraceView }>("h1", "trace", "h3");
@@ -134,7 +141,7 @@ add rule inet segment in iifname "eth0" ip saddr ${range} drop
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 1 of 2 hosts directly; not h3: .* not answered/);
     expect(await lab.ok("h1", "ip", "-4", "route", "show", "table", "6783")).toContain("dev weave-tap");
     await run("nft", ["delete", "table", "inet", "segment"], { netns });
-    await pathBecomes(lab, "fast", ["h1", "h3"], ["h3", "h1"]);
+    await carrierBecomes(lab, ["h1", "h3"], "route");
     const outcome = await stream.stop();
     expectClean(outcome);
     expect(outcome.gapMs).toBeLessThan(backMsMax);
@@ -175,6 +182,7 @@ describe("a mesh that routes, with a password", () => {
     const { bytes } = await capture.end();
     expect((await packetsIn(bytes, "udp", "port", "6783")).length).toBeGreaterThan(10);
     expect(await packetsIn(bytes, "net", range)).toEqual([]);
+    expect(await lab.ok("h1", "ip", "link")).not.toContain("weave-rt-");
   });
 });
 

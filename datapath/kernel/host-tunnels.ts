@@ -1,0 +1,82 @@
+/**
+ * Keeps the tunnels that a host of a routed mesh can have, and their guard (host/routed-tunnels.ts). If the kernel
+ * lacks a device, or its port is taken, it is not tried again until the next launch. The devices of an earlier router stay.
+ */
+import {
+  ensureTunnel,
+  findIpipDevices,
+  guardTunnels,
+  removeTunnel,
+  type Tunnel,
+  type TunnelSettings,
+  tunnelGuardHolds,
+  tunnels,
+} from "../../host/routed-tunnels.ts";
+
+export class HostTunnels {
+  readonly #settings: TunnelSettings;
+  readonly #refused = new Map<Tunnel, string>();
+  /** Why this host lacks a tunnel. */
+  #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being prepared"]));
+  /** The tunnels that the guard covers; undefined: this router has not set it yet. */
+  #guarded: string | undefined;
+
+  /** `isAllowed`: false if this host agrees on a kernel path with no peer. */
+  constructor(settings: TunnelSettings, isAllowed: boolean) {
+    this.#settings = settings;
+    if (!isAllowed) for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is off");
+  }
+
+  get present(): readonly Tunnel[] {
+    return tunnels.filter((tunnel) => !this.#lacking.has(tunnel));
+  }
+
+  /** Undefined: this host has the tunnel. */
+  whyLacking(tunnel: Tunnel): string | undefined {
+    return this.#lacking.get(tunnel);
+  }
+
+  /**
+   * Creates, repairs or removes devices and guard. One call at a time.
+   * `sources`: this host's underlay addresses from which it reaches peers. IPIP can use only one of them.
+   */
+  async mend(sources: readonly string[]): Promise<void> {
+    const lacking = new Map(this.#refused);
+    let local: string | undefined;
+    if (!lacking.has("ipip")) {
+      const found = await findIpipDevices();
+      local = sources.find((source) => source === found.local) ?? sources[0] ?? found.local;
+      if (found.foreign !== undefined) lacking.set("ipip", `another program uses IPIP on this host (${found.foreign})`);
+      else if (local === undefined) lacking.set("ipip", "it is being prepared");
+    }
+    await this.#keepAllBut(lacking);
+    for (const tunnel of tunnels) {
+      if (lacking.has(tunnel)) continue;
+      try {
+        await ensureTunnel(tunnel, this.#settings, local);
+      } catch (error) {
+        const { message } = error as Error;
+        const lasting = this.#lastingReason(message);
+        if (lasting !== undefined) this.#refused.set(tunnel, lasting);
+        lacking.set(tunnel, lasting ?? message);
+        await this.#keepAllBut(lacking);
+      }
+    }
+    this.#lacking = lacking;
+  }
+
+  /** A device goes before its guard, and comes after it. */
+  async #keepAllBut(lacking: ReadonlyMap<Tunnel, string>): Promise<void> {
+    const kept = tunnels.filter((tunnel) => !lacking.has(tunnel));
+    if (this.#guarded === kept.join() && (await tunnelGuardHolds(kept, this.#settings))) return;
+    for (const tunnel of lacking.keys()) await removeTunnel(tunnel);
+    await guardTunnels(kept, this.#settings);
+    this.#guarded = kept.join();
+  }
+
+  #lastingReason(message: string): string | undefined {
+    if (/unknown device type|not supported/i.test(message)) return "this host's kernel does not have it";
+    if (/already in use/i.test(message)) return `another program of this host uses UDP port ${this.#settings.port}`;
+    return undefined;
+  }
+}

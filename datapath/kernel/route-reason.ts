@@ -1,0 +1,49 @@
+/** The state of the kernel's path to a peer of a routed mesh, with the reason in one sentence. Pure. */
+import type { Carrier, RouteState } from "../fast-path-types.ts";
+
+/** What is known about one carrier to a peer. */
+export type Attempt = { readonly carrier: Carrier } & (
+  | { readonly state: "unavailable"; readonly why: string }
+  /** `unaddressed`: the peer offers no address to probe. `recovering`: more answers in a row are needed. */
+  | { readonly state: "alive" | "recovering" | "silent" | "unaddressed"; readonly device: string }
+);
+
+export interface ReasonFacts {
+  /** Of the peer, in the underlay. */
+  readonly address: string;
+  readonly encrypted: boolean;
+  /** UDP. */
+  readonly probePort: number;
+  readonly vxlanPort: number;
+}
+
+const names = { route: "plain route", ipip: "IPIP", vxlan: "VXLAN" } as const;
+
+/** `attempts`: the best carrier first. The reason names the carrier in use, and why each better one is not. */
+export function routeStateOf(attempts: readonly Attempt[], facts: ReasonFacts): RouteState {
+  const used = attempts.find(({ state }) => state === "alive");
+  const failed = used === undefined ? attempts : attempts.slice(0, attempts.indexOf(used));
+  const reasons = failed.map((attempt) => `no ${names[attempt.carrier]}: ${whyNot(attempt, facts)}`);
+  if (used?.state !== "alive") {
+    const state = attempts.every(({ state }) => state === "unavailable") ? "unavailable" : "down";
+    return { state, why: reasons.join("; ") };
+  }
+  const { carrier, device } = used;
+  const way =
+    carrier === "route" ? `a plain route to ${facts.address} on ${device}` : `${names[carrier]} to ${facts.address}`;
+  const plaintext = facts.encrypted ? ["in plaintext, since both hosts trust the underlay"] : [];
+  const why = [`by ${way}, where full-size probes pass in both directions`, ...plaintext, ...reasons].join("; ");
+  return { state: "in-use", carrier, why };
+}
+
+function whyNot(attempt: Attempt, { address, probePort, vxlanPort }: ReasonFacts): string {
+  if (attempt.state === "unavailable") return attempt.why;
+  if (attempt.state === "unaddressed") return "the peer has not offered an address to probe";
+  if (attempt.state === "recovering") return "probes pass, and more in a row are needed";
+  const causes = {
+    route: `the segment on ${attempt.device} drops packets of containers or UDP port ${probePort}, or the peer does not take them`,
+    ipip: `IP protocol 4 or UDP port ${probePort} is blocked, or the underlay's MTU is too small`,
+    vxlan: `UDP port ${vxlanPort} or ${probePort} is blocked, or the underlay's MTU is too small`,
+  };
+  return `probes to ${address} are not answered (${causes[attempt.carrier]})`;
+}
