@@ -180,13 +180,16 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     return { ipv4, ipv6: (await ipv6For([ipv4]))[0] };
   }
 
+  const notBegun = ({ message }: Error) => ports.event(event("warn", "exposure-not-begun", { reason: message }));
+
   async function restore(attached: readonly Attachment[]): Promise<void> {
     if (isRouted()) return;
     for (const { addresses, masquerade } of attached) {
       if (masquerade !== true) continue;
       for (const subnet of distinctSubnets(addresses)) masqueraded.set(formatCidr(subnet), subnet);
     }
-    for (const network of new Set(heldBy(exposed).map((one) => one.network))) await hold(ports.networks.find(network));
+    for (const network of new Set(heldBy(exposed).map((one) => one.network)))
+      await hold(ports.networks.find(network)).catch(notBegun);
     for (const network of ports.networks.here()) await claimGateways(network);
     await inTurn(apply);
   }
@@ -303,10 +306,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       return [...own.map(formatCidr), ...(await ipv6For(own))];
     },
 
-    begin: (attached) =>
-      restore(attached).catch((error: Error) =>
-        ports.event(event("warn", "exposure-not-begun", { reason: error.message })),
-      ),
+    begin: (attached) => restore(attached).catch(notBegun),
   };
 }
 

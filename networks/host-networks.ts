@@ -211,6 +211,7 @@ export class HostNetworks {
    */
   async hold(name: string, holder: string | symbol): Promise<Network> {
     if (name === defaultNetworkName) return this.get(name);
+    const wasHeld = this.#holds.has(holder);
     try {
       return await this.#inTurn(async () => {
         const network = this.get(name);
@@ -221,7 +222,7 @@ export class HostNetworks {
         return network;
       });
     } catch (error) {
-      await this.release(holder);
+      if (!wasHeld) await this.release(holder);
       throw error;
     }
   }
@@ -245,7 +246,7 @@ export class HostNetworks {
 
   /** Removes the devices of networks without container and holder. A failure is reported and left to the next sweep. */
   readonly prune = sharedTurns(async () => {
-    if (this.#ports.devices.present().length === 0) return;
+    if (this.here().length === 1) return;
     await this.#inTurn(() => this.#removeUnused()).catch((error: Error) => this.#report("network-not-removed", error));
   });
 
@@ -330,9 +331,10 @@ export class HostNetworks {
 
   async #addDevices(number: number): Promise<void> {
     const isNew = !this.here().includes(number);
-    if (isNew) await isolateNetworks([...this.here(), number]);
     await this.#ports.devices.ensure(number);
     if (!isNew) return;
+    // Before the bridge has an address, without which the host routes nothing from it.
+    await this.#isolate();
     await filterNewBridge(bridgeOf(number));
     await this.#notify();
   }
@@ -350,8 +352,9 @@ export class HostNetworks {
   }
 
   async #sweep({ interfaces, rules }: KernelChanges): Promise<void> {
-    if (interfaces) await this.prune();
-    if (rules && this.here().length > 1) await this.#inTurn(() => this.#isolate());
+    const hasBridges = this.here().length > 1;
+    if (hasBridges && interfaces) await this.#inTurn(() => this.#removeUnused());
+    if (hasBridges && rules) await this.#inTurn(() => this.#isolate());
     await this.#redeclare();
   }
 

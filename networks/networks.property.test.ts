@@ -37,12 +37,16 @@ const meshes = fc.tuple(...keys.map((key) => declarations.map((one) => [key, one
 
 describe("the reader", () => {
   test("reads what was written", () => {
-    fc.assert(fc.property(declarations, (one) => void expect(readDeclarations(writeDeclarations(one))).toEqual(one)));
+    fc.assert(
+      fc.property(declarations, (one) => {
+        expect(readDeclarations(writeDeclarations(one))).toEqual(one);
+      }),
+    );
   });
 
   test("takes any bytes", () => {
     const values = fc.oneof(fc.uint8Array(), fc.jsonValue().map(json));
-    fc.assert(fc.property(values, (value) => void expect(readDeclarations(value).networks).toEqual([])));
+    fc.assert(fc.property(values, (value) => readDeclarations(value).networks.length === 0));
   });
 
   test("a bad entry costs only that entry, and unknown fields are dropped", () => {
@@ -88,7 +92,8 @@ describe("names", () => {
         const taken: ReturnType<typeof rangeOf>[] = [];
         for (const name of names) {
           const subnet = chooseSubnet(name, range, taken, []);
-          if (subnet === undefined) return void expect(taken.length).toBe(16);
+          expect(subnet === undefined).toBe(prefixLength === 28 && taken.length === 16);
+          if (subnet === undefined) return;
           expect(subnet.prefixLength).toBe(prefixLength);
           expect(covers(rangeOf(range), rangeOf(subnet))).toBe(true);
           expect(taken.filter((one) => overlaps(one, rangeOf(subnet)))).toEqual([]);

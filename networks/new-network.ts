@@ -16,7 +16,10 @@ export function refused(name: string, reason: string): Error {
  */
 export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetworks, ipam: IpamStatus): Network {
   if (ipam.mode === "routed")
-    throw refused(name, "a routed mesh (--mode routed) has only one network. Use weave policy to separate containers");
+    throw refused(
+      name,
+      "a routed mesh (--mode routed) has only one network. Separate containers with network policies instead",
+    );
   const number = numberOf(name);
   const [twin] = mesh.withNumber(number);
   if (twin !== undefined) throw refused(name, `it would have the same number as ${twin.name}. Choose another name`);

@@ -67,7 +67,7 @@ export function networkOf(network: Fields): Network {
     "--ipam-driver": ipamDriver !== "host-local",
     [`--opt ${shown(otherOption)}`]: otherOption !== undefined,
   }).find(([, isUsed]) => isUsed);
-  if (refused !== undefined) throw unsupported(`a weave network does not support ${refused[0]}. Create it without`);
+  if (refused !== undefined) throw unsupported(`the driver weave does not support ${refused[0]}. Create it without`);
 
   const text = textAt(first, "subnet") ?? textAt(options, "subnet");
   const subnet = text === undefined ? undefined : parseCidr(text);
@@ -99,7 +99,7 @@ export function setupOf(input: Fields): Setup {
   // Each network of a container gets its ports. Beside an internal one, another network publishes them.
   if (!network.isInternal && listAt(input, "port_mappings").length > 0)
     throw unsupported(
-      "a weave network does not publish ports. Omit -p if only the mesh connects to this container. Otherwise run " +
+      "the driver weave does not publish ports. Omit -p if only the mesh connects to this container. Otherwise run " +
         "`podman network create -d weave --internal mesh-only`, and use --network podman --network mesh-only",
     );
 

@@ -2,7 +2,7 @@
 import { cpus, release, totalmem } from "node:os";
 import type { StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
-import { formatEndpoint } from "../base/address.ts";
+import { cidrContains, formatEndpoint, type Ipv4 } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { Delegations } from "../cni/delegations.ts";
 import type { Containers } from "../containers/attach.ts";
@@ -118,7 +118,11 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       routed: parts.ipam().mode === "routed" ? await parts.flows.exchanged(parts.ipam().parts()) : undefined,
     }),
   });
-  const sources = { status: () => drive.status(), containers: () => containers.list() };
+  const sources = {
+    status: () => drive.status(),
+    containers: () => containers.list(),
+    networkAt: (address: Ipv4) => parts.networks.separate().find(({ subnet }) => cidrContains(subnet, address))?.name,
+  };
   return {
     status,
     async trace(from, to) {

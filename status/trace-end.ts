@@ -12,6 +12,7 @@ import { ipv6Groups } from "../base/ipv6.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { resolveContainer } from "../host/container.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 import { peerKeyOf } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
@@ -23,11 +24,15 @@ export interface TraceEnd {
   readonly attached: boolean | undefined;
   /** The id of a container of this host. */
   readonly container?: string;
+  /** The names of its networks. Of an address on another host, that whose subnet has it. Absent for a host. */
+  readonly networks?: readonly string[];
 }
 
 export interface TraceEndSources {
   readonly status: () => RouterStatus;
   readonly containers: () => Promise<readonly ContainerView[]>;
+  /** The separate network whose subnet has the address. */
+  readonly networkAt: (address: Ipv4) => string | undefined;
 }
 
 /** @throws TRACE_END_UNKNOWN, PEER_AMBIGUOUS */
@@ -36,13 +41,15 @@ export async function traceEndOf(text: string, sources: TraceEndSources): Promis
   const self = status.mesh.key;
   if (text === "") return { text, kind: "host", host: self, attached: undefined };
   const address = addressIn(text, status);
-  if (address !== undefined) return addressEnd(text, address, status, await sources.containers());
+  if (address !== undefined) return addressEnd(text, address, sources);
   const host = hostCalled(text, status);
   if (host !== undefined) return { text, kind: "host", host, attached: undefined };
-  const container = await containerCalled(text, await sources.containers());
+  const containers = await sources.containers();
+  const container = await containerCalled(text, containers);
   if (container !== undefined) {
     const attached = container.hostInterface !== null;
-    return { text, kind: "container", host: self, attached, container: container.id };
+    const networks = networksOf(container, containers);
+    return { text, kind: "container", host: self, attached, container: container.id, networks };
   }
   throw apiError(
     "TRACE_END_UNKNOWN",
@@ -65,18 +72,26 @@ function prefixGroup(prefix: Uint8Array, at: number): number {
   return ((prefix[2 * at] ?? 0) << 8) | (prefix[2 * at + 1] ?? 0);
 }
 
-function addressEnd(
-  text: string,
-  address: Ipv4,
-  { mesh, ipam }: RouterStatus,
-  containers: readonly ContainerView[],
-): TraceEnd {
+function networksOf({ id }: ContainerView, all: readonly ContainerView[]): readonly string[] {
+  return [...new Set(all.filter((one) => one.id === id).map(({ network }) => network ?? defaultNetworkName))];
+}
+
+async function addressEnd(text: string, address: Ipv4, sources: TraceEndSources): Promise<TraceEnd> {
+  const { mesh, ipam } = sources.status();
+  const containers = await sources.containers();
   const holder = containers.find((one) =>
     one.addresses.some((cidr) => parseIpv4(cidr.split("/")[0] ?? "") === address),
   );
   if (holder !== undefined) {
     const attached = holder.hostInterface !== null;
-    return { text, kind: "address", host: mesh.key, attached, container: holder.id };
+    return {
+      text,
+      kind: "address",
+      host: mesh.key,
+      attached,
+      container: holder.id,
+      networks: [holder.network ?? defaultNetworkName],
+    };
   }
   const { range } = ipam;
   if (range === undefined || !cidrContains(range, address))
@@ -86,8 +101,9 @@ function addressEnd(
   const owner = ipam.ownerOf(address);
   if (owner === undefined)
     throw apiError("TRACE_END_UNKNOWN", `no host owns ${text} now; see weave status ipam`, { text });
+  const networks = [sources.networkAt(address) ?? defaultNetworkName];
   // Ours by range, and no container of ours has it.
-  return { text, kind: "address", host: owner, attached: owner === mesh.key ? false : undefined };
+  return { text, kind: "address", host: owner, attached: owner === mesh.key ? false : undefined, networks };
 }
 
 function hostCalled(text: string, status: RouterStatus): PeerKey | undefined {

@@ -130,6 +130,7 @@ test("a text is a host, an address of either family, or a container of this host
         ipv6: [],
       },
     ],
+    networkAt: () => undefined,
   };
   const of = async (text: string) => {
     const { kind, host, attached } = await traceEndOf(text, sources);

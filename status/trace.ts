@@ -37,9 +37,10 @@ export function traceView(status: RouterStatus, question: Question): TraceView {
   const cutOff = refused.find(({ isCutOff }) => isCutOff);
   const notes = [...verdict.notes, ...refused.filter((one) => one !== cutOff).map(({ text }) => text)];
   const detached = [from, to].filter((end) => end.attached === false && end.host === self);
-  if (detached.length === 0 && cutOff === undefined) return { ...ends, ...verdict, notes };
+  const obstacle = separation(from, to) ?? cutOff?.text;
+  if (detached.length === 0 && obstacle === undefined) return { ...ends, ...verdict, notes };
   if (detached.length === 0)
-    return { ...ends, ...verdict, reachable: false, path: "none", sentence: cutOff?.text ?? "", notes };
+    return { ...ends, ...verdict, reachable: false, path: "none", sentence: obstacle ?? "", notes };
   const names = detached.map(({ text }) => text).join(" and ");
   return {
     ...ends,
@@ -48,6 +49,13 @@ export function traceView(status: RouterStatus, question: Question): TraceView {
     path: "none",
     sentence: `no container attached to this host has the name or address ${names}; see weave ps and weave attach`,
   };
+}
+
+/** Undefined if the ends share a network, or one is a host. */
+function separation(from: TraceEnd, to: TraceEnd): string | undefined {
+  const [start, end] = [from.networks, to.networks];
+  if (start === undefined || end === undefined || start.some((name) => end.includes(name))) return undefined;
+  return `${from.text} is on network ${start.join(" and ")}, and ${to.text} is on network ${end.join(" and ")}`;
 }
 
 type Verdict = Omit<TraceView, "from" | "to">;

@@ -148,7 +148,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   status: {
     job: "answers of `weave status`, `weave trace` and `weave ipam`",
-    imports: ["base", "gossip", "members", "mesh", "ipam-crdt", "datapath", "host", "api", "containers"],
+    imports: ["base", "gossip", "members", "mesh", "ipam-crdt", "datapath", "host", "api", "networks", "containers"],
   },
   metrics: { job: "metrics for Prometheus", imports: ["base", "gossip", "datapath", "api", "dns", "policy"] },
   "map-server": {

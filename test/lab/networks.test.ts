@@ -1,5 +1,5 @@
 /** Separate networks through the command: created on any member, isolated on each host and between hosts, and removed again. */
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -49,9 +49,16 @@ const pings = async (from: Member, to: string) => (await inside(from, `ping -c1 
 const reaches = (from: Member, to: string) => until(() => pings(from, to), { what: `an answer of ${to}` });
 
 const listed = (host: string, names: string) =>
-  until(async () => (await networksOf(host)).map(({ name, hosts }) => `${name}:${hosts ?? ""}`).join(" ") === names, {
-    what: `${host} to list ${names}`,
-  });
+  until(
+    async () => (await networksOf(host)).map(({ name, hosts }) => `${name}:${hosts?.join() ?? ""}`).join(" ") === names,
+    {
+      what: `${host} to list ${names}`,
+    },
+  );
+
+function sameNumberAs(name: string): string {
+  for (let at = 0; ; at++) if (numberOf(`n${at}`) === numberOf(name)) return `n${at}`;
+}
 
 /** Prints each frame that arrives, whatever its destination. */
 async function capture({ host, namespace, device }: Member) {
@@ -70,6 +77,13 @@ async function capture({ host, namespace, device }: Member) {
 }
 
 test("a member that is not an admin creates networks, and all hosts learn them", async () => {
+  // As Docker leaves a host.
+  await lab.ok(
+    "h2",
+    "sh",
+    "-ec",
+    "iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP",
+  );
   const subnet = (await lab.ok("h2", "weave", "network", "create", "db")).trim();
   await lab.ok("h1", "weave", "network", "create", "web", "--subnet", "10.33.7.0/24");
   await Promise.all(["h1", "h2"].map((host) => listed(host, "weave: db: web:")));
@@ -81,6 +95,7 @@ test("a member that is not an admin creates networks, and all hosts learn them",
     weave("h1", "network create other --subnet 10.33.0.0/16"),
     weave("h1", "network create other --subnet 192.168.0.0/24"),
     weave("h1", "network rm other"),
+    weave("h1", `network create ${sameNumberAs("db")}`),
   ]);
   expect(answers.map(({ status, stdout, stderr }) => `${status} ${stdout}${stderr}`)).toEqual([
     `0 ${subnet}\n`,
@@ -88,6 +103,7 @@ test("a member that is not an admin creates networks, and all hosts learn them",
     expect.stringMatching(/^5 .*overlaps 10.33.7.0\/24 of network web/),
     expect.stringMatching(/^2 .*Use a part of the mesh's range/),
     expect.stringMatching(/^4 .*there is no network other/),
+    expect.stringMatching(/^5 .*the same number as db/),
   ]);
 
   [db1, db2, web1, web2, default2] = await Promise.all([
@@ -102,6 +118,8 @@ test("a member that is not an admin creates networks, and all hosts learn them",
   await Promise.all([reaches(db1, db2.address), reaches(web1, web2.address)]);
   await listed("h1", "weave: db:h1,h2 web:h1,h2");
   expect(await lab.ok("h1", "weave", "ps")).toMatch(new RegExp(`db +${db1.device} +${db1.mac}`));
+  const traced = await weave("h1", `trace ${db1.address} ${web2.address}`);
+  expect(traced.stdout).toContain(`is on network db, and ${web2.address} is on network web`);
 });
 
 test("no kind of frame reaches another network, on the same host or on another", async () => {
@@ -198,15 +216,17 @@ test("a container of a separate network cannot forge its address, and policies a
     { what: "the flow to be counted" },
   );
 
-  const folder = await mkdtemp(join(tmpdir(), "weave-networks-"));
+  await using temporary = await mkdtempDisposable(join(tmpdir(), "weave-networks-"));
+  const folder = temporary.path;
   const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "closed" } };
   await writeFile(join(folder, "closed.yaml"), JSON.stringify({ ...policy, spec: { podSelector: {} } }));
-  await lab.ok("h1", "weave", "policy", "apply", folder).finally(() => rm(folder, { recursive: true }));
+  await lab.ok("h1", "weave", "policy", "apply", folder);
   await until(async () => !(await pings(db2, db1.address)), { what: "the policy" });
   await reaches(db1, db2.address);
 });
 
-test("any host removes a network after its last container, and reset leaves nothing", async () => {
+test("any host removes a network after its last container", async () => {
+  const { subnet } = (await networksOf("h1")).find(({ name }) => name === "db")!;
   await lab.ok("h1", "weave", "detach", db1.namespace.path);
   expect(await links("h1")).not.toContain(bridgeOf(numberOf("db")));
   await listed("h1", "weave: db:h2 web:h1,h2");
@@ -218,9 +238,16 @@ test("any host removes a network after its last container, and reset leaves noth
   await listed("h1", "weave: db: web:h1,h2");
   await lab.ok("h1", "weave", "network", "rm", "db");
   await listed("h2", "weave: web:h1,h2");
-  await lab.ok("h2", "weave", "network", "create", "db");
+  await lab.ok("h2", "weave", "network", "create", "db", "--subnet", subnet);
   await listed("h1", "weave: db: web:h1,h2");
+});
+
+test("a host is exposed again after a reboot, and reset leaves nothing", async () => {
+  const address = (await lab.ok("h1", "weave", "expose", "--network", "web")).trim();
+  await labKill(lab.name, "h1", "host");
+  await labStart(lab.name, "h1", { connected: true });
+  await reaches(web2, address);
 
   await lab.ok("h2", "weave", "reset");
-  expect((await links("h2")) + (await lab.ok("h2", "nft", "list", "tables"))).not.toMatch(/weave|vethwepl/);
+  expect(await lab.ok("h2", "sh", "-ec", "ip link; nft list tables; iptables -S")).not.toMatch(/weave|vethwepl/);
 });

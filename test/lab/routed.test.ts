@@ -52,6 +52,11 @@ const pings = async (lab: MeshLab, from: string, to: string) =>
 describe("a mesh that routes, without a password", () => {
   const lab = meshLab({ hosts: 3, words: ["--flag=--mode=routed"] });
 
+  test("refuses separate networks", async () => {
+    const creating = lab.client("h1").call("POST /v1/networks", { name: "db" });
+    await expect(creating).rejects.toThrow("a routed mesh (--mode routed) has only one network");
+  });
+
   test("connects podman's containers by an internal network only", async () => {
     await using pod = await scratchNamespace("pod");
     const plugin = netavarkCaller(lab);
