@@ -70,6 +70,7 @@ docker.io dockerd
 docker-compose /usr/bin/docker-compose
 containernetworking-plugins /usr/lib/cni/bridge
 busybox-static /bin/busybox
+bird2 bird
 chromium chromium
 python3 python3
 python3-pip pip3'
@@ -88,8 +89,9 @@ install_debian() {
   say "installing Debian packages: $missing"
   quietly env DEBIAN_FRONTEND=noninteractive apt-get update
   # No word splitting of anything but our own list above.
+  # SYSTEMD_OFFLINE: packages such as bird2 must not start their daemons.
   # shellcheck disable=SC2086
-  quietly env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $missing
+  quietly env DEBIAN_FRONTEND=noninteractive SYSTEMD_OFFLINE=1 apt-get install -y --no-install-recommends $missing
 }
 
 install_npm() {

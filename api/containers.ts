@@ -30,6 +30,12 @@ export const AttachRequest = v.object({
       "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC address. Absent: no change.",
     ),
   ),
+  routes: v.optional(
+    about(
+      listOf(word),
+      "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change.",
+    ),
+  ),
   labelled: v.optional(
     about(
       v.object({ namespace: word, name: word, labels }),

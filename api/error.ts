@@ -57,6 +57,12 @@ export type RouterErrorCode =
   | "ROUTER_ALREADY_RUNNING"
   /** The mesh's range overlaps a route of this host. Facts: range, routes. */
   | "ROUTE_OVERLAP"
+  /** Not a network to which a route can lead. Facts: network. */
+  | "ROUTE_INVALID"
+  /** This host or this mesh cannot have the route. Facts: network. */
+  | "ROUTE_REFUSED"
+  /** The route is not announced, or not approved. Facts: network. */
+  | "ROUTE_UNKNOWN"
   /** The datapath process does not start. */
   | "DATAPATH_NOT_STARTED"
   /** This host has as many separate networks as it can. Facts: limit. */

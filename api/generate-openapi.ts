@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { type ConversionConfig, toJsonSchema, toJsonSchemaDefs } from "@valibot/to-json-schema";
 import type { GenericSchema } from "valibot";
 import { Document, isScalar, isSeq, visit } from "yaml";
+import { RoutesView, RouteView } from "./announced-routes.ts";
 import * as containers from "./containers.ts";
 import * as diagnosis from "./diagnosis.ts";
 import * as meshMap from "./mesh-map.ts";
@@ -20,7 +21,7 @@ interface Fields {
 
 /** Schemas with a name of their own in the document. */
 const definitions: Readonly<Record<string, GenericSchema>> = Object.fromEntries(
-  [status, containers, diagnosis, meshMap, names, { NetworkView }, policy, report]
+  [status, containers, diagnosis, meshMap, names, { NetworkView }, policy, report, { RoutesView, RouteView }]
     .flatMap((schemas) => Object.entries<GenericSchema>({ ...schemas }))
     .toSorted(([a], [b]) => (a < b ? -1 : 1)),
 );

@@ -638,6 +638,104 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/routes:
+    get:
+      summary: List the routes that hosts announce to networks outside the mesh
+      responses:
+        "200":
+          description: Success
+          content: {application/json: {schema: {$ref: "#/components/schemas/RoutesView"}}}
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    put:
+      summary: Announce a route through this host. Repeating the request is safe
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                network:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                twoWay:
+                  type: boolean
+                  description: Do not masquerade, and let the network connect to containers.
+                  default: false
+              required: [network]
+      responses:
+        "200":
+          description: Success
+          content: {application/json: {schema: {$ref: "#/components/schemas/RouteView"}}}
+        default:
+          description: Failure, ROUTE_INVALID, ROUTE_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Withdraw a route of this host
+      parameters:
+        - name: network
+          in: query
+          required: true
+          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/routes/approvals:
+    put:
+      summary: Allow a host to be the gateway to a network
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                network:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                host: {type: string, minLength: 1, maxLength: 4096, description: "Its name, nickname or key."}
+              required: [network, host]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, ROUTE_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Withdraw the approval of a route
+      parameters:
+        - name: network
+          in: query
+          required: true
+          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: host
+          in: query
+          required: true
+          description: Its name, nickname or key.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/ring:
     get:
       summary: Wait until the mesh has a ring of addresses
@@ -1035,6 +1133,11 @@ components:
           maxItems: 1000
           description: "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC
             address. Absent: no change."
+        routes:
+          type: array
+          items: {type: string, minLength: 1, maxLength: 4096}
+          maxItems: 1000
+          description: "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change."
         labelled:
           type: object
           properties:
@@ -2219,6 +2322,28 @@ components:
             memoryBytes: {type: integer}
           required: [kernel, node, cpus, memoryBytes]
       required: [status, containers, names, events, options, internals, host]
+    RouteView:
+      type: object
+      properties:
+        network:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+        host:
+          type: object
+          properties: {name: {type: string}, nickname: {type: string}}
+          required: [name, nickname]
+        state:
+          enum: [active, standby, down, unapproved]
+          type: string
+          description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`:
+            an admin must approve the route."
+        twoWay: {type: boolean}
+        conflict:
+          anyOf: [{type: string}, {type: "null"}]
+          description: A network of this host that overlaps. Only containers use the route then.
+      required: [network, host, state, twoWay, conflict]
     RouterView:
       type: object
       properties:
@@ -2287,6 +2412,19 @@ components:
           excluded,
           warnings
         ]
+    RoutesView:
+      type: object
+      properties:
+        mode:
+          anyOf: [{enum: [bridged, routed], type: string}, {type: "null"}]
+          description: "Null: the mesh has no ring yet."
+        routes: {type: array, items: {$ref: "#/components/schemas/RouteView"}}
+        exported:
+          type: array
+          items: {type: string}
+          description: "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed
+            mesh the host's blocks."
+      required: [mode, routes, exported]
     StatusView:
       type: object
       properties:

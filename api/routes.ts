@@ -3,6 +3,7 @@
  * made from them. `request` has the parameters of the path and, together with them, the query (GET, DELETE) or the body.
  */
 import * as v from "valibot";
+import { announcedRoutes } from "./announced-routes.ts";
 import {
   AddressesView,
   AllocateRequest,
@@ -279,6 +280,7 @@ export const routes = {
       "Give the host the gateway address of CNI containers, if the mesh is not routed. Waits until the mesh has a ring",
     answer: ExposedView,
   },
+  ...announcedRoutes,
 
   "GET /v1/ring": {
     summary: "Wait until the mesh has a ring of addresses",

@@ -42,6 +42,7 @@ import {
 import { adoptionOf, claimBorne } from "./adoption.ts";
 import { takeMac } from "./change-mac.ts";
 import { idOf, notAttached } from "./container-id.ts";
+import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
@@ -193,6 +194,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         const request = {
           tag: existing?.tag,
           masquerade: existing?.masquerade,
+          usesRoutes: existing?.usesRoutes,
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
           // Here already, since the container's link-local address follows from it.
@@ -249,7 +251,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const { id, netns } = container;
       const { network = defaultNetworkName, mtu } = request;
       const name = request.interface ?? interfaceFor(ports.networks.get(network));
-      const extras = { labelled: request.labelled, allowed: request.allowedAddresses };
+      const extras = { labelled: request.labelled, allowed: request.allowedAddresses, ...routesOf(request) };
       const attachment = await join({ id, netns, interface: name, network, addressRequests, mtu, extras }, signal);
       const warnings = await ports.attached(container, attachment, request.names);
       return { ...viewOf(attachment, ports.networks), warnings };

@@ -45,6 +45,8 @@ export interface ExposurePorts {
   event(event: EventOutput): void;
   /** The bridge lost addresses, and with the last one all its routes. */
   hidden(): Promise<void>;
+  /** The host may hold other addresses now. */
+  changed(): Promise<void>;
 }
 
 /** An address of the host's own, as containers of its subnet use it. */
@@ -139,6 +141,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   async function apply(): Promise<boolean> {
     withGateway = new Set(heldBy(gateways).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
     const all = held().filter(({ network }) => ports.networks.here().includes(network));
+    await ports.changed();
     await setForwarding(all.length > 0);
     let isIncomplete = false;
     for (const network of new Set(all.map((one) => one.network)))
@@ -216,6 +219,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   async function claimGateways(network: number): Promise<void> {
     const known = new Set(heldIn(network).map(formatCidr));
     for (const address of await ipv4Addresses(bridgeOf(network))) {
+      // A single address is not the gateway of a subnet. It is the address for routes (host/gateway-routes.ts).
+      if (address.prefixLength === 32) continue;
       if (known.has(formatCidr(address)) || !cidrContains(ports.ipam().range ?? options.range, address.address))
         continue;
       ports

@@ -47,6 +47,8 @@ export interface AttachExtras {
   readonly allowed?: readonly string[] | undefined;
   /** In the container, through this interface; they replace those that an earlier attach set, which stay when absent. */
   readonly routes?: readonly ContainerRoute[] | undefined;
+  /** Only recorded here: `gateway-routes.ts` has the rules. */
+  readonly usesRoutes?: boolean | undefined;
   /** The runtime itself takes the inner end into the container and configures it, as Docker does: under this name it waits. */
   readonly waitsAs?: string | undefined;
 }
@@ -342,9 +344,21 @@ function hasOtherMacs({ allowed = [] }: Pick<Attachment, "allowed">): boolean {
 }
 
 function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostInterface"> {
-  const { containerId, interface: name, network, addresses, ipv6, allowed, tag, pod, masquerade } = request;
+  const { containerId, interface: name, network, addresses, ipv6, allowed, tag, pod, masquerade, usesRoutes } = request;
   const carried = carriesIpv6(request.mtu) ? ipv6 : [];
-  return { containerId, interface: name, network, mac, addresses, ipv6: carried, allowed, tag, pod, masquerade };
+  return {
+    containerId,
+    interface: name,
+    network,
+    mac,
+    addresses,
+    ipv6: carried,
+    allowed,
+    tag,
+    pod,
+    masquerade,
+    usesRoutes,
+  };
 }
 
 /** Locally administered. */

@@ -34,6 +34,8 @@ export interface Attachment {
   readonly pod?: string | undefined;
   /** What leaves the host from its subnet bears the host's address. */
   readonly masquerade?: boolean | undefined;
+  /** Its host forwards its packets by announced routes (gateway-routes.ts). */
+  readonly usesRoutes?: boolean | undefined;
   /** The inner end is in the host's namespace: its runtime has not taken it into the container yet, or has brought it back. */
   readonly waits?: boolean | undefined;
 }
@@ -46,7 +48,7 @@ export interface AttachmentsFound {
   readonly halfMade: readonly string[];
 }
 
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q";
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r";
 
 /** Of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -133,11 +135,13 @@ function recordText(record: {
   readonly tag?: string | undefined;
   readonly pod?: string | undefined;
   readonly masquerade?: boolean | undefined;
+  readonly usesRoutes?: boolean | undefined;
 }): string {
   const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, tag: n, pod: k, masquerade } = record;
   const s = record.allowed?.length ? record.allowed : undefined;
   const w = record.network === defaultNetwork ? undefined : record.network;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, q: masquerade === true ? 1 : undefined });
+  const r = record.usesRoutes === true ? 1 : undefined;
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, q: masquerade === true ? 1 : undefined });
 }
 
 /** The 12 bytes that all IPv6 addresses begin with, when the IPv4 addresses tell the rest: one record holds more so. */
@@ -188,6 +192,7 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       ...(Array.isArray(record.s) && { allowed: textsIn(record.s) }),
       ...(typeof record.n === "string" && { tag: record.n }),
       ...(typeof record.k === "string" && { pod: record.k }),
+      ...(record.r === 1 && { usesRoutes: true }),
       ...(record.q === 1 && { masquerade: true }),
     };
   } catch {

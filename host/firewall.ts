@@ -48,6 +48,19 @@ export async function allowForwarding(bridge: string, netns?: string, isRouted =
   return { allowedIn, blockedBy };
 }
 
+/** Makes Docker's firewall accept new connections from exactly these networks to the bridge (gateway-routes.ts). */
+export async function allowEntering(bridge: string, networks: readonly string[]): Promise<void> {
+  const found = await dockerRules("iptables", undefined);
+  if (found === undefined) return;
+  const end = `-o ${bridge} -m comment --comment weave-route -j ACCEPT`;
+  // As iptables prints them.
+  const wanted = networks.map((network) => (network === "0.0.0.0/0" ? end : `-s ${network} ${end}`));
+  const stale = found.filter((rule) => rule.endsWith(end) && !wanted.includes(rule));
+  const wordsOf = (rules: readonly string[]) => rules.map((rule) => rule.split(" "));
+  await withdraw("iptables", wordsOf(stale), undefined);
+  await append("iptables", wordsOf(wanted.filter((rule) => !found.includes(rule))), undefined);
+}
+
 /** Takes our rules out of the others' chains again. */
 export async function withdrawForwarding(bridge: string, netns?: string): Promise<void> {
   for (const command of ["iptables", "ip6tables"] as const) {

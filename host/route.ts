@@ -28,6 +28,11 @@ export async function routesOverlapping(range: Cidr, netns?: string): Promise<re
   return [...taken, ...alone].map(({ to, device }) => ({ destination: formatCidr(to), device }));
 }
 
+/** The destinations of the main table, except those of the mesh, default routes, and their halves that VPNs add. */
+export async function ownNetworks(): Promise<readonly Cidr[]> {
+  return (await routesIn(["table", "main"], undefined)).map(({ to }) => to).filter((to) => to.prefixLength > 1);
+}
+
 /** The TAP device has an address in a mesh that routes. */
 const isOurs = (device: string) => device === overlayTap || networkOfBridge(device) !== undefined;
 

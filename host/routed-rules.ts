@@ -33,6 +33,9 @@ export const agreed = {
   formerTunnelPeers: tunnelEnds("former_tunnel_peers"),
 } as const satisfies Record<string, NamedSet>;
 
+/** Addresses outside the mesh with which this host's containers may exchange packets: `weave route add --two-way`. */
+export const outside: NamedSet = { name: "outside", key: "ipv4_addr", flags: ["interval"] };
+
 interface GuardChain {
   readonly name: string;
   readonly hook: Hook["hook"];
@@ -59,11 +62,13 @@ export function guardChains(port: number): readonly GuardChain[] {
         [fromContainers, match("oifname", "==", ours), accept],
         [fromContainers, match("ip daddr", "==", set(blocks.name)), toAgreedHop, accept],
         [fromContainers, toTunnel, match("ip daddr", "==", set(tunnelBlocks.name)), toAgreedHop, accept],
+        [fromContainers, match("ip daddr", "==", set(outside.name)), accept],
         [fromContainers, counterNamed("unconsented"), drop],
         [fromOtherHosts, toContainers, accept],
         [fromOtherHosts, ...refused],
         [isFrom(blocks), toContainers, accept],
         [isFrom(formerBlocks), toContainers, accept],
+        [isFrom(outside), toContainers, accept],
         [isFrom(blocks), ...refused],
         [match("oifname", "==", ours), ...refused],
         [toTunnel, ...refused],
@@ -94,6 +99,7 @@ export function routedGuard(port: number, forget: boolean): Transaction {
     to.addSet(one);
     if (forget) to.flushSet(one);
   }
+  to.addSet(outside);
   to.addCounter("unconsented");
   to.addCounter("strangers");
   for (const { name, hook, rules } of guardChains(port)) {

@@ -13,10 +13,10 @@ import { ipBatch, ipv4Addresses, showLink } from "./link.ts";
 import { commit } from "./nftables/kernel.ts";
 import { listCounters, listElements, listIntervals, listRules } from "./nftables/listing.ts";
 import { removeTable } from "./nftables/remove-table.ts";
-import type { Element } from "./nftables/rules.ts";
+import type { Element, Interval } from "./nftables/rules.ts";
 import { Transaction } from "./nftables/transaction.ts";
 import { ensureRouteRules, removeRouteTable, routeRulesHold } from "./route-table.ts";
-import { agreed, guardChains, routedGuard, routedTable } from "./routed-rules.ts";
+import { agreed, guardChains, outside, routedGuard, routedTable } from "./routed-rules.ts";
 import { removeTunnel, tunnels } from "./routed-tunnels.ts";
 import { writeSysctls } from "./sysctl.ts";
 import { overlayTap } from "./tap.ts";
@@ -197,6 +197,17 @@ export async function setRoutedConsent(
     await commit(nothing, netns);
     throw error;
   }
+}
+
+/** `intervals` must not overlap the mesh's range, whose packets would leave unencrypted. @throws HOST_NFTABLES_REFUSED */
+export async function setOutsideNetworks(intervals: readonly Interval[]): Promise<void> {
+  const change = changes();
+  change.flushSet(outside);
+  change.addElements(
+    outside,
+    intervals.map((key) => ({ key })),
+  );
+  await commit(change);
 }
 
 export interface RoutedDrops {

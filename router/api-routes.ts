@@ -18,6 +18,7 @@ import type { Networks } from "../networks/host-networks.ts";
 import { networksHandlers } from "../networks/routes.ts";
 import { answerNetavark } from "../podman/answer.ts";
 import { type PolicyOperations, policyHandlers } from "../policy/routes.ts";
+import type { RoutesHandlers } from "../routes/routes.ts";
 import { checkTarget, type LogLevel } from "./config/config.ts";
 import type { Drive } from "./drive.ts";
 
@@ -48,6 +49,7 @@ export interface Operations extends Omit<ContainersOperations, "request" | "over
   readonly networks: Networks;
   readonly members: MembersOperations;
   readonly policy: PolicyOperations;
+  readonly routes: RoutesHandlers;
   /** What the CNI plugins see of the router. */
   readonly overlay: CniOverlay;
   /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
@@ -103,6 +105,7 @@ export function apiHandlers(operations: Operations): Handlers {
     ...membersHandlers(operations.members),
     ...namesHandlers(operations),
     ...policyHandlers(operations.policy),
+    ...operations.routes,
     "POST /v1/cni": (request, signal) => answerPlugin(operations.overlay, request, signal),
     "POST /v1/netavark": (request, signal) => answerNetavark(operations, request, signal),
     "POST /{call}": (request, signal) => answerDockersCall(operations.overlay, request, signal),

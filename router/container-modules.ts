@@ -20,6 +20,7 @@ import type { RouterCore } from "./core.ts";
 import { presentIn, standingOf } from "./core-overlay.ts";
 import { restAfterWork } from "./heap.ts";
 import type { requestUnlessRefused } from "./refused-allocations.ts";
+import { routesModule } from "./routes-module.ts";
 
 interface ContainerModuleParts {
   readonly config: RouterConfig;
@@ -36,6 +37,8 @@ interface ContainerModuleParts {
   readonly request: ReturnType<typeof requestUnlessRefused>;
   readonly networks: Networks;
   readonly kernelPath: KernelPath;
+  /** Updates the exceptions in other programs' firewalls now. */
+  allowForwarding(): Promise<void>;
 }
 
 export function containerModules(parts: ContainerModuleParts) {
@@ -81,6 +84,16 @@ export function containerModules(parts: ContainerModuleParts) {
       event: report,
     },
   );
+  const { routes, handlers: routesApi } = routesModule({
+    core,
+    key,
+    port: config.port,
+    request,
+    report,
+    async addressChanged() {
+      await Promise.all([dnsAddress.restore(), parts.allowForwarding()]);
+    },
+  });
   const containers = containersOf(
     {
       request,
@@ -91,18 +104,22 @@ export function containerModules(parts: ContainerModuleParts) {
       async prepare(container, signal) {
         await kernelPath.changedOver();
         await Promise.all([dnsAddress.follow(), names.started(), docker.prepare(container)]);
+        await routes.admit(container);
         await policy.admit(container, signal);
       },
       attached: (container, attachment, wanted) => names.greet(container, attachment, wanted),
-      departed: (container) => policy.dismiss(container),
+      departed(container) {
+        policy.dismiss(container);
+        routes.dismiss(container);
+      },
     },
     { mtu, mac: name },
   );
   const exposure = exposureOf(
-    { request, networks, ipam, event: report, hidden: () => dnsAddress.restore() },
+    { request, networks, ipam, event: report, hidden: () => dnsAddress.restore(), changed: () => routes.follow() },
     { mtu, mac: name, range: config.range },
   );
   const flows = new HostFlows(config.countFlows, (reason) => report(event("warn", "flows-not-counted", { reason })));
   const refusedSenders = new RefusedSenders(report);
-  return { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders };
+  return { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders, routes, routesApi };
 }

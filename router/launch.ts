@@ -219,7 +219,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   const networks: HostNetworks = networksOf({ config, core, key, request, devices: ports, report });
   networks.watch(() => hostNetwork.allowForwarding());
-  const { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders } = containerModules({
+  const { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders, ...more } = containerModules({
     config,
     paths,
     core,
@@ -232,6 +232,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     request,
     networks,
     kernelPath,
+    allowForwarding: () => hostNetwork.allowForwarding(),
   });
 
   const modules: readonly RouterModule[] = [
@@ -260,6 +261,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     exposure,
     // Allocates this host's own address, so it comes after the claims.
     kernelPath,
+    more.routes,
     hostNetwork,
     underlayOf({
       targets,
@@ -309,6 +311,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     flows,
     multicast,
     refusedSenders,
+    routes: more.routesApi,
     survey: () => core.survey(),
     ends,
     warnings: () => [

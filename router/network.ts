@@ -33,6 +33,7 @@ import {
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
 import { endCountingFlows } from "../host/flows.ts";
 import { removeTranslation } from "../host/gateway.ts";
+import { removeGatewayRoutes } from "../host/gateway-routes.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
@@ -221,6 +222,7 @@ export async function takeDownNetwork(): Promise<void> {
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeFastPath();
   await removeRouted();
+  await removeGatewayRoutes();
   await removeDnsAddress();
   await removeDockerDns();
   for (const network of await separateNetworks()) await removeSeparateDevices(network);

@@ -54,6 +54,7 @@ export interface OperationsParts {
   readonly flows: HostFlows;
   readonly multicast: HostMulticast;
   readonly refusedSenders: RefusedSenders;
+  readonly routes: Operations["routes"];
   survey(): SurveyStatus;
   readonly ends: Ends;
   /** The clock that the machines are driven by. */
@@ -171,6 +172,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
     exposure: parts.exposure,
     policy: parts.policy,
     names: parts.names,
+    routes: parts.routes,
     members: {
       crypto: realCrypto,
       random: systemRandom,

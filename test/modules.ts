@@ -126,6 +126,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "which hosts listen to which multicast groups",
     imports: ["base", "host", "api", "gossip", "mesh", "datapath"],
   },
+  routes: {
+    job: "routes to networks behind hosts: announcements, the choice of gateways, failover",
+    imports: ["base", "host", "api", "ipam-crdt", "gossip", "containers"],
+  },
   kube: {
     job: "the Kubernetes agent, a process beside the router",
     imports: ["base", "host", "api"],
@@ -180,6 +184,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "policy/compiler",
       "flows",
       "multicast",
+      "routes",
       "status",
       "metrics",
       "map-server",

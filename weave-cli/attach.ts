@@ -12,6 +12,7 @@ export interface AttachOptions {
   readonly network?: string;
   readonly interface?: string;
   readonly allowAddress?: readonly string[];
+  readonly route?: readonly string[];
   /** `app=web`. */
   readonly label?: readonly string[];
   readonly namespace: string;
@@ -33,6 +34,7 @@ export async function attach(words: readonly string[], options: AttachOptions): 
     network: options.network,
     interface: options.interface,
     ...(options.allowAddress && { allowedAddresses: options.allowAddress }),
+    routes: options.route,
     labelled,
     names,
   });

@@ -10,6 +10,7 @@ import { addInstallationCommands } from "./commands/installation.ts";
 import { addMeshCommands } from "./commands/mesh.ts";
 import { addNetworkCommands } from "./commands/networks.ts";
 import { addPolicyCommands } from "./commands/policy.ts";
+import { addRouteCommands } from "./commands/routes.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
 import { reportError } from "./output.ts";
 
@@ -36,6 +37,7 @@ const program = new Command("weave")
 addMeshCommands(program);
 addContainerCommands(program);
 addNetworkCommands(program);
+addRouteCommands(program);
 addDnsCommands(program);
 addPolicyCommands(program);
 addDiagnosisCommands(program);

@@ -1,15 +1,40 @@
-/** The hosts that a routed mesh reaches through the kernel, in `weave status`. */
+/** Routes as text: those that hosts announce, those between the hosts of a routed mesh, and those for bird. */
+import type { RoutesView, RouteView } from "../api/announced-routes.ts";
 import type { DatapathView } from "../api/status.ts";
+import { overlayBridge } from "../host/bridge.ts";
+import { peer, table } from "./render.ts";
+
+/** `direct`: the text of `directRoutesText`. */
+export function routesText({ routes, exported }: RoutesView, direct: string | undefined): string {
+  const rows = routes.map((one) => [one.network, peer(one.host.name, one.host.nickname), one.state, noteOf(one)]);
+  return [
+    rows.length > 0 ? table([["NETWORK", "HOST", "STATE", ""], ...rows]) : "No host announces a route.",
+    ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
+    ...(direct === undefined ? [] : [`Routes between hosts: ${direct}.`]),
+  ].join("\n");
+}
+
+function noteOf({ twoWay, conflict }: RouteView): string {
+  const conflicts = conflict === null ? [] : [`only for containers: this host has its own route to ${conflict}`];
+  return [...(twoWay ? ["two-way"] : []), ...conflicts].join("; ");
+}
+
+/** A static protocol for bird 2. Its routes lead to the bridge, so bird withdraws them when the bridge is gone. */
+export function birdText({ exported }: RoutesView): string {
+  const routes = exported.map((block) => `  route ${block} via "${overlayBridge}";`);
+  const hint = "  # No routes: this host owns no addresses, or has no route of weave route add --two-way.";
+  return ["protocol static weave {", "  ipv4;", ...(routes.length > 0 ? routes : [hint]), "}"].join("\n");
+}
 
 const hostsShown = 3;
 
 export const carrierNames = { route: "route", ipip: "IPIP", vxlan: "VXLAN" } as const;
 
 /**
- * Undefined: there is no other host.
+ * The hosts that a routed mesh reaches through the kernel. Undefined: there is no other host.
  * @example "2 of 3 hosts directly, 1 by VXLAN; not h4: this host does not trust the underlay of 10.1.0.4"
  */
-export function routesText({ peers }: DatapathView): string | undefined {
+export function directRoutesText({ peers }: DatapathView): string | undefined {
   const ways = peers.flatMap(({ name, nickname, candidates }) => {
     const way = candidates.find(({ path }) => path === "fast");
     // Without traffic nothing is agreed, and nothing is missing.

@@ -17,7 +17,7 @@ import { agoText, areBehindNats, failingConnections, failureText } from "./conne
 import { policyStateText } from "./policy-text.ts";
 import { pathInUse, relayedByText, relayingText } from "./relay-text.ts";
 import { bytes, duration, labelled, peer, plural, roundTrip, table } from "./render.ts";
-import { carrierNames, routesText } from "./routes-text.ts";
+import { carrierNames, directRoutesText } from "./routes-text.ts";
 
 const width = 14;
 /** The order in `weave status`. */
@@ -113,7 +113,7 @@ function datapathSummary(datapath: DatapathView, mode?: IpamView["mode"]): strin
           : "not running: containers cannot reach other hosts; weave logs shows the reason",
       ],
       ["Paths", counts.length > 0 ? counts.join(", ") : undefined],
-      ["Routes", mode === "routed" ? routesText(datapath) : undefined],
+      ["Routes", mode === "routed" ? directRoutesText(datapath) : undefined],
       ["ByRelay", relayedByText(datapath)],
       ["Relaying", relayingText(datapath)],
       ["Ciphers", datapath.suites.join(", ")],

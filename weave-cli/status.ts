@@ -10,6 +10,7 @@ import { exitStatuses } from "./exit-code.ts";
 import { membersText } from "./members.ts";
 import { multicastText } from "./multicast-text.ts";
 import { print } from "./output.ts";
+import { list as listRoutes } from "./route.ts";
 import * as text from "./status-text.ts";
 
 type Part = Exclude<keyof StatusView, "router">;
@@ -27,6 +28,7 @@ const renderers: Renderers = {
 export interface StatusOptions {
   readonly json?: boolean;
   readonly ready?: boolean;
+  readonly bird?: boolean;
   /** Seconds, as given. */
   readonly wait?: string;
 }
@@ -35,6 +37,11 @@ export async function status(view: string | undefined, options: StatusOptions): 
   const client = new WeaveClient();
   const output = { json: options.json ?? false };
   if (options.ready === true || options.wait !== undefined) return showReady(options);
+  if (view === "routes") return listRoutes(options);
+  if (options.bird === true)
+    throw new WeaveError("API_REQUEST_INVALID", "--bird needs a view. Use weave status routes --bird", {
+      field: "bird",
+    });
   if (view === undefined) return print(output, await client.call("GET /v1/status"), text.statusText);
   if (view === "members") return print(output, await client.call("GET /v1/members"), membersText);
   if (view === "dns") return print(output, await client.call("GET /v1/names"), namesText);
@@ -42,7 +49,7 @@ export async function status(view: string | undefined, options: StatusOptions): 
   if (!isPart(view)) {
     throw new WeaveError(
       "API_REQUEST_INVALID",
-      `unknown view ${view}. Use dns, members, multicast, ${Object.keys(renderers).join(", ")}`,
+      `unknown view ${view}. Use dns, members, multicast, routes, ${Object.keys(renderers).join(", ")}`,
       {
         field: "view",
       },

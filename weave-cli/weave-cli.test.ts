@@ -12,7 +12,7 @@ import { closing } from "./lab-demo.ts";
 import { flagsOf } from "./launch.ts";
 import { pathInUse, relayedByText, relayingText } from "./relay-text.ts";
 import { duration, labelled, table } from "./render.ts";
-import { routesText } from "./routes-text.ts";
+import { directRoutesText } from "./routes-text.ts";
 import { unitTexts } from "./systemd.ts";
 import { traceText } from "./trace.ts";
 
@@ -97,7 +97,7 @@ test("shows which peers are reached by plain routes, and why the others are not"
     return { name: "02:..", nickname, candidates: state === "" ? [] : candidates };
   };
   const textOf = (...states: readonly string[]) =>
-    routesText({ peers: states.map((state, at) => peer(`h${at}`, state)) } as never);
+    directRoutesText({ peers: states.map((state, at) => peer(`h${at}`, state)) } as never);
   expect(textOf("in-use", "in-use", "idle")).toBe("2 of 2 hosts directly");
   expect(textOf("unavailable", "in-use", "down")).toBe("1 of 3 hosts directly; not h0: h0 is far; not h2: h2 is far");
   expect(textOf("down", "down", "down", "down", "down")).toMatch(/^0 of 5 .*; nor 2 more, see weave status datapath$/);

@@ -118,6 +118,9 @@ class RuleCompiler {
     } else if ("forwardTo" in statement) {
       this.#load("integer", statement.forwardTo);
       this.#put({ name: "fwd", sregDev: first });
+    } else if ("reject" in statement) {
+      // NFT_REJECT_TCP_RST
+      this.#put({ name: "reject", type: 1, code: 0 });
     } else this.#put(plain(statement, fullName));
   }
 

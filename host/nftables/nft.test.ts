@@ -25,6 +25,7 @@ import {
   type NamedSet,
   type Rule,
   remove,
+  resetTcp,
   set,
   translateTo,
   update,
@@ -210,6 +211,7 @@ const nat: TableCase = {
       [match("ip saddr", "==", "10.0.0.1"), match("udp dport", "==", 3), accept],
     ],
     ["icmp type echo-request accept", [match("icmp type", "==", "echo-request"), accept]],
+    ["tcp dport 9 reject with tcp reset", [match("tcp dport", "==", 9), resetTcp]],
   ],
 };
 

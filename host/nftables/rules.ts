@@ -69,7 +69,8 @@ export type Statement =
     }
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
   | { readonly translateTo: string }
-  | { readonly forwardTo: number };
+  | { readonly forwardTo: number }
+  | { readonly reject: "tcp reset" };
 
 /** A set or a map that has a name. */
 export interface NamedSet {
@@ -98,6 +99,8 @@ export interface Element {
 
 export const accept: VerdictStatement = { verdict: "accept" };
 export const drop: VerdictStatement = { verdict: "drop" };
+/** Drops a TCP segment and answers with a reset. */
+export const resetTcp: Statement = { reject: "tcp reset" };
 export const jump = (chain: string): VerdictStatement => ({ verdict: "jump", chain });
 export const goto = (chain: string): VerdictStatement => ({ verdict: "goto", chain });
 

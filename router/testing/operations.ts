@@ -1,4 +1,5 @@
 /** A router's operations that answer with something of everything, for tests of what is around them. */
+import type { RouteView } from "../../api/announced-routes.ts";
 import type { ContainerView } from "../../api/containers.ts";
 import type { ClaimView, ExplainView, TraceEndView } from "../../api/diagnosis.ts";
 import type { EventView, FlowView, MapView } from "../../api/mesh-map.ts";
@@ -19,6 +20,13 @@ const container: ContainerView = {
   mac: null,
   addresses: ["10.32.0.1/12"],
   ipv6: [],
+};
+const route: RouteView = {
+  network: "192.168.5.0/24",
+  host: { name: "n", nickname: "h1" },
+  state: "active",
+  twoWay: true,
+  conflict: null,
 };
 export const status: StatusView = {
   router: {
@@ -379,6 +387,13 @@ export const operations: Operations = {
     addresses: () => ["192.0.2.1:6783"],
     storePhrase: () => {},
     seconds: () => 1,
+  },
+  routes: {
+    "GET /v1/routes": () => ({ mode: "bridged", routes: [route], exported: ["10.32.0.0/12"] }),
+    "PUT /v1/routes": () => route,
+    "DELETE /v1/routes": () => ({ done: true }),
+    "PUT /v1/routes/approvals": () => ({ done: true }),
+    "DELETE /v1/routes/approvals": () => ({ done: true }),
   },
   peerKeyOf: () => "k" as never,
   stop: async () => {},

@@ -21,6 +21,7 @@ export function addContainerCommands(program: Command): void {
       ["attach 10.2.1.3/24 net:default web", "two addresses"],
       ["attach --network db postgres", "see weave network"],
       ["attach /run/netns/blue", "a network namespace"],
+      ["attach --route default web", "leave through the gateway of weave route"],
       ["attach --label app=web --namespace shop web", "for weave policy"],
     ],
   })
@@ -32,6 +33,7 @@ export function addContainerCommands(program: Command): void {
       "further source address, network or MAC that the container may use; repeatable",
       repeated,
     )
+    .option("--route <NETWORK>", "reach this network, or default, as weave route ls shows; repeatable", repeated)
     .option(
       "--label <KEY=VALUE>",
       "label for network policies, which ignore containers without labels; repeatable",

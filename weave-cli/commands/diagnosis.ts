@@ -18,7 +18,7 @@ export function addDiagnosisCommands(program: Command): void {
     usage: "status [view]",
     summary: "Show the router's status",
     details:
-      "VIEW is members, peers, connections, targets, dns, multicast, ipam, gossip or datapath. Without it: a summary.",
+      "VIEW is members, peers, connections, targets, dns, multicast, routes, ipam, gossip or datapath. Without it: a summary.",
     examples: [
       ["status", ""],
       ["status members", "who may take part in the mesh"],
@@ -30,6 +30,7 @@ export function addDiagnosisCommands(program: Command): void {
   })
     .option("--ready", "only check whether packets pass. Exit status 0: yes; 1: no; 7: no router runs")
     .option("--wait <SECONDS>", "like --ready, but wait for it")
+    .option("--bird", "with the view routes: print this host's routes for the BGP daemon bird")
     .action(async (view: string | undefined, options: StatusOptions) =>
       (await import("../status.ts")).status(view, options),
     );

@@ -1,0 +1,69 @@
+/** Routes to networks behind hosts in the API: `weave route`. */
+import * as v from "valibot";
+import { about, type Json, word } from "./schema.ts";
+
+const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
+
+const RouteRequest = v.object({ network });
+const AnnounceRequest = v.object({
+  network,
+  twoWay: v.optional(about(v.boolean(), "Do not masquerade, and let the network connect to containers."), false),
+});
+const ApprovalRequest = v.object({ network, host: about(word, "Its name, nickname or key.") });
+
+export type RouteView = Json<typeof RouteView>;
+/** One host's announcement of one network. */
+export const RouteView = v.object({
+  network,
+  host: v.object({ name: v.string(), nickname: v.string() }),
+  state: about(
+    v.picklist(["active", "standby", "down", "unapproved"]),
+    "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route.",
+  ),
+  twoWay: v.boolean(),
+  conflict: about(v.nullable(v.string()), "A network of this host that overlaps. Only containers use the route then."),
+});
+
+export type RoutesView = Json<typeof RoutesView>;
+export const RoutesView = v.object({
+  mode: about(v.nullable(v.picklist(["bridged", "routed"])), "Null: the mesh has no ring yet."),
+  routes: v.array(RouteView),
+  exported: about(
+    v.array(v.string()),
+    "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed mesh the host's blocks.",
+  ),
+});
+
+const done = v.object({ done: v.literal(true) });
+
+/** Part of the table in `routes.ts`. */
+export const announcedRoutes = {
+  "GET /v1/routes": {
+    summary: "List the routes that hosts announce to networks outside the mesh",
+    answer: RoutesView,
+  },
+  "PUT /v1/routes": {
+    summary: "Announce a route through this host. Repeating the request is safe",
+    request: AnnounceRequest,
+    answer: RouteView,
+    errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
+  },
+  "DELETE /v1/routes": {
+    summary: "Withdraw a route of this host",
+    request: RouteRequest,
+    answer: done,
+    errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
+  },
+  "PUT /v1/routes/approvals": {
+    summary: "Allow a host to be the gateway to a network",
+    request: ApprovalRequest,
+    answer: done,
+    errors: ["ROUTE_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
+  },
+  "DELETE /v1/routes/approvals": {
+    summary: "Withdraw the approval of a route",
+    request: ApprovalRequest,
+    answer: done,
+    errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
+  },
+} as const;

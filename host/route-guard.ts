@@ -1,0 +1,129 @@
+/**
+ * The nftables rules of announced routes (gateway-routes.ts). For routes the bridge needs an address, and with an address
+ * the reverse-path filter no longer keeps containers from the host and its networks (bridge.ts). These rules do that
+ * instead, and forward only between the mesh and the networks that the host announces.
+ */
+import { linkLocalAddress, overlayBridge } from "./bridge.ts";
+import { commit } from "./nftables/kernel.ts";
+import { hasTable } from "./nftables/listing.ts";
+import { removeTable } from "./nftables/remove-table.ts";
+import { accept, drop, type Interval, masquerade, match, type Rule, resetTcp, set } from "./nftables/rules.ts";
+import { type Hook, type Table, Transaction } from "./nftables/transaction.ts";
+
+/** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
+export const probePort = 9;
+
+/** Each list is sorted, and its intervals are apart. */
+export interface RouteGuardSets {
+  /** Addresses behind the bridge for which the host is open without routes too (gateway.ts). */
+  readonly open: readonly Interval[];
+  /** Destinations that this host announces. */
+  readonly forwarded: readonly Interval[];
+  /** The part of `forwarded` that is not masqueraded, and may connect to containers. */
+  readonly twoWay: readonly Interval[];
+  /** Destinations that other hosts announce and masquerade. */
+  readonly masqueraded: readonly Interval[];
+}
+
+export interface RouteGuard {
+  readonly sets: Partial<RouteGuardSets>;
+  readonly chains: readonly { readonly name: string; readonly hook: Hook; readonly rules: readonly Rule[] }[];
+}
+
+const table: Table = { family: "inet", name: "weave_routes" };
+const fromMesh = match("iifname", "==", overlayBridge);
+const toMesh = match("oifname", "==", overlayBridge);
+const toOutside = match("oifname", "!=", overlayBridge);
+const isTracked = match("ct state", "==", ["established", "related"]);
+const isIn = (field: "ip saddr" | "ip daddr", name: keyof RouteGuardSets) => match(field, "==", set(name));
+/** After connection tracking, before policies and iptables. */
+const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -20 });
+
+/** `address`: this host's for routes. `range`: the mesh's. */
+export function bridgedRouteGuard(address: string, range: string, sets: RouteGuardSets): RouteGuard {
+  const isNotIpv4 = match("meta nfproto", "!=", "ipv4");
+  const isProbe = match("tcp dport", "==", probePort);
+  const toAddress = match("ip daddr", "==", address);
+  const fromRange = match("ip saddr", "==", range);
+  const translate = masquerade({ isRandom: true });
+  const arriving = [
+    [match("iifname", "!=", overlayBridge), accept],
+    [isNotIpv4, accept],
+    [toAddress, isProbe, resetTcp],
+    [isTracked, accept],
+    [toAddress, drop],
+    // spoof-rules.ts has dropped all but DNS.
+    [match("ip daddr", "==", linkLocalAddress), accept],
+    [isIn("ip saddr", "open"), accept],
+    [drop],
+  ];
+  const forwarding = [
+    [fromMesh, toMesh, accept],
+    [isNotIpv4, accept],
+    [fromMesh, isIn("ip saddr", "open"), accept],
+    [fromMesh, fromRange, isIn("ip daddr", "forwarded"), accept],
+    [fromMesh, drop],
+    [toOutside, accept],
+    [isIn("ip daddr", "open"), accept],
+    // Without state: the other direction may pass another gateway.
+    [isIn("ip saddr", "twoWay"), accept],
+    [isTracked, accept],
+    [drop],
+  ];
+  const leaving = [
+    [toOutside, accept],
+    // A container that learned the gateway's address would keep it after a failover.
+    [match("icmp type", "==", "redirect"), drop],
+    [isProbe, accept],
+    [match("ip saddr", "==", address), match("ip daddr", "==", range), match("ct state", "==", "new"), drop],
+  ];
+  const translating = [
+    [fromMesh, toOutside, isIn("ip daddr", "twoWay"), accept],
+    [fromMesh, toOutside, isIn("ip daddr", "forwarded"), translate],
+    // Replies then return through this host too. A stateful firewall drops connections of which it sees one direction.
+    [fromMesh, toMesh, isIn("ip daddr", "masqueraded"), translate],
+  ];
+  return {
+    sets,
+    chains: [
+      { name: "arriving", hook: filter("input"), rules: arriving },
+      { name: "forwarding", hook: filter("forward"), rules: forwarding },
+      { name: "leaving", hook: filter("output"), rules: leaving },
+      { name: "translating", hook: { type: "nat", hook: "postrouting", priority: 99 }, rules: translating },
+    ],
+  };
+}
+
+/** A routed mesh has its own guard (routed-rules.ts). This one only closes the `ports` of hosts in announced networks. */
+export function routedRouteGuard(forwarded: readonly Interval[], ports: readonly number[]): RouteGuard {
+  const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
+  const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop]];
+  return { sets: { forwarded }, chains: [{ name: "forwarding", hook: filter("forward"), rules }] };
+}
+
+/** Replaces the table in one transaction. @throws HOST_NFTABLES_REFUSED */
+export async function setRouteGuard({ sets, chains }: RouteGuard): Promise<void> {
+  const to = new Transaction(table.family, table.name);
+  to.replaceTable();
+  for (const [name, intervals] of Object.entries(sets)) {
+    const named = { name, key: "ipv4_addr", flags: ["interval"] } as const;
+    to.addSet(named);
+    to.addElements(
+      named,
+      intervals.map((key) => ({ key })),
+    );
+  }
+  for (const { name, hook, rules } of chains) {
+    to.addChain(name, hook);
+    to.replaceRules(name, rules);
+  }
+  await commit(to);
+}
+
+export function hasRouteGuard(): Promise<boolean> {
+  return hasTable(table);
+}
+
+export async function removeRouteGuard(): Promise<void> {
+  await removeTable(table);
+}

@@ -1,0 +1,173 @@
+/** The two setups of docs/bgp.md, with its files and a real bird on the hosts and on the upstream router. */
+import { spawn } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { formatIpv4, parseIpv4 } from "../../base/address.ts";
+import { ipBatch } from "../../host/link.ts";
+import { netnsOfName } from "../../host/netns.ts";
+import { run } from "../../host/run.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { labKill } from "../../lab/power.ts";
+import { netnsOf } from "./fast-path-lab.ts";
+import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
+import { addressServer, machine, siteAddressOf, siteOf } from "./site.ts";
+
+const guide = readFileSync(new URL("../../docs/bgp.md", import.meta.url), "utf8");
+const network = "192.168.9.0/24";
+const client = "192.168.9.7";
+
+/** The guide's first block of code with this text. */
+function block(text: string): string {
+  const found = guide.split("```\n").find((part, at) => at % 2 === 1 && part.includes(text));
+  if (found === undefined) throw new Error(`docs/bgp.md has no block with ${text}`);
+  return found;
+}
+
+/** The site's machine is the upstream router, and a client is behind it. `hosts` follow the guide. */
+function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
+  const site = siteOf(lab);
+  const birds: LabProgram[] = [];
+  let folder = "";
+  let behind: ScratchNamespace;
+
+  const socketOf = (name: string) => join(folder, name, "socket");
+  const moved = (text: string, name: string) =>
+    text.replaceAll("/etc/bird", join(folder, name)).replace("birdc", `birdc -s ${socketOf(name)}`);
+  const runScript = (host: string) => lab.exec(host, "sh", "-c", moved(block("#!/bin/sh"), host));
+
+  async function startBird(name: string, netns: string, configuration: string): Promise<void> {
+    const file = join(folder, name, "bird.conf");
+    await writeFile(file, moved(configuration, name));
+    await run("bird", ["-p", "-c", file]);
+    birds.push(programOf(spawn("nsenter", [`--net=${netns}`, "bird", "-f", "-c", file, "-s", socketOf(name)]), "bird"));
+    await until(async () => existsSync(socketOf(name)), { what: `bird on ${name}` });
+  }
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), "weave-bgp-"));
+    for (const name of ["upstream", ...hosts]) await mkdir(join(folder, name));
+    behind = await scratchNamespace("behind");
+    const link = `link add behind type veth peer name eth0 netns ${behind.name}`;
+    await ipBatch([link, "address add 192.168.9.1/24 dev behind", "link set dev behind up"], site.netns());
+    const way = "route add default via 192.168.9.1";
+    await ipBatch([`address add ${client}/24 dev eth0`, "link set dev eth0 up", way], behind.path);
+    const settings = ["net.ipv4.ip_forward=1", "net.ipv4.conf.all.rp_filter=2"];
+    await run("sysctl", ["-q", "-w", ...settings], { netns: site.netns() });
+    await startBird("upstream", site.netns(), block("protocol bgp hosts"));
+    for (const host of hosts) {
+      await site.connect(host);
+      await lab.ok(host, "ip", "route", "add", network, "via", machine);
+      await lab.ok(host, "sh", "-c", block("weave route add"));
+      await runScript(host);
+      await startBird(
+        host,
+        netnsOf(lab, host),
+        block("protocol bgp upstream").replace("192.168.5.2", siteAddressOf(host)),
+      );
+    }
+  });
+  afterAll(async () => {
+    await Promise.all(birds.map((bird) => bird.stop("SIGKILL")));
+    await behind[Symbol.asyncDispose]();
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  const seenAs = async (target: string) =>
+    (await behind.run("curl", "-s", "--noproxy", "*", "--connect-timeout", "0.5", "-m", "5", `http://${target}/`))
+      .stdout;
+
+  return {
+    runScript,
+    seenAs,
+    birdc: (host: string, ...words: string[]) => run("birdc", ["-s", socketOf(host), ...words]),
+    /** Without a goodbye to its neighbour. */
+    killBird: (host: string) => birds[1 + hosts.indexOf(host)]?.stop("SIGKILL"),
+    /** Waits until the container answers the client, and sees its own address. */
+    reaches: (target: string) =>
+      until(async () => (await seenAs(target)) === client, { what: `${target} to answer the client` }),
+    /** Waits until the upstream router's kernel sends packets for `target` to exactly these hosts. */
+    routesVia: (target: string, ...wanted: string[]) =>
+      until(
+        async () => {
+          const asked = ["route", "get", "fibmatch", target];
+          const { stdout } = await run("ip", asked, { netns: site.netns(), acceptStatus: [0, 2] });
+          const hops = Array.from(stdout.matchAll(/via (\S+)/g), ([, hop = ""]) => hop);
+          return hops.toSorted().join() === wanted.map(siteAddressOf).join();
+        },
+        { what: `a route to ${target} via ${wanted.join(" and ")}` },
+      ),
+  };
+}
+
+/** Attaches the host's container as the guide says, and starts a server in it. */
+async function serve(lab: MeshLab, host: string, ...addresses: string[]): Promise<void> {
+  const { name = "", netns = "" } = lab.containers().find((one) => one.name === `${host}c1`) ?? {};
+  await lab.ok(
+    host,
+    "sh",
+    "-c",
+    block("weave attach").replace(" web", ` ${addresses.join(" ")} ${netnsOfName(netns)}`),
+  );
+  if (addresses.length === 0) await lab.start(name, process.execPath, "-e", addressServer, "80").printed("listening");
+}
+
+describe("a bridged mesh behind two hosts", () => {
+  const lab = meshLab({ hosts: 3 });
+  const upstream = upstreamOf(lab, ["h2", "h3"]);
+
+  test("lets a machine behind the router reach a container, on asymmetric paths, and after a host died", async () => {
+    const container = lab.address("h1c1");
+    await serve(lab, "h1");
+    await upstream.routesVia(container, "h2", "h3");
+    await upstream.reaches(container);
+
+    // Requests arrive through h3, and replies leave through h2.
+    await upstream.birdc("h2", "disable", "upstream");
+    await upstream.routesVia(container, "h3");
+    const { routes } = await lab.client("h1").call("GET /v1/routes");
+    expect(routes.find(({ state }) => state === "active")?.host.nickname).toBe("h2");
+    await upstream.reaches(container);
+    await upstream.birdc("h2", "enable", "upstream");
+    await upstream.routesVia(container, "h2", "h3");
+
+    await lab.ok("h2", "ip", "link", "set", "dev", "site", "down");
+    const began = performance.now();
+    await upstream.killBird("h2");
+    await labKill(lab.name, "h2", "host");
+    await upstream.routesVia(container, "h3");
+    await upstream.reaches(container);
+    console.log(`the container answered again ${Math.round(performance.now() - began)} ms after the host died`);
+  });
+});
+
+describe("each host of a routed mesh with its own blocks", () => {
+  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
+  const upstream = upstreamOf(lab, ["h1", "h2"]);
+
+  test("sends packets directly to each container's host, also after an address moved", async () => {
+    for (const host of ["h1", "h2"]) {
+      await serve(lab, host);
+      await upstream.runScript(host);
+      await upstream.routesVia(lab.address(`${host}c1`), host);
+      await upstream.reaches(lab.address(`${host}c1`));
+    }
+
+    const moved = formatIpv4((parseIpv4(lab.address("h1c1")) ?? 0) + 1_000);
+    await upstream.routesVia(moved, "h1");
+    await serve(lab, "h2", `${moved}/12`);
+    for (const host of ["h1", "h2"]) await upstream.runScript(host);
+    await upstream.routesVia(moved, "h2");
+    await upstream.reaches(moved);
+  });
+
+  test("refuses a masqueraded route, and closes the mesh when the route is removed", async () => {
+    await expect(lab.client("h1").call("PUT /v1/routes", { network: "default" })).rejects.toThrow("--two-way");
+    await lab.ok("h1", "weave", "route", "rm", network);
+    expect(await upstream.seenAs(lab.address("h1c1"))).toBe("");
+    await upstream.runScript("h1");
+    await upstream.routesVia(lab.address("h1c1"));
+  });
+});

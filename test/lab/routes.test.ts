@@ -1,0 +1,186 @@
+/**
+ * `weave route` with real packets, in a closed mesh. h1 is the admin and the client. h2 and h3 are gateways to one site, behind
+ * which is "the internet". Each test builds on the ones before it.
+ */
+import { beforeAll, expect, test } from "vitest";
+import { ipBatch } from "../../host/link.ts";
+import { netnsOfName } from "../../host/netns.ts";
+import { labKill, labStart } from "../../lab/power.ts";
+import { addressOf } from "./fast-path-lab.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
+
+const internet = "203.0.113.7";
+const metadata = "169.254.169.254";
+/** The gateways reach it, and do not announce it. */
+const privateServer = "192.168.6.10";
+
+const lab = meshLab({ hosts: 3, containers: 2, encrypt: true });
+const site = siteOf(lab, [internet, metadata, privateServer]);
+const [second, third] = [siteAddressOf("h2"), siteAddressOf("h3")];
+
+async function connectGateway(host: string): Promise<void> {
+  await site.connect(host);
+  await lab.ok(host, "ip", "route", "replace", "default", "via", machine);
+}
+
+/** Attaches a container of h1 again, with more options. */
+function attach(container: string, ...options: string[]): Promise<string> {
+  const { netns } = lab.containers().find(({ name }) => name === container) ?? { netns: "" };
+  return lab.ok("h1", "weave", "attach", ...options, netnsOfName(netns));
+}
+
+async function states(host: string, network: string): Promise<string> {
+  const { routes } = await lab.client(host).call("GET /v1/routes");
+  return routes.flatMap((one) => (one.network === network ? `${one.host.nickname} ${one.state}` : [])).join(", ");
+}
+
+function statesBecome(host: string, network: string, wanted: string): Promise<boolean> {
+  return until(async () => (await states(host, network)) === wanted, { what: `${network} on ${host}: ${wanted}` });
+}
+
+async function routeAddressOf(host: string): Promise<string> {
+  const shown = await lab.ok(host, "ip", "-o", "-4", "address", "show", "label", "weave:routes");
+  return /inet ([\d.]+)/.exec(shown)?.[1] ?? "";
+}
+
+beforeAll(async () => {
+  for (const host of ["h1", "h2", "h3"])
+    await lab.ok(host, "sysctl", "-w", "net.ipv4.ip_forward=0", "net.ipv4.conf.all.rp_filter=2");
+  for (const host of ["h2", "h3"]) await connectGateway(host);
+  // As on a host with firewalld: connections of which it sees only one direction fail.
+  await lab.ok("h1", "sysctl", "-e", "-w", "net.bridge.bridge-nf-call-iptables=0");
+  await lab.ok("h1", "iptables", "-A", "FORWARD", "-m", "conntrack", "--ctstate", "INVALID", "-j", "DROP");
+});
+
+test("refuses networks that cannot be routed, and says why", async () => {
+  const add = (network: string) => lab.client("h2").call("PUT /v1/routes", { network });
+  await expect(add("fd00::/64")).rejects.toThrow("only IPv4");
+  await expect(add("128.0.0.0/1")).rejects.toThrow("Use default");
+  await expect(add("169.254.169.254/32")).rejects.toThrow("reserved");
+  await expect(add("10.0.0.0/8")).rejects.toThrow("the mesh's range");
+});
+
+test("uses a member's route only after an admin approved it", async () => {
+  const { stderr } = await lab.exec("h2", "weave", "route", "add", siteNetwork);
+  await statesBecome("h1", siteNetwork, "h2 unapproved");
+  expect(await routeAddressOf("h1")).toBe("");
+
+  const approve = /weave route approve .*/.exec(stderr)?.[0].split(" ") ?? [];
+  expect((await lab.exec("h2", ...approve)).stderr).toContain("not an admin");
+  await lab.ok("h1", ...approve);
+  await site.becomes("h1", machine, second);
+  expect(await lab.ok("h1", "weave", "status", "routes")).toMatch(/192\.168\.5\.0\/24 +\S+\(h2\) +active/);
+});
+
+test("routes a container that asks for it, and keeps it off the internet while no host announces default", async () => {
+  await attach("h1c1", "--route", "default");
+  await site.becomes("h1c1", machine, second);
+  expect(await site.seenAs("h1c2", machine)).toBeUndefined();
+  const asked = ["ip", "route", "get", internet, "from", lab.address("h1c1"), "iif", "weave"];
+  await lab.ok("h1", "ip", "route", "replace", "default", "via", addressOf(lab, "h3"));
+  expect((await lab.exec("h1", ...asked)).stderr).toContain("No route to host");
+});
+
+test("sends containers' traffic out through the host that announces default, and not the host's own", async () => {
+  await lab.client("h2").call("PUT /v1/routes", { network: "default" });
+  await lab.client("h1").call("PUT /v1/routes/approvals", { network: "default", host: "h2" });
+  await site.becomes("h1c1", internet, second);
+  expect(await lab.ok("h1", "ip", "route", "get", internet)).not.toContain("weave");
+});
+
+test("opens nothing else: no other network, no host, no control port, and no container to the site", async () => {
+  const servers = ["h1", "h2", "h1c2"].map((member) => lab.start(member, process.execPath, "-e", addressServer, "80"));
+  await Promise.all(servers.map((server) => server.printed("listening")));
+  const [own, gateway] = [await routeAddressOf("h1"), await routeAddressOf("h2")];
+  // The container chooses its next hop itself, and the site has a route to the mesh.
+  await lab.ok("h1c2", "ip", "route", "add", "default", "via", gateway);
+  await ipBatch([`route add 10.32.0.0/12 via ${second}`], site.netns());
+  await site.becomes("h1c2", internet, second);
+  for (const target of [privateServer, metadata, `${machine}:6783`]) await site.becomes("h2", target, second);
+
+  const closed = [
+    ...[privateServer, metadata, `${machine}:6783`, second, gateway].map((target) => ["h1c2", target]),
+    ...[own, addressOf(lab, "h1")].map((target) => ["h1c1", target]),
+    ["h1", lab.address("h1c2")],
+    ["site", lab.address("h1c2")],
+  ] as [string, string][];
+  const seen = await Promise.all(closed.map(async ([from, to]) => [from, to, await site.seenAs(from, to)]));
+  expect(seen.filter(([, , address]) => address !== undefined)).toEqual([]);
+
+  // `weave expose` still opens the host.
+  await lab.client("h1").call("POST /v1/expose", {});
+  await site.becomes("h1c1", addressOf(lab, "h1"), lab.address("h1c1"));
+  await lab.client("h1").call("POST /v1/hide", {});
+  expect(await site.seenAs("h1c1", addressOf(lab, "h1"))).toBeUndefined();
+  await Promise.all(servers.map((server) => server.stop()));
+});
+
+test("applies egress policies", async () => {
+  await attach("h1c1", "--label", "app=web");
+  const egress = [{ to: [{ ipBlock: { cidr: siteNetwork } }] }];
+  const spec = { podSelector: {}, policyTypes: ["Egress"], egress };
+  const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "site" }, spec };
+  await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
+  await until(async () => (await site.seenAs("h1c1", internet)) === undefined, { what: "the policy" });
+  await site.becomes("h1c1", machine, second);
+  expect(await site.seenAs("h1c1", internet)).toBeUndefined();
+  await lab.client("h1").call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace: "default", name: "site" });
+  await site.becomes("h1c1", internet, second);
+});
+
+test("keeps the gateway while routers restart", async () => {
+  for (const network of [siteNetwork, "default"]) {
+    await lab.client("h1").call("PUT /v1/routes/approvals", { network, host: "h3" });
+    await lab.client("h3").call("PUT /v1/routes", { network });
+    await statesBecome("h1", network, "h2 active, h3 standby");
+  }
+  await labKill(lab.name, "h2", "router");
+  // For longer than a gateway may be silent.
+  await lab.ok("h1c1", "ping", "-c", "9", "-i", "0.5", "-w", "60", internet);
+  await site.becomes("h1c1", internet, second);
+  await labStart(lab.name, "h2");
+
+  await labKill(lab.name, "h1", "router");
+  await site.becomes("h1c1", internet, second);
+  await labStart(lab.name, "h1", { connected: true });
+  await statesBecome("h1", "default", "h2 active, h3 standby");
+  await site.becomes("h1c1", internet, second);
+});
+
+test("continues through the second gateway when the first one dies, and stays there when it returns", async () => {
+  const began = performance.now();
+  await labKill(lab.name, "h2", "host");
+  await site.becomes("h1c1", internet, third);
+  console.log(`the second gateway answered ${Math.round(performance.now() - began)} ms after the first one died`);
+  for (const from of ["h1c1", "h1"]) await site.becomes(from, machine, third);
+  for (const network of [siteNetwork, "default"]) await statesBecome("h1", network, "h3 active, h2 down");
+
+  await labStart(lab.name, "h2");
+  await connectGateway("h2");
+  for (const host of ["h1", "h2"]) await statesBecome(host, "default", "h3 active, h2 standby");
+  await site.becomes("h1c1", internet, third);
+
+  // h2 has its routes after the reboot.
+  await lab.ok("h3", "weave", "route", "rm", "default");
+  await site.becomes("h1c1", internet, second);
+});
+
+test("leaves nothing in the kernel after the last route, or after a reset", async () => {
+  const traces = async (host: string) => {
+    const shown = await lab.ok(host, "sh", "-c", "ip rule; ip route show table all; ip address; nft list tables");
+    return shown.split("\n").filter((line) => /\b679[01]\b|weave[_:]routes/.test(line));
+  };
+  expect(await traces("h3")).not.toEqual([]);
+  await lab.ok("h3", "weave", "reset", "--force");
+  expect(await traces("h3")).toEqual([]);
+
+  await lab.ok("h1", "weave", "route", "revoke", siteNetwork, "h3");
+  for (const network of [siteNetwork, "default"])
+    await lab.client("h1").call("DELETE /v1/routes/approvals", { network, host: "h2" });
+  await lab.ok("h1", "weave", "detach", netnsOfName(lab.containers()[0]?.netns ?? ""));
+  await until(async () => (await traces("h1")).length === 0, { what: "h1 to remove its routes" });
+  await until(async () => (await lab.exec("h1c2", "dig", "+short", "@169.254.67.83", "h1c2")).stdout.includes("10."), {
+    what: "the DNS server to answer",
+  });
+});

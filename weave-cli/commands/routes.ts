@@ -1,0 +1,73 @@
+/** `weave route ...`. */
+import type { Command } from "commander";
+import { command } from "./command.ts";
+
+interface Json {
+  readonly json?: boolean;
+}
+
+export function addRouteCommands(program: Command): void {
+  const route = command(program, {
+    usage: "route",
+    summary: "Reach networks behind other hosts",
+    details: "All hosts use the routes. A container uses them if you attach it with --route.",
+    examples: [
+      ["route add 192.168.5.0/24", "on a host in that network"],
+      ["route ls", ""],
+    ],
+  }).enablePositionalOptions();
+
+  command(route, {
+    usage: "add <network>",
+    summary: "Make this host a gateway to a network",
+    details:
+      "NETWORK is an IPv4 network, or default for all public addresses. Only containers use default. If several hosts add the same network, one is the gateway and the others take over when it fails. If this host is not an admin, an admin must approve the route.",
+    examples: [
+      ["route add 192.168.5.0/24", ""],
+      ["route add default", "traffic leaves with this host's address"],
+      ["route add 192.168.5.0/24 --two-way", "the network has a route to the mesh"],
+    ],
+  })
+    .option("--two-way", "do not masquerade, and let machines of the network connect to containers")
+    .action(async (network: string, options: Json) => (await import("../route.ts")).add(network, options));
+
+  command(route, {
+    usage: "rm <network>",
+    summary: "Remove a route that this host added",
+    examples: [["route rm 192.168.5.0/24", ""]],
+  }).action(async (network: string, options: Json) => (await import("../route.ts")).remove(network, options));
+
+  command(route, {
+    usage: "ls",
+    summary: "List the routes of all hosts",
+    details: "The same as weave status routes.",
+    terms: {
+      title: "States",
+      entries: [
+        ["active", "the host is the gateway"],
+        ["standby", "the host takes over when the gateway fails"],
+        ["down", "the host does not answer"],
+        ["unapproved", "an admin must run weave route approve"],
+      ],
+    },
+    examples: [["route ls", ""]],
+  }).action(async (options: Json) => (await import("../route.ts")).list(options));
+
+  command(route, {
+    usage: "approve <network> <host>",
+    summary: "Allow a member to be the gateway to a network",
+    details: "Run it on an admin. The host can read and change all traffic to the network that is not encrypted.",
+    examples: [["route approve 192.168.5.0/24 office", ""]],
+  }).action(async (network: string, host: string, options: Json) =>
+    (await import("../route.ts")).approve(network, host, options),
+  );
+
+  command(route, {
+    usage: "revoke <network> <host>",
+    summary: "Withdraw the approval of a route",
+    details: "Run it on an admin. It also removes the route of a host that is gone.",
+    examples: [["route revoke 192.168.5.0/24 office", ""]],
+  }).action(async (network: string, host: string, options: Json) =>
+    (await import("../route.ts")).revoke(network, host, options),
+  );
+}

@@ -1,0 +1,37 @@
+/** `weave route ...` and `weave status routes`. */
+import { WeaveClient } from "../api/client.ts";
+import { explainingWait } from "./address-wait.ts";
+import { note, print } from "./output.ts";
+import { birdText, directRoutesText, routesText } from "./routes-text.ts";
+
+interface Json {
+  readonly json?: boolean;
+}
+
+export async function add(network: string, { json = false, twoWay = false }: Json & { twoWay?: boolean }) {
+  const route = await explainingWait(new WeaveClient().call("PUT /v1/routes", { network, twoWay }), json);
+  print({ json }, route, () => `${route.network}: ${route.state}`);
+  if (route.state !== "unapproved" || json) return;
+  note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
+  note(`  weave route approve ${route.network} ${route.host.name}`);
+}
+
+export async function remove(network: string, { json = false }: Json): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), () => "");
+}
+
+export async function approve(network: string, host: string, { json = false }: Json): Promise<void> {
+  print({ json }, await new WeaveClient().call("PUT /v1/routes/approvals", { network, host }), () => "");
+}
+
+export async function revoke(network: string, host: string, { json = false }: Json): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/routes/approvals", { network, host }), () => "");
+}
+
+export async function list({ json = false, bird = false }: Json & { bird?: boolean }): Promise<void> {
+  const client = new WeaveClient();
+  const view = await client.call("GET /v1/routes");
+  if (bird) return print({ json }, view, birdText);
+  const direct = view.mode === "routed" ? directRoutesText((await client.call("GET /v1/status")).datapath) : undefined;
+  print({ json }, view, () => routesText(view, direct));
+}
