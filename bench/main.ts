@@ -16,6 +16,7 @@ import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.
 import { beforeMlKem, handshakesText, measureHandshakes } from "./handshakes.ts";
 import { figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
+import { beforeNetworks, compareNetworks } from "./networks.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
 import { rowReports, tableText } from "./report.ts";
@@ -36,6 +37,7 @@ interface Options {
   readonly policy?: true;
   readonly names?: true;
   readonly handshakes?: string;
+  readonly networks?: string;
   readonly peers: number;
   readonly minutes: number;
   readonly soak: number;
@@ -81,6 +83,12 @@ const program = new Command("bench/run")
       beforeMlKem,
     ),
   )
+  .addOption(
+    new Option(
+      "--networks [commit]",
+      "instead: throughput in a separate network, the default one, and at this commit",
+    ).preset(beforeNetworks),
+  )
   .option("--peers <n>", "with --idle: hosts beside the first", whole, 10)
   .option("--minutes <n>", "with --idle: how long at rest", whole, 2)
   .option("--soak <minutes>", "with --idle: then under traffic, for so long", count, 0)
@@ -119,6 +127,7 @@ async function main(): Promise<number> {
     policy,
     names: ask,
     handshakes,
+    networks,
     peers,
     minutes,
     soak,
@@ -130,6 +139,7 @@ async function main(): Promise<number> {
   if (policy === true) return measurePolicies(rounds, json);
   if (ask === true) return measureQuestions(seconds, json);
   if (handshakes !== undefined) return compareHandshakes(handshakes, rounds, json);
+  if (networks !== undefined) return measureNetworks(networks, { condition, seconds, rounds });
   const chosen = rows.filter(({ name }) => only === undefined || only.includes(name));
   if (lacks(await missingInstruments())) return 69;
   const interrupt = interruption();
@@ -154,6 +164,19 @@ async function compareHandshakes(commit: string, rounds: number, json: string | 
   process.stdout.write(`${machine.processor}\n${handshakesText(commit, handshakes)}\n`);
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, commit, handshakes }, null, 2)}\n`);
   return 0;
+}
+
+/** Exit statuses as above. */
+async function measureNetworks(
+  commit: string,
+  options: Pick<Options, "condition" | "seconds" | "rounds">,
+): Promise<number> {
+  if (lacks(await missingInstruments())) return 69;
+  const { signal } = interruption();
+  const { text, hasFailed } = await compareNetworks(commit, { ...options, say, signal });
+  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
+  process.stdout.write(`${options.rounds} rounds, ${options.seconds} s a figure\n\n${text}\n`);
+  return signal.aborted ? 130 : Number(hasFailed);
 }
 
 async function measurePlugins(way: CniWay, rounds: number, json: string | undefined): Promise<number> {

@@ -23,23 +23,20 @@ export type Reading = Partial<Record<Figure, number>>;
 
 /** 64 bytes at 100,000 packets a second. */
 const bitsAt100k = 64 * 8 * 100_000;
+const overloadWords = ["--udp", "--length=64", "--bitrate=0"];
 const reachableMsMax = 20_000;
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 export async function measure(way: Way, seconds: number, condition: Condition): Promise<Reading> {
-  // For the socket: a namespace may not use a default that the machine does not allow to all users.
-  const congestion = condition === "cubic" ? ["--congestion=cubic"] : [];
-  await awaitReachable(way);
-  const server = await runInBackground("iperf3", ["--server"], { netns: way.to });
-  try {
-    await sleep(300);
+  const congestion = congestionWords(condition);
+  return await withServer(way, async () => {
     const rttIdle = await roundTrip(way, 200, 0.01);
     const before = busySeconds(readFileSync("/proc/stat", "utf8")) ?? 0;
     const one = tcpReading(await iperf(way, seconds, congestion));
     const busy = (busySeconds(readFileSync("/proc/stat", "utf8")) ?? 0) - before;
     const four = tcpReading(await iperf(way, seconds, [...congestion, "--parallel=4"]));
     const offered = udpReading(await iperf(way, seconds, ["--udp", "--length=64", `--bitrate=${bitsAt100k}`]));
-    const overload = udpReading(await iperf(way, seconds, ["--udp", "--length=64", "--bitrate=0"]));
+    const overload = udpReading(await iperf(way, seconds, overloadWords));
     const [rttLoaded] = await Promise.all([loadedRoundTrip(way, seconds), iperf(way, seconds, congestion)]);
     return withoutHoles({
       tcp1: one?.gigabitsPerSecond,
@@ -52,6 +49,29 @@ export async function measure(way: Way, seconds: number, condition: Condition): 
       cpuPerGigabyte: one && busy / (one.bytes / 1e9),
       memory: memoryOf(way.processes),
     });
+  });
+}
+
+/** Only `tcp1` and `udpMax`: the cost of a byte and of a packet. */
+export function measureThroughput(way: Way, seconds: number, condition: Condition): Promise<Reading> {
+  return withServer(way, async () => {
+    const one = tcpReading(await iperf(way, seconds, congestionWords(condition)));
+    const overload = udpReading(await iperf(way, seconds, overloadWords));
+    return withoutHoles({ tcp1: one?.gigabitsPerSecond, udpMax: overload && overload.received / 1_000 });
+  });
+}
+
+/** For the socket: a namespace may not use a default that the machine does not allow to all users. */
+function congestionWords(condition: Condition): readonly string[] {
+  return condition === "cubic" ? ["--congestion=cubic"] : [];
+}
+
+async function withServer(way: Way, take: () => Promise<Reading>): Promise<Reading> {
+  await awaitReachable(way);
+  const server = await runInBackground("iperf3", ["--server"], { netns: way.to });
+  try {
+    await sleep(300);
+    return await take();
   } finally {
     process.kill(server, "SIGTERM");
   }
@@ -93,6 +113,6 @@ function memoryOf(processes: readonly number[]): number | undefined {
   return processes.reduce((sum, pid) => sum + usageOf(pid).residentBytes, 0) / 1e6;
 }
 
-function withoutHoles(reading: Readonly<Record<Figure, number | undefined>>): Reading {
+function withoutHoles(reading: { readonly [Name in Figure]?: number | undefined }): Reading {
   return Object.fromEntries(Object.entries(reading).filter(([, value]) => value !== undefined));
 }

@@ -15,13 +15,16 @@ export interface RoundsOptions {
   readonly condition: Condition;
   readonly seconds: number;
   readonly rounds: number;
+  /** Takes the figures of a row; all of them by default. */
+  readonly take?: typeof measure;
   /** A line of progress. */
   readonly say: (line: string) => void;
   /** Ends after the row at hand when aborted. */
   readonly signal: AbortSignal;
 }
 
-export async function playRounds({ rows, condition, seconds, rounds, say, signal }: RoundsOptions): Promise<Results> {
+export async function playRounds(options: RoundsOptions): Promise<Results> {
+  const { rows, rounds, say, signal } = options;
   const troubles = new Map<string, string>();
   const readings = new Map<string, Reading[]>();
   for (const row of rows) {
@@ -34,7 +37,7 @@ export async function playRounds({ rows, condition, seconds, rounds, say, signal
     for (const row of shuffled(present)) {
       if (signal.aborted) return { readings, troubles };
       say(`round ${round} of ${rounds}: ${row.name}`);
-      const reading = await readingOf(row, condition, seconds).catch((error: Error) => {
+      const reading = await readingOf(row, options).catch((error: Error) => {
         troubles.set(row.name, error.message);
         return {};
       });
@@ -44,9 +47,9 @@ export async function playRounds({ rows, condition, seconds, rounds, say, signal
   return { readings, troubles };
 }
 
-async function readingOf(row: Row, condition: Condition, seconds: number): Promise<Reading> {
+async function readingOf(row: Row, { condition, seconds, take = measure }: RoundsOptions): Promise<Reading> {
   await using ground = await Ground.make(condition);
-  return await measure(await row.start(ground), seconds, condition);
+  return await take(await row.start(ground), seconds, condition);
 }
 
 export function shuffled<Item>(items: readonly Item[]): readonly Item[] {

@@ -25,14 +25,18 @@ export interface OurRow {
   readonly carrier?: "vxlan";
   /** Changes the underlay before the launch. */
   prepare?(ground: Ground): Promise<void>;
+  /** The `weave` that launches the routers and attaches; this tree's by default. */
+  readonly program?: string;
+  /** A separate network to create for the containers. */
+  readonly network?: string;
 }
 
-export function ours({ name, what, words, path, cipher, carrier, prepare }: OurRow): Row {
+export function ours({ name, what, words, path, cipher, carrier, prepare, program = weave, network }: OurRow): Row {
   return {
     name,
     what,
     async missing() {
-      const { stdout } = await run(weave, ["launch", "--help"]);
+      const { stdout } = await run(program, ["launch", "--help"]);
       const unknown = words.find((word) => !stdout.includes(`${word.split("=")[0]} `));
       return unknown === undefined ? undefined : `weave launch has no ${unknown}`;
     },
@@ -46,9 +50,12 @@ export function ours({ name, what, words, path, cipher, carrier, prepare }: OurR
         `--mtu=${containerMtu}`,
         cipher === undefined ? "--open" : `--password-file=${password}`,
       ];
-      await launch(ground, 0, common);
-      await launch(ground, 1, [...common, one.address]);
-      const [, address] = [await attach(ground, 0), await attach(ground, 1)];
+      await launch(ground, 0, program, common);
+      await launch(ground, 1, program, [...common, one.address]);
+      if (network !== undefined) await createNetwork(ground, network);
+      const joining = network === undefined ? [] : [`--network=${network}`];
+      await attach(ground, 0, program, joining);
+      const address = await attach(ground, 1, program, joining);
       // A path is made when traffic comes.
       await run("ping", ["-c", "1", "-W", "1", address], { netns: one.container, acceptStatus: [0, 1] });
       if (carrier !== undefined) {
@@ -66,20 +73,34 @@ export function ours({ name, what, words, path, cipher, carrier, prepare }: OurR
   };
 }
 
-async function launch(ground: Ground, index: number, words: readonly string[]): Promise<void> {
+async function launch(ground: Ground, index: number, program: string, words: readonly string[]): Promise<void> {
   const { host } = ground.places[index] as (typeof ground.places)[number];
   const folder = folderOf(ground, index);
   mkdirSync(folder, { recursive: true });
   const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--nickname=h${index + 1}`];
   const quiet = ["--metrics-addr="];
-  await ground.start(host, weave, ["launch", "--foreground", ...own, ...quiet, ...words], environmentOf(ground, index));
+  await ground.start(
+    host,
+    program,
+    ["launch", "--foreground", ...own, ...quiet, ...words],
+    environmentOf(ground, index),
+  );
   const { datapath } = await status(ground, index, ({ datapath }) => datapath.pid !== null);
   if (datapath.pid !== null) ground.adopt(datapath.pid);
 }
 
-async function attach(ground: Ground, index: number): Promise<string> {
+/** Returns when both hosts know it. */
+async function createNetwork(ground: Ground, name: string): Promise<void> {
+  const on = (index: 0 | 1, ...words: string[]) =>
+    run(weave, ["network", ...words], { netns: ground.places[index].host, environment: environmentOf(ground, index) });
+  await on(0, "create", name);
+  for (const deadline = performance.now() + readyMsMax; !(await on(1, "ls")).stdout.includes(name); await sleep(200))
+    if (performance.now() > deadline) throw new Error(`host 2 does not learn of the network ${name}`);
+}
+
+async function attach(ground: Ground, index: number, program: string, words: readonly string[]): Promise<string> {
   const { host, container } = ground.places[index] as (typeof ground.places)[number];
-  const { stdout } = await run(weave, ["attach", container, "--json"], {
+  const { stdout } = await run(program, ["attach", container, "--json", ...words], {
     netns: host,
     environment: environmentOf(ground, index),
     timeoutMs: readyMsMax,

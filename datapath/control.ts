@@ -269,8 +269,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       }
       case "handshake": {
-        const source = this.#peersByShortId.get(message.peer)?.peer.key;
-        const payload = fromHex(message.payload);
+        const [source, payload] = [this.#peersByShortId.get(message.peer)?.peer.key, fromHex(message.payload)];
         if (source !== undefined && payload) this.#unicastReceived(source, payload);
         break;
       }
@@ -288,6 +287,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         if (peer) this.#event("info", "path-mtu", { peer: peer.peer.name, mtu: message.mtu });
         break;
       }
+      case "networks": // For router/network-ports.ts.
     }
   }
 

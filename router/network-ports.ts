@@ -34,7 +34,10 @@ const processPatienceMs = 15_000;
 export class NetworkPorts {
   readonly name = "network ports";
   readonly tasks: readonly Task[] = [
-    { everyMs: sweepEveryMs, run: ({ interfaces }) => this.#inTurn(() => this.#restore(interfaces)) },
+    {
+      everyMs: sweepEveryMs,
+      run: ({ interfaces }) => (interfaces ? this.#inTurn(() => this.#restore()) : this.#reconnect()),
+    },
   ];
   readonly #parts: NetworkPortsParts;
   readonly #present = new Set<number>();
@@ -45,20 +48,21 @@ export class NetworkPorts {
   #isClosed = false;
   readonly #events = new EventEmitter<{ change: []; process: [] }>();
   readonly #inTurn = oneAtATime();
-  readonly #connectSoon = sharedTurns(() => this.#inTurn(() => this.#connectAll()));
+  /** A new process has no TAP devices, and a process loses one that another program deletes. */
+  readonly #reconnect = sharedTurns(() =>
+    this.#inTurn(async () => {
+      if (this.#cutOff().length > 0) await this.#restore();
+    }).catch((error: Error) => this.#parts.event(event("warn", "network-not-restored", { reason: error.message }))),
+  );
 
   constructor(parts: NetworkPortsParts) {
     this.#parts = parts;
   }
 
-  /** Adopts the devices of an earlier router. A network whose devices fail does not stop the launch. */
-  begin(): Promise<void> {
-    return this.#inTurn(async () => {
-      for (const network of await separateNetworks()) {
-        this.#present.add(network);
-        await this.#ensureDevices(network).catch((error: Error) => this.#notRestored(network, error));
-      }
-    });
+  /** Adopts the devices of an earlier router. They keep forwarding, so the launch does not wait until all are checked. */
+  async begin(): Promise<void> {
+    for (const network of await separateNetworks()) this.#present.add(network);
+    void this.#checkAdopted();
   }
 
   close(): void {
@@ -101,13 +105,22 @@ export class NetworkPorts {
     else if (message?.kind !== "state" && message?.kind !== "networks") return;
     else this.#process = message.networks ? new Set(message.networks) : "older";
     this.#events.emit("process");
-    if (message?.kind === "state") void this.#connectSoon();
+    if (message !== undefined) void this.#reconnect();
   }
 
   warnings(): readonly string[] {
-    const cutOff = this.present().filter((network) => !this.#isConnected(network));
+    const cutOff = this.#cutOff();
     if (cutOff.length === 0 || this.#process === "down") return [];
     return [`containers on ${cutOff.map(bridgeOf).join(", ")} do not reach other hosts; see the router's log`];
+  }
+
+  /** One turn for each, so that a container of another network need not wait for all. */
+  async #checkAdopted(): Promise<void> {
+    for (const network of this.present()) {
+      await this.#inTurn(async () => {
+        if (this.#present.has(network) && !this.#isClosed) await this.#ensureDevices(network);
+      }).catch((error: Error) => this.#notRestored(network, error));
+    }
   }
 
   async #add(network: number): Promise<void> {
@@ -138,6 +151,10 @@ export class NetworkPorts {
     await removeSeparateDevices(network);
     // Or the next `ensure` would take the process's old queues for those of the new device.
     if (typeof this.#process === "object") this.#process.delete(network);
+  }
+
+  #cutOff(): readonly number[] {
+    return this.present().filter((network) => !this.#isConnected(network));
   }
 
   #isConnected(network: number): boolean {
@@ -179,23 +196,21 @@ export class NetworkPorts {
     this.#parts.send({ kind: "stop" });
   }
 
-  async #connectAll(): Promise<void> {
-    for (const network of this.present()) {
+  /** Network managers remove unknown interfaces from bridges, take them down, or change their MAC. */
+  async #restore(): Promise<void> {
+    if (this.#present.size === 0) return;
+    for (const network of await this.#damaged()) {
+      if (this.#isClosed) return;
+      await this.#ensureDevices(network).then(
+        () => this.#parts.event(event("warn", "bridge-restored", { bridge: bridgeOf(network) })),
+        (error: Error) => this.#notRestored(network, error),
+      );
+    }
+    for (const network of this.#cutOff()) {
       // The next process begins this again.
       if (this.#process === "down") return;
       await this.#connect(network).catch((error: Error) => this.#notRestored(network, error));
     }
-  }
-
-  /** Network managers remove unknown interfaces from bridges, take them down, or change their MAC. */
-  async #restore(interfacesChanged: boolean): Promise<void> {
-    if (this.#present.size === 0) return;
-    for (const network of interfacesChanged ? await this.#damaged() : []) {
-      if (this.#isClosed) return;
-      await this.#ensureDevices(network);
-      this.#parts.event(event("warn", "bridge-restored", { bridge: bridgeOf(network) }));
-    }
-    await this.#connectAll();
   }
 
   async #damaged(): Promise<readonly number[]> {

@@ -25,9 +25,13 @@ export function releasedText(path: string): string {
   return git("show", `${previousRelease()}:${path}`);
 }
 
-/** The path of that release's `weave`. The first call installs it below `build/`, which takes about a minute. */
-export async function installPreviousRelease(): Promise<string> {
-  const commit = previousRelease();
+export function installPreviousRelease(): Promise<string> {
+  return installCommit(previousRelease());
+}
+
+/** The path of a commit's `weave`. The first call installs it below `build/`, which takes about a minute. */
+export async function installCommit(name: string): Promise<string> {
+  const commit = git("rev-parse", `${name}^{commit}`);
   const folder = join(root, "build/releases", commit);
   if (!existsSync(join(folder, "build/ready"))) {
     rmSync(join(root, "build/releases"), { recursive: true, force: true });

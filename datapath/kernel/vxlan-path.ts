@@ -182,6 +182,7 @@ export class FastPathShell {
   /** From now on no frame takes the kernel's path, and none is let in. */
   end(): Promise<void> {
     this.#wanted = undefined;
+    this.#isRetired = true;
     if (this.#parts.settings.mode === "off") return Promise.resolve();
     return this.#inTurn(async () => changeFastPathEntries(await listFastPathEntries(), noFastPathEntries));
   }

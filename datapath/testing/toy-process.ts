@@ -82,6 +82,7 @@ export class ToyProcess {
       case "underlay":
       case "tcp-fallback":
       case "fast-paths":
+      case "take-taps":
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":

@@ -8,7 +8,7 @@ import { hostNamed, readLab } from "../../lab/state.ts";
 import { awaitConnections } from "../../lab/up.ts";
 import { installPreviousRelease } from "../previous-release.ts";
 import { pathBecomes, peerOf } from "./fast-path-lab.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { meshLab, until, weave } from "./mesh-lab.ts";
 import { awaitListeners, listen, startStream } from "./multicast-programs.ts";
 import { moveToOwnSegment } from "./segments.ts";
 
@@ -65,6 +65,24 @@ test("an upgraded router reads the older state, and keeps the older datapath pro
   const stream = startStream(lab, "h1c1", "239.1.2.5");
   await (await listen(lab, "h2c1", "239.1.2.5")).stop();
   await stream.stop();
+});
+
+test("the first separate network replaces the older datapath process, and older hosts do not deliver its frames", async () => {
+  const join = async (host: string) => {
+    await until(async () => (await lab.ok(host, weave, "network", "ls")).includes("db"), { what: `db on ${host}` });
+    const netns = lab.containers().find(({ name }) => name === `${host}c1`)?.netns ?? "";
+    return (await lab.ok(host, weave, "attach", "--network=db", "--interface=db0", netns)).trim();
+  };
+  const broadcastsAtOlder = () => lab.ok("h3c1", "nstat", "-asz", "IpExtInBcastPkts");
+  await lab.ok("h1", weave, "network", "create", "db");
+  await join("h1");
+  expect(await runsPrevious("h1", "datapath")).toBe(false);
+  const address = await join("h4");
+  await lab.ok("h1c1", "ping", "-c1", "-w60", "-Idb0", address);
+  const before = await broadcastsAtOlder();
+  await lab.exec("h1c1", "ping", "-b", "-c3", "-i0.01", "-W0.2", "-Idb0", "255.255.255.255");
+  await allReachAll(false);
+  expect(await broadcastsAtOlder()).toBe(before);
 });
 
 test("an older host obeys the ejection by an upgraded admin", async () => {

@@ -138,6 +138,7 @@ export class DatapathTwin {
       case "underlay":
         return; // frames have no length here
       case "fast-paths":
+      case "take-taps":
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":
