@@ -115,6 +115,10 @@ export type RouterErrorCode =
   | "NETWORK_IN_USE"
   /** The network conflicts with another one, or the mesh is routed. Facts: network. */
   | "NETWORK_REFUSED"
+  /** The host has no such interface, or it is not a LAN port. Facts: port. */
+  | "LAN_PORT_UNKNOWN"
+  /** The interface cannot be a LAN port. Facts: port. */
+  | "LAN_PORT_REFUSED"
   /** This host does not count flows, because of --flows=off or its kernel. */
   | "FLOWS_NOT_COUNTED"
   /** Address management did not answer in time. Facts: request. */

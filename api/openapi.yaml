@@ -736,6 +736,107 @@ paths:
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/lan-ports:
+    get:
+      summary: List this host's LAN ports
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    port: {type: string, description: The interface's name.}
+                    network: {type: string}
+                    shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port.}
+                    state:
+                      enum: [forwarding, standby, listening, no-link, unusable]
+                      type: string
+                      description: "`standby`: another port forwards for this LAN. `listening`: the port looks for other ports on its LAN."
+                    reason: {anyOf: [{type: string}, {type: "null"}], description: Why the port is unusable.}
+                    neighbours:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          host: {type: string}
+                          port: {type: string}
+                          network: {type: string}
+                          forwards: {type: boolean}
+                        required: [host, port, network, forwards]
+                      description: The other ports of the mesh on the same LAN.
+                  required: [port, network, shareDhcp, state, reason, neighbours]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/lan-ports/{port}:
+    put:
+      summary: Connect the LAN at a port to a network. Waits until the port forwards or stands by
+      parameters:
+        - name: port
+          in: path
+          required: true
+          description: The name of an Ethernet interface of this host.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              required: []
+              properties:
+                network: {type: string, minLength: 1, maxLength: 4096, description: "Absent: the network `weave`."}
+                shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port., default: false}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  port: {type: string, description: The interface's name.}
+                  network: {type: string}
+                  shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port.}
+                  state:
+                    enum: [forwarding, standby, listening, no-link, unusable]
+                    type: string
+                    description: "`standby`: another port forwards for this LAN. `listening`: the port looks for other ports on its LAN."
+                  reason: {anyOf: [{type: string}, {type: "null"}], description: Why the port is unusable.}
+                  neighbours:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        host: {type: string}
+                        port: {type: string}
+                        network: {type: string}
+                        forwards: {type: boolean}
+                      required: [host, port, network, forwards]
+                    description: The other ports of the mesh on the same LAN.
+                required: [port, network, shareDhcp, state, reason, neighbours]
+        default:
+          description: Failure, LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Disconnect a LAN and restore its port
+      parameters:
+        - name: port
+          in: path
+          required: true
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, LAN_PORT_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/ring:
     get:
       summary: Wait until the mesh has a ring of addresses

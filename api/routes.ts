@@ -23,6 +23,7 @@ import {
 } from "./containers.ts";
 import { ExplainRequest, ExplainView, TraceRequest, TraceView } from "./diagnosis.ts";
 import type { ApiErrorCode, RouterErrorCode } from "./error.ts";
+import { lanRoutes } from "./lan.ts";
 import {
   AdmitRequest,
   EjectRequest,
@@ -34,7 +35,7 @@ import {
 } from "./members.ts";
 import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
-import { NameRequest, NamesView, RegisteredName, RemoveNamesRequest } from "./names.ts";
+import { namesRoutes } from "./names.ts";
 import { networkRoutes } from "./networks.ts";
 import {
   PolicyAppliedView,
@@ -281,6 +282,7 @@ export const routes = {
     answer: ExposedView,
   },
   ...announcedRoutes,
+  ...lanRoutes,
 
   "GET /v1/ring": {
     summary: "Wait until the mesh has a ring of addresses",
@@ -308,21 +310,7 @@ export const routes = {
     answer: done,
   },
 
-  "GET /v1/names": {
-    summary: "List the DNS names of all hosts' containers, and the state of this host's DNS server",
-    answer: NamesView,
-  },
-  "POST /v1/names": {
-    summary: "Add a DNS name for a container or for addresses",
-    request: NameRequest,
-    answer: RegisteredName,
-    errors: ["NAME_INVALID", "CONTAINER_UNKNOWN"],
-  },
-  "DELETE /v1/names": {
-    summary: "Remove names that this host published: by container, name or address",
-    request: RemoveNamesRequest,
-    answer: v.object({ removed: integer }),
-  },
+  ...namesRoutes,
 
   "GET /v1/policy": {
     summary: "Get the policies that select containers of this host, with the connections that each rule allowed",

@@ -150,9 +150,10 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "watch":
         for (const peer of restingAmong(this.#peers, this.#now)) this.#probePath(peer);
         break;
+      case "lan-mtu":
       case "fast-path-kernel":
-        this.#fast({ ...input, kind: "kernel" });
-        for (const peer of this.#peers.values()) this.#sessions.mindWords(this.#now, peer);
+        if (input.kind === "lan-mtu") this.#sessions.setLanMtu(input.mtu);
+        else this.#fast({ ...input, kind: "kernel" });
         this.#peersWakeAt = this.#now;
         break;
       case "fast-path-routes":
@@ -189,7 +190,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#peersByShortId.clear();
     for (const peer of this.#peers.values()) this.#peersByShortId.set(peer.peer.shortId, peer);
     this.#fast({ kind: "peers", peers: overlay.peers });
-    for (const peer of this.#peers.values()) this.#sessions.mindWords(this.#now, peer);
     this.#adoptOrphans();
     const { encrypted, relayKbits } = this.#options;
     this.#tables.desire(tablesOf(overlay, encrypted, relayKbits, this.#tables.known), shortIdsOf(overlay));

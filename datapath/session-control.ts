@@ -3,7 +3,7 @@
  * process. session.ts has the sessions of one peer, and session-handshake.ts one peer's handshake. Keys are never given
  * to a process twice: for a lost session a new one is agreed.
  */
-import { bytesEqual, toHex } from "../base/bytes.ts";
+import { bytesEqual, concatBytes, toHex } from "../base/bytes.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Random, randomFraction } from "../base/random.ts";
@@ -14,7 +14,7 @@ import type { DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "
 import type { SessionEntry } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
 import { type SessionChanges, sessionLifetimeMs } from "./session.ts";
-import { decodeExtensions } from "./session-extensions.ts";
+import { decodeExtensions, encodeExtensions } from "./session-extensions.ts";
 import { type AgreedSession, type HandshakeStep, initBackoffMs } from "./session-handshake.ts";
 import { isSameRefusal, noCommonSuite, type SessionRefusal } from "./session-refusal.ts";
 import { decode, encode, type SessionMessage } from "./wire.ts";
@@ -52,6 +52,8 @@ export class SessionControl {
   readonly #owners = new Map<number, ControlPeer>();
   readonly #counts = { initiated: 0, answered: 0, established: 0, dropped: 0, unanswered: 0, refused: 0 };
   #meshId: Uint8Array;
+  /** An item that replaces the MTU of our containers; empty: there is none. */
+  #largerMtu: Uint8Array = new Uint8Array(0);
 
   constructor(
     ports: Ports,
@@ -74,6 +76,12 @@ export class SessionControl {
 
   setMeshId(meshId: Uint8Array): void {
     this.#meshId = meshId;
+  }
+
+  /** The next `advance` plans a handshake for it. */
+  setLanMtu(mtu = 0): void {
+    const overlayMtu = mtu > (this.#options.overlayMtu ?? mtu) ? mtu : undefined;
+    this.#largerMtu = encodeExtensions({ overlayMtu, relays: true });
   }
 
   /** The peer whose session has this local index. */
@@ -169,8 +177,7 @@ export class SessionControl {
   advance(now: Millis, peer: ControlPeer): void {
     this.#carryOut(peer, peer.sessions.expire(now));
     if (peer.idleAt() <= now) this.#closeIdle(peer);
-    // Our extensions may have changed during a handshake.
-    this.mindWords(now, peer);
+    this.#mindWords(now, peer);
     if (this.#tables.isUp) {
       this.#answerEarly(now, peer);
       if (peer.eager) this.#want(now, peer);
@@ -208,14 +215,18 @@ export class SessionControl {
 
   /** `peer.said` gets this value only when a session results: of two inits that cross, one is dropped. */
   #wordsTo(peer: ControlPeer): Uint8Array {
-    peer.saying = this.#words.saidTo(peer.peer.key);
+    peer.saying = this.#wordsFor(peer);
     return peer.saying;
   }
 
+  #wordsFor({ peer }: ControlPeer): Uint8Array {
+    return concatBytes(this.#words.saidTo(peer.key), this.#largerMtu);
+  }
+
   /** Starts a new handshake when our extensions have changed since the last one. */
-  mindWords(now: Millis, peer: ControlPeer): void {
+  #mindWords(now: Millis, peer: ControlPeer): void {
     if (!peer.said || !peer.sessions.current || peer.handshake.underWay || peer.handshakeAt !== never) return;
-    if (!bytesEqual(peer.said, this.#words.saidTo(peer.peer.key))) peer.plan(now + sayAgainAfterMs);
+    if (!bytesEqual(peer.said, this.#wordsFor(peer))) peer.plan(now + sayAgainAfterMs);
   }
 
   #follow(now: Millis, peer: ControlPeer, step: HandshakeStep | undefined): void {

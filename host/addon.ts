@@ -20,6 +20,13 @@ interface Addon {
   askNftables(descriptor: number, messages: Buffer, isLast: boolean): Promise<Buffer | number>;
   /** 0, or an errno. */
   packetsGone(): Promise<number>;
+  /** A descriptor, or a negative errno. It receives frames of this EtherType, and sends with this mark. */
+  openLanSocket(device: number, etherType: number, mark: number): number;
+  takeFrames(socket: number, count: number): readonly Uint8Array[];
+  /** 0, or an errno. */
+  sendFrame(socket: number, device: number, frame: Uint8Array): number;
+  /** 1 or 0. */
+  hasCarrier(socket: number, device: number): number;
 }
 
 let loaded: Addon | undefined;

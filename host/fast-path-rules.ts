@@ -7,6 +7,7 @@
  */
 import type { Endpoint } from "../base/address.ts";
 import { overlayBridge } from "./bridge.ts";
+import { lanMark } from "./lan-rules.ts";
 import { defaultNetwork, separateBridgePrefix, tapOf } from "./network-devices.ts";
 import {
   accept,
@@ -198,6 +199,8 @@ export function steeringRules(network: number, devices: Readonly<Record<Underlay
     // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
     [match("ether type", "==", "arp"), accept],
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
+    // Frames of LAN devices may be larger than VXLAN carries.
+    [match("meta mark", "==", lanMark), accept],
     ...families.map((family) => [
       assign("meta mark", { select: "ether daddr", map: set(macsOf(network, family).name) }),
       match("meta mark", "==", set(live.name)),

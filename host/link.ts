@@ -18,6 +18,7 @@ export interface LinkRecord {
   readonly flags: readonly string[];
   readonly mtu: number;
   readonly master?: string;
+  readonly link_type?: string;
   readonly address: string;
   readonly ifalias?: string;
   readonly gso_max_size?: number;

@@ -5,7 +5,9 @@
  */
 import { gsoMaxSizes } from "./bridge.ts";
 import { hostError } from "./error.ts";
-import { deleteLink, ipBatch, showLink } from "./link.ts";
+import { isLanPort } from "./lan-interface.ts";
+import { lanMtu } from "./lan-rules.ts";
+import { deleteLink, ipBatch, showLink, showLinks } from "./link.ts";
 import { switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayTap = "weave-tap";
@@ -26,11 +28,14 @@ export async function ensureTap(name: string, mtu: number, netns?: string): Prom
       interface: name,
     });
   }
+  // A restart does not interrupt the larger frames of a LAN.
+  const isWidened = found?.master !== undefined && found.mtu === lanMtu && mtu < lanMtu;
+  const hasLanPort = isWidened && (await showLinks(["master", found.master], netns)).some(isLanPort);
   await ipBatch(
     [
       ...(found === undefined ? [`tuntap add dev ${name} mode tap multi_queue`] : []),
       // Never less than what is attached, or the kernel would cut each super-frame before the device.
-      `link set dev ${name} mtu ${mtu} gso_max_size ${gsoMaxSizes.kernel} txqueuelen ${framesPerQueue}`,
+      `link set dev ${name} mtu ${hasLanPort ? lanMtu : mtu} gso_max_size ${gsoMaxSizes.kernel} txqueuelen ${framesPerQueue}`,
     ],
     netns,
   );

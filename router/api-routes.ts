@@ -13,6 +13,7 @@ import type { CniOverlay } from "../cni/delegations.ts";
 import { type ContainersOperations, containersHandlers, ringTimeoutMs } from "../containers/routes.ts";
 import { namesHandlers } from "../dns/routes.ts";
 import { answerDockersCall } from "../docker/docker.ts";
+import type { HostLan } from "../lan/host-lan.ts";
 import { type MembersOperations, membersHandlers } from "../members/routes.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { networksHandlers } from "../networks/routes.ts";
@@ -50,6 +51,7 @@ export interface Operations extends Omit<ContainersOperations, "request" | "over
   readonly members: MembersOperations;
   readonly policy: PolicyOperations;
   readonly routes: RoutesHandlers;
+  readonly lan: Pick<HostLan, "list" | "bridge" | "unbridge">;
   /** What the CNI plugins see of the router. */
   readonly overlay: CniOverlay;
   /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
@@ -85,6 +87,10 @@ export function apiHandlers(operations: Operations): Handlers {
       removePeer(operations, operations.peerKeyOf(peer), force, signal),
     "POST /v1/stop": () => operations.stop().then(() => done),
     "POST /v1/leave": ({ force }) => operations.leave(force).then(() => done),
+
+    "GET /v1/lan-ports": () => operations.lan.list(),
+    "PUT /v1/lan-ports/{port}": (request) => operations.lan.bridge(request),
+    "DELETE /v1/lan-ports/{port}": ({ port }) => operations.lan.unbridge(port).then(() => done),
 
     "GET /v1/trace": ({ from, to }) => operations.trace(from, to),
     "GET /v1/map": () => operations.map(),

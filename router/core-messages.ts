@@ -86,6 +86,7 @@ export function messagesOf(
         ...(mayChangePaths(input) ? [{ to: "survey", input: { kind: "changed" } } as const] : []),
       ];
     case "probe":
+    case "lan-mtu":
     case "fast-path-kernel":
     case "fast-path-routes":
     case "fast-path-used":

@@ -88,7 +88,7 @@ export type RouterInput =
   | { readonly kind: "probe"; readonly peer: PeerKey }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>
   | Extract<MeshInput, { readonly kind: "own-addresses" | "unix-time" }>
-  | Extract<DatapathInput, { readonly kind: "fast-path-kernel" | "fast-path-routes" | "fast-path-used" }>
+  | Extract<DatapathInput, { readonly kind: "lan-mtu" | "fast-path-kernel" | "fast-path-routes" | "fast-path-used" }>
   | { readonly kind: "request"; readonly request: number; readonly body: RouterRequest }
   | { readonly kind: "cancel"; readonly request: number };
 

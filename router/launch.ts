@@ -46,6 +46,7 @@ import { controlEndpoints } from "./core-overlay.ts";
 import { superviseProcess } from "./datapath-process.ts";
 import { type Drive, drive, type RememberedInput } from "./drive.ts";
 import { keepHeapSmall } from "./heap.ts";
+import { lanOf } from "./lan-module.ts";
 import type { RouterLog } from "./log.ts";
 import { membershipOf } from "./membership.ts";
 import { beginModules, type RouterModule } from "./module.ts";
@@ -234,11 +235,20 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     kernelPath,
     allowForwarding: () => hostNetwork.allowForwarding(),
   });
+  const lan = lanOf({
+    config,
+    core,
+    driver,
+    identity: identityOf(realCrypto, state.identitySeed),
+    networks,
+    event: report,
+  });
 
   const modules: readonly RouterModule[] = [
     // Tells the datapath which kernel path there is, before the first peer connects.
     { name: "kernel path's devices", begin: () => kernelPath.start(network) },
     ports,
+    { name: "MTU of LAN ports", begin: () => lan.announceMtu() },
     { name: "control port", begin: () => transport.listen() },
     { name: "datapath process", begin: () => datapath.start() },
     {
@@ -253,6 +263,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     networks,
     // In force before a container is attached. Those that are here have had their rules all along.
     policy,
+    lan,
     flows,
     // Claims the addresses that containers have, before the API can give them to others.
     containers,
@@ -307,6 +318,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     containers,
     exposure,
     policy,
+    lan,
     names,
     flows,
     multicast,

@@ -34,6 +34,7 @@ import { allowForwarding, separateBridges, withdrawForwarding } from "../host/fi
 import { endCountingFlows } from "../host/flows.ts";
 import { removeTranslation } from "../host/gateway.ts";
 import { removeGatewayRoutes } from "../host/gateway-routes.ts";
+import { releaseLanPorts } from "../host/lan-interface.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
@@ -218,6 +219,7 @@ async function forwardingWarnings(isRouted: boolean): Promise<readonly string[]>
 
 /** Removes containers' interfaces, bridge, TAP device and all rules. The datapath process has ended before. */
 export async function takeDownNetwork(): Promise<void> {
+  await releaseLanPorts();
   await removeAttachments();
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeFastPath();

@@ -50,6 +50,7 @@ export interface OperationsParts {
   /** As `drive.request`, and allocations avoid the subnets of separate networks. */
   readonly request: Drive<RouterStatus>["request"];
   readonly policy: HostPolicy;
+  readonly lan: Operations["lan"];
   readonly names: HostNames;
   readonly flows: HostFlows;
   readonly multicast: HostMulticast;
@@ -171,6 +172,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
     containers,
     exposure: parts.exposure,
     policy: parts.policy,
+    lan: parts.lan,
     names: parts.names,
     routes: parts.routes,
     members: {

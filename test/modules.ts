@@ -72,7 +72,7 @@ export const modules: Readonly<Record<string, Module>> = {
     packages: [protobuf, "valibot"],
   },
   "datapath/kernel": {
-    job: "direct paths that the kernel forwards by itself: VXLAN, or plain routes",
+    job: "direct paths that the kernel forwards by itself: VXLAN, or routes with and without tunnels",
     imports: ["base", "host", "ipam-crdt", "datapath"],
   },
   host: { job: "everything that changes the host's network", imports: ["base"] },
@@ -120,6 +120,10 @@ export const modules: Readonly<Record<string, Module>> = {
   policy: {
     job: "NetworkPolicy on this host: applies the compiled rules and admits containers",
     imports: ["base", "host", "api", "ipam-crdt", "gossip", "policy/objects", "policy/compiler"],
+  },
+  lan: {
+    job: "LAN ports: elects the port that forwards for a LAN, and takes over",
+    imports: ["base", "crypto", "gossip", "host", "api", "networks"],
   },
   flows: { job: "counts which addresses communicate", imports: ["base", "host", "api", "ipam-crdt", "policy"] },
   multicast: {
@@ -182,6 +186,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "policy",
       "policy/objects",
       "policy/compiler",
+      "lan",
       "flows",
       "multicast",
       "routes",

@@ -52,6 +52,8 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   RECOVERY_KEY_UNKNOWN: "unknown",
   INVITATION_UNKNOWN: "unknown",
   RECOVERY_PHRASE_WRONG: "refused",
+  LAN_PORT_UNKNOWN: "unknown",
+  LAN_PORT_REFUSED: "refused",
   FLOWS_NOT_COUNTED: "unavailable",
   NOT_A_MEMBER: "refused",
   NAME_INVALID: "usage",

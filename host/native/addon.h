@@ -36,5 +36,6 @@ extern uint32_t transactionsPort;  // nftables.cc
 void defineKernelWatch(napi_env env, napi_value exports);  // kernel_watch.cc
 void defineDropLog(napi_env env, napi_value exports);      // drop_log.cc
 void defineNftables(napi_env env, napi_value exports);     // nftables.cc
+void defineLanSocket(napi_env env, napi_value exports);    // lan_socket.cc
 
 }  // namespace weave

@@ -13,7 +13,7 @@ checked='-std=c++17 -O2 -Wall -Wextra -Werror -fstack-protector-strong -D_FORTIF
 # To names of their own first: a router that runs keeps the file that it loaded.
 # shellcheck disable=SC2086
 g++ $checked -fPIC -shared -fvisibility=hidden -DNAPI_VERSION=9 -Inode_modules/node-api-headers/include \
-  host/native/module.cc host/native/kernel_watch.cc host/native/drop_log.cc host/native/nftables.cc \
+  host/native/module.cc host/native/kernel_watch.cc host/native/drop_log.cc host/native/nftables.cc host/native/lan_socket.cc \
   -o build/host.node.new
 # Static: it starts in a third of the time.
 # shellcheck disable=SC2086

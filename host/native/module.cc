@@ -5,5 +5,6 @@ NAPI_MODULE_INIT() {
   weave::defineKernelWatch(env, exports);
   weave::defineDropLog(env, exports);
   weave::defineNftables(env, exports);
+  weave::defineLanSocket(env, exports);
   return exports;
 }

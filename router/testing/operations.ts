@@ -232,6 +232,14 @@ const flow: FlowView = {
 };
 const inForce = { state: "in-force", trouble: null } as const;
 const relation = { ...inForce, source: "mesh", exempt: null, from: end, to: end } as const;
+const lanPort = {
+  port: "eth1",
+  network: "weave",
+  shareDhcp: false,
+  state: "standby",
+  reason: null,
+  neighbours: [{ host: "h2", port: "eth1", network: "weave", forwards: true }],
+} as const;
 export const noObjects = { namespaces: [], pods: [], policies: [] };
 export const operations: Operations = {
   status: async () => status,
@@ -255,6 +263,7 @@ export const operations: Operations = {
   ready: async () => ({ ready: true, checks: [{ name: "bridge", ok: true, detail: "up" }] }),
   pastEvents: () => [{ time: 1, level: "info", name: "connection-up", facts: { peer: "h2" } }],
   flows: async () => ({ flows: [flow], missed: 0 }),
+  lan: { list: () => [lanPort], bridge: async () => lanPort, unbridge: async () => {} },
   multicast: async () => ({
     groups: [
       {

@@ -1,0 +1,41 @@
+/** LAN ports in the API. */
+import * as v from "valibot";
+import { about, type Json, word } from "./schema.ts";
+
+export type LanPortView = Json<typeof LanPortView>;
+export const LanPortView = v.object({
+  port: about(v.string(), "The interface's name."),
+  network: v.string(),
+  shareDhcp: about(v.boolean(), "DHCP and router advertisements pass the port."),
+  state: about(
+    v.picklist(["forwarding", "standby", "listening", "no-link", "unusable"]),
+    "`standby`: another port forwards for this LAN. `listening`: the port looks for other ports on its LAN.",
+  ),
+  reason: about(v.nullable(v.string()), "Why the port is unusable."),
+  neighbours: about(
+    v.array(v.object({ host: v.string(), port: v.string(), network: v.string(), forwards: v.boolean() })),
+    "The other ports of the mesh on the same LAN.",
+  ),
+});
+
+const BridgeRequest = v.object({
+  port: about(word, "The name of an Ethernet interface of this host."),
+  network: v.optional(about(word, "Absent: the network `weave`.")),
+  shareDhcp: v.optional(LanPortView.entries.shareDhcp, false),
+});
+
+export const lanRoutes = {
+  "GET /v1/lan-ports": { summary: "List this host's LAN ports", answer: v.array(LanPortView) },
+  "PUT /v1/lan-ports/{port}": {
+    summary: "Connect the LAN at a port to a network. Waits until the port forwards or stands by",
+    request: BridgeRequest,
+    answer: LanPortView,
+    errors: ["LAN_PORT_UNKNOWN", "LAN_PORT_REFUSED", "NETWORK_UNKNOWN"],
+  },
+  "DELETE /v1/lan-ports/{port}": {
+    summary: "Disconnect a LAN and restore its port",
+    request: v.object({ port: word }),
+    answer: v.object({ done: v.literal(true) }),
+    errors: ["LAN_PORT_UNKNOWN"],
+  },
+} as const;

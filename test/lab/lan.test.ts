@@ -1,0 +1,171 @@
+/** One host's LAN port: what is refused, what its devices can and cannot do, restarts, and undoing. */
+import { beforeAll, expect, test } from "vitest";
+import { arrivals, type Device, flows, lanLab } from "./lan-lab.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+
+// Open, so that the kernel carries frames between the hosts by VXLAN.
+const lab = meshLab({ hosts: 2 });
+const lans = lanLab(lab);
+let near: Device;
+let far: Device;
+
+const ip = (host: string, words: string) => lab.ok(host, "ip", ...words.split(" "));
+const hex = (mac: string) => mac.replaceAll(":", "");
+const hexOfIpv4 = (address: string) => Buffer.from(address.split(".").map(Number)).toString("hex");
+const reaches = (from: Device, address: string, ...flags: string[]) =>
+  until(() => from.pings(address, ...flags), { what: `an answer from ${address}` });
+
+beforeAll(async () => {
+  await lans.plug("h1", "a");
+  await lans.plug("h2", "b");
+  near = await lans.device("a", "192.168.5.1");
+  far = await lans.device("b", "192.168.5.2");
+});
+
+test("an interface that the host uses is refused", async () => {
+  const refusal = (port: string) =>
+    lab
+      .client("h1")
+      .call("PUT /v1/lan-ports/{port}", { port })
+      .then(String, (error: Error) => error.message);
+  expect(await refusal("weave-tap")).toContain("belongs to weave");
+  expect(await refusal("lo")).toContain("its type is loopback");
+  await ip("h1", "link set lan0 up");
+  await ip("h1", "link add other type bridge");
+  for (const [change, undo, reason] of [
+    ["address add 192.0.2.1/24 dev lan0", "address del 192.0.2.1/24 dev lan0", "has the address 192.0.2.1/24"],
+    ["route add default dev lan0 table 7", "route flush table 7", "the route default uses it"],
+    ["link add upper link lan0 type macvlan", "link del upper", "carries the interface upper"],
+    ["link set lan0 master other", "link del other", "is a port of other"],
+  ] as const) {
+    await ip("h1", change);
+    expect(await refusal("lan0")).toContain(reason);
+    await ip("h1", undo);
+  }
+  await ip("h1", "link set lan0 down alias mine");
+  expect(await lab.exec("h1", "weave", "bridge", "eth0")).toMatchObject({ status: 5, stderr: /has the address/ });
+  expect(await lab.exec("h1", "weave", "bridge", "eth9")).toMatchObject({ status: 4 });
+  expect(await lans.ports("h1")).toEqual([]);
+});
+
+test("full-size packets and TCP pass between LANs whose hosts have a fast path", async () => {
+  const printed = await Promise.all(["h1", "h2"].map((host) => lab.ok(host, "weave", "bridge", "lan0")));
+  for (const text of printed) expect(text).toMatch(/lan0 +weave +local +(forwarding|listening)/);
+  await reaches(near, far.address);
+  await until(async () => (await lab.ok("h1", "nft", "list", "table", "netdev", "weave_fast_path")).includes(far.mac), {
+    what: "the far device in the fast path's map",
+  });
+  await reaches(near, far.address, "-Mdo", "-s1472");
+  const server = far.start("iperf3", "--server", "--one-off", "--forceflush");
+  await server.printed("listening");
+  expect(await near.run("iperf3", "--client", far.address, "--bytes", "5M")).toMatchObject({ status: 0 });
+});
+
+test("a container with an address of the LAN talks with its devices", async () => {
+  const { netns } = lab.containers().find(({ name }) => name === "h2c1") ?? { netns: "" };
+  await lab.ok("h2", "weave", "attach", "--interface", "lan", "192.168.5.9/24", netns);
+  await reaches(near, "192.168.5.9");
+  await reaches(far, "192.168.5.9");
+});
+
+test("a device cannot send as a container, with a VLAN tag, or to the spanning tree of another LAN", async () => {
+  const address = lab.address("h2c1");
+  const mac = (await lab.ok("h2c1", "ip", "-br", "link", "show", "ethwe")).match(/(\w\w:){5}\w\w/)?.[0] ?? "";
+  const seen = await far.frames("record", "0003");
+  // An ARP request of the container reaches the LAN.
+  const asked = await near.frames("record", "0806");
+  await lab.exec("h2c1", "ping", "-c1", "-W0.1", "10.47.255.250");
+  await asked.printed(hex(mac));
+
+  const from = (source: string, rest: string, to = "ffffffffffff") => `${to}${hex(source)}${rest}`.padEnd(120, "0");
+  const arp = (sender: string) => `08060001080006040001${hex(near.mac)}${hexOfIpv4(sender)}000000000000c0a805fe`;
+  const routerAdvertisement = `86dd6000000000103afffe80${"1".padStart(28, "0")}ff02${"1".padStart(28, "0")}86`;
+  const forbidden = [
+    from(mac, "88b7"),
+    from(near.mac, arp(address)),
+    from(near.mac, arp("169.254.67.83")),
+    from(near.mac, "8100000088b7"),
+    from(near.mac, "0026424203", "0180c2000000"),
+    from(near.mac, routerAdvertisement.padEnd(116, "0"), "333300000001"),
+  ].map((frame) => `${frame}deadbeef`);
+  const allowed = `${from(near.mac, arp("192.168.5.77"))}c0ffee00`;
+  await near.frames("send", ...forbidden, allowed);
+  await seen.printed("c0ffee00");
+  expect(seen.stdout().match(/.*deadbeef/g)).toBeNull();
+  await Promise.all([seen.stop(), asked.stop()]);
+});
+
+test("a device does not reach the host through the port", async () => {
+  const own = (await ip("h1", "-4 -br address show eth0")).match(/([\d.]+)\//)?.[1] ?? "";
+  const mac = (await ip("h1", "-br link show lan0")).match(/(\w\w:){5}\w\w/)?.[0] ?? "";
+  const received = async () => (await lab.ok("h1", "nstat", "-asz", "IcmpInEchos")).match(/IcmpInEchos +(\d+)/)?.[1];
+  const before = await received();
+  for (const address of [own, "169.254.67.83"]) {
+    await near.run("ip", "route", "add", address, "dev", "eth0");
+    await near.run("ip", "neighbour", "add", address, "lladdr", mac, "dev", "eth0");
+    expect(await near.pings(address)).toBe(false);
+  }
+  expect(await received()).toBe(before);
+});
+
+test("a restart of the router loses no frame", async () => {
+  const watch = await far.frames("watch");
+  const stream = await near.frames("stream", far.mac, "restart", "1500");
+  await flows(watch, "restart");
+  await lab.lab("kill", "h1");
+  await lab.lab("start", "h1");
+  expect(await lans.ports("h1")).toMatchObject([{ state: "forwarding" }]);
+  await flows(watch, "restart");
+  await Promise.all([stream.stop(), watch.stop()]);
+  const numbers = arrivals(watch, "restart").map(({ number }) => number);
+  expect(Math.max(...numbers) - Math.min(...numbers) + 1).toBe(numbers.length);
+  expect(await near.pings(far.address, "-Mdo", "-s1472", "-W10")).toBe(true);
+});
+
+test("the port recovers from an unplugged cable and from flushed rules", async () => {
+  await lans.inSwitches(["link set dev h1-lan0 down"]);
+  await lans.reaches("h1", "no-link");
+  await lans.inSwitches(["link set dev h1-lan0 up"]);
+  await reaches(near, far.address);
+  await lab.ok("h1", "nft", "delete", "table", "netdev", "weave_lan_lan0");
+  const open = () => lab.exec("h1", "nft", "list", "set", "netdev", "weave_lan_lan0", "open");
+  await until(async () => (await open()).stdout.includes('"lan0"'), { what: "the rules, and an open port" });
+  await reaches(near, far.address);
+});
+
+test("LANs on a separate network reach each other, and not the LANs of another network", async () => {
+  await lab.ok("h1", "weave", "network", "create", "plant");
+  const bridge = async (host: string, lan: string) => {
+    await lans.plug(host, lan, "plant0");
+    await until(async () => (await lab.ok(host, "weave", "network", "ls")).includes("plant"), { what: "the network" });
+    await lab.ok(host, "weave", "bridge", "plant0", "--network", "plant");
+  };
+  const [first, second] = [await lans.device("c", "192.168.5.3"), await lans.device("d", "192.168.5.4")];
+  await Promise.all([bridge("h1", "c"), bridge("h2", "d")]);
+  await reaches(first, second.address, "-Mdo", "-s1472");
+  expect(await Promise.all([near, far].map(({ address }) => first.pings(address)))).toEqual([false, false]);
+  expect((await lab.exec("h1", "weave", "network", "rm", "plant")).stderr).toContain("LAN port plant0");
+  await lab.ok("h1", "weave", "unbridge", "plant0");
+  expect(await ip("h1", "link show")).not.toContain("weavenet");
+});
+
+test("of two ports of one host on one LAN only one forwards", async () => {
+  await lans.plug("h1", "a", "lan1");
+  await lab.client("h1").call("PUT /v1/lan-ports/{port}", { port: "lan1" });
+  await until(async () => (await lans.ports("h1"))[1]?.state === "standby", { what: "the second port to stand by" });
+  await lab.ok("h1", "weave", "unbridge", "lan0");
+  await lans.reaches("h1", "forwarding");
+  await reaches(near, far.address);
+});
+
+test("unbridge and reset restore the port", async () => {
+  await lab.ok("h2", "weave", "reset", "--force");
+  for (const host of ["h1", "h2"]) {
+    const link = await ip(host, "-d link show lan0");
+    expect(link).toMatch(/state DOWN.*promiscuity 0/s);
+    expect(link).not.toMatch(/master|weave/);
+    expect(await lab.ok(host, "sysctl", "-n", "net.ipv6.conf.lan0.disable_ipv6")).toBe("0\n");
+    expect(await lab.ok(host, "nft", "list", "tables")).not.toContain("weave_lan_lan0");
+  }
+  expect(await ip("h1", "link show lan0")).toContain("alias mine");
+});
