@@ -37,33 +37,15 @@ export const NamesView = v.object({
 });
 
 export type NameRequest = Json<typeof NameRequest>;
-const NameRequest = v.object({
+export const NameRequest = v.object({
   container: v.optional(about(word, "As for attach. Absent: the name does not belong to a container.")),
   name: v.optional(about(word, "`db` or `db.weave.local`. Absent: the container's name.")),
   addresses: v.optional(about(listOf(word), "Absent: all addresses of the container."), []),
   services: v.optional(v.record(v.string(), wholeNumber(0, 65_535)), {}),
 });
 
-const RemoveNamesRequest = v.object({
+export const RemoveNamesRequest = v.object({
   container: NameRequest.entries.container,
   name: v.optional(word),
   addresses: v.optional(about(listOf(word), "Only these addresses of the names."), []),
 });
-
-export const namesRoutes = {
-  "GET /v1/names": {
-    summary: "List the DNS names of all hosts' containers, and the state of this host's DNS server",
-    answer: NamesView,
-  },
-  "POST /v1/names": {
-    summary: "Add a DNS name for a container or for addresses",
-    request: NameRequest,
-    answer: RegisteredName,
-    errors: ["NAME_INVALID", "CONTAINER_UNKNOWN"],
-  },
-  "DELETE /v1/names": {
-    summary: "Remove names that this host published: by container, name or address",
-    request: RemoveNamesRequest,
-    answer: v.object({ removed: integer }),
-  },
-} as const;

@@ -35,7 +35,7 @@ import {
 } from "./members.ts";
 import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
-import { namesRoutes } from "./names.ts";
+import { namesRoutes } from "./name-routes.ts";
 import { networkRoutes } from "./networks.ts";
 import {
   PolicyAppliedView,
