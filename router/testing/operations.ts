@@ -2,7 +2,7 @@
 import type { RouteView } from "../../api/announced-routes.ts";
 import type { ContainerView } from "../../api/containers.ts";
 import type { ClaimView, ExplainView, TraceEndView } from "../../api/diagnosis.ts";
-import type { EventView, FlowView, MapView } from "../../api/mesh-map.ts";
+import type { EventView } from "../../api/mesh-map.ts";
 import type { StatusView } from "../../api/status.ts";
 import type { Cidr } from "../../base/address.ts";
 import { seededRandom } from "../../base/random.ts";
@@ -11,6 +11,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Operations } from "../api-routes.ts";
+import { flow, mapped } from "./map-views.ts";
 
 const host = identityOf(standInCrypto, new Uint8Array(32));
 const container: ContainerView = {
@@ -180,55 +181,6 @@ const registered = {
   name: "db.weave.local",
   addresses: ["10.32.0.9"],
   services: { "_http._tcp": 80 },
-};
-const mapped: MapView = {
-  self: "n",
-  time: 1,
-  hosts: [
-    {
-      name: "n",
-      nickname: "h1",
-      state: "self",
-      underlay: null,
-      describedMs: 0,
-      version: "1",
-      connections: [],
-      containers: [{ id: "c", name: null, addresses: ["10.32.0.1"], names: ["c.weave.local"] }],
-      paths: [
-        {
-          to: "n2",
-          path: "sleeve",
-          via: null,
-          why: "it answers",
-          rttMicros: 1,
-          loss: null,
-          bytesInPerSecond: null,
-          bytesOutPerSecond: 1,
-          encrypted: true,
-        },
-      ],
-      more: { containers: 0, paths: 0 },
-      warnings: [],
-      events: [{ time: 1, level: "info", name: "connection-up", facts: { peer: "n2" } }],
-    },
-  ],
-  ring: {
-    range: "10.32.0.0/12",
-    parts: [{ first: "10.32.0.0", last: "10.47.255.255", owner: "n", free: 9, disputed: false }],
-  },
-};
-const flow: FlowView = {
-  from: { address: "10.32.0.1", name: "web.weave.local", host: "n" },
-  to: { address: "192.0.2.1", name: null, host: null },
-  protocol: "tcp",
-  port: 80,
-  bytesOut: 1,
-  bytesIn: 2,
-  packetsOut: 1,
-  packetsIn: 1,
-  firstMs: 2_000,
-  lastMs: 1_000,
-  verdict: "unjudged",
 };
 const inForce = { state: "in-force", trouble: null } as const;
 const relation = { ...inForce, source: "mesh", exempt: null, from: end, to: end } as const;
