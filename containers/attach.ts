@@ -175,7 +175,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const name = { containerId: id, interface: owner.interface };
       const existing = isKnown ? await findAttachment(name) : undefined;
       if (existing !== undefined) assertSameNetwork(existing, network);
-      else for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.separate());
+      else for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
       if (existing !== undefined) await claimBorne(ports, owner, existing.addresses, signal);
       const before = existing === undefined ? known : await heldBy(ports.request, owner);
       const present = distinct([...(existing?.addresses ?? []), ...before]);

@@ -21,7 +21,11 @@ export function requestIn({ number, subnet }: Network, requested: AddressRequest
   return number !== defaultNetwork && requested.kind === "default" ? { kind: "subnet", subnet } : requested;
 }
 
-/** The host finds a container's bridge by the subnet of its address. @throws NETWORK_REFUSED */
+/**
+ * The host finds a container's bridge by the subnet of its address. Only this host's networks count, because any member can
+ * declare others.
+ * @throws NETWORK_REFUSED
+ */
 export function assertOutsideOthers(own: Network, requested: AddressRequest, separate: readonly Network[]): void {
   if (requested.kind === "default") return;
   const asked = requested.kind === "exact" ? { ...requested.address, prefixLength: 32 } : requested.subnet;

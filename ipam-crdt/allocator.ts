@@ -22,6 +22,8 @@ const namedMax = 4;
 
 /** Each comparison reads all addresses in use. */
 const blocksComparedMax = 16;
+/** Longer than a search for other space takes. */
+const preferenceRestMs: Millis = 60_000;
 
 type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
@@ -60,6 +62,8 @@ export class Allocator {
   readonly #pending = new Map<number, AddressRequest>();
   /** Searches of this round, so that a thousand requests that wait for one range search it once. */
   #searched = new Map<string, SearchOutcome>();
+  /** Until then, peers are not asked for space outside the subnets to avoid. */
+  #preferAgainAt: Millis = 0;
 
   constructor(
     replica: Replica,
@@ -149,20 +153,18 @@ export class Allocator {
     const held = this.#assigned.of(owner).find(isOfSubnet);
     if (held) this.#assigned.told(held.address);
     if (held) return { ok: true, addresses: [held] };
-    const preferred = preferredIn(subnet, avoid);
-    const pick = (windows: readonly Range[]) =>
+    const pickIn = (windows: readonly Range[] | undefined) =>
+      windows &&
       this.#assigned.pick(
         windows.flatMap((window) => within(this.#ownedWithin(window), givable(subnet))),
         moment.now,
       );
-    let address = pick(preferred ?? [rangeOf(subnet)]);
-    if (address === undefined) {
-      const wanted = (preferred && this.#emptiestBlock(preferred, moment.present)) ?? subnet;
-      const outcome = preferred && wanted === subnet ? undefined : this.#search(moment, wanted);
-      if (outcome?.kind === "searching") return undefined;
-      address = preferred && pick([rangeOf(subnet)]);
-      if (address === undefined) return this.#failure(outcome ?? this.#search(moment, subnet), subnet);
-    }
+    const preferred = preferredIn(subnet, avoid.flat());
+    let address = pickIn(preferred);
+    if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
+    for (let from = 1; from < avoid.length; from++) address ??= pickIn(preferredIn(subnet, avoid.slice(from).flat()));
+    address ??= pickIn([rangeOf(subnet)]);
+    if (address === undefined) return this.#failure(this.#search(moment, subnet), subnet);
     for (const searched of [subnet, ...largestBlocks(preferred ?? [])]) this.#spaceRequests.end(searched);
     const given = { address, prefixLength: subnet.prefixLength };
     this.#assigned.allocate(owner, given);
@@ -273,6 +275,15 @@ export class Allocator {
       donors.push({ key, free: Math.max(0, size - (used.get(key) ?? 0)), present: present.has(key) });
     }
     return donors;
+  }
+
+  /** Asks peers for space in these ranges. False if none gives any: a peer must not stop allocations by refusing. */
+  #awaitsSpaceIn(ranges: readonly Range[], moment: Moment): boolean {
+    if (moment.now < this.#preferAgainAt) return false;
+    const block = this.#emptiestBlock(ranges, moment.present);
+    if (block !== undefined && this.#search(moment, block).kind === "searching") return true;
+    this.#preferAgainAt = moment.now + preferenceRestMs;
+    return false;
   }
 
   /** The block in which reachable peers have the most free addresses; undefined: they have none. */

@@ -3,11 +3,12 @@
  * has the address. Also which hosts are asked meanwhile.
  */
 import { describe, expect, it } from "vitest";
-import { type Cidr, cidrContains, formatIpv4, parseCidr } from "../base/address.ts";
+import { type Cidr, cidrContains, cidrSize, formatIpv4, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
+import { alignedBlocks, isWithinAny } from "./range.ts";
 import { SpaceRequests } from "./space-request.ts";
 import { World } from "./testing/world.ts";
 
@@ -50,7 +51,7 @@ function fill(world: World, node: number): { readonly reply: IpamReply; readonly
 const refusedWith = ({ reply }: { readonly reply: IpamReply }) => (reply.ok ? "ok" : `${reply.code} ${reply.message}`);
 
 describe("subnets to avoid", () => {
-  const takeAll = (world: World, avoid: readonly Cidr[]) => {
+  const takeAll = (world: World, ...avoid: readonly (readonly Cidr[])[]) => {
     const taken: number[] = [];
     for (;;) {
       const { reply } = ask(world, 0, { kind: "allocate", owner: eth0(`c${taken.length}`), subnet: undefined, avoid });
@@ -70,7 +71,29 @@ describe("subnets to avoid", () => {
 
   it("take no address away, even if they cover the range", { timeout: 60_000 }, () => {
     const halves = ["10.9.0.0/25", "10.9.0.128/25"].map((text) => parseCidr(text) as Cidr);
-    expect(takeAll(meshOf(2), halves).taken).toHaveLength(254);
+    const world = meshOf(2);
+    const last = { address: world.node(0).ipam!.status().owned[0]!.start, prefixLength: 27 };
+    const { taken } = takeAll(world, halves, [last]);
+    expect(taken).toHaveLength(254);
+    expect(taken.findIndex((address) => cidrContains(last, address))).toBeGreaterThan(90);
+  });
+
+  it("are used if the owner of the other addresses gives none", { timeout: 60_000 }, () => {
+    const world = meshOf(3);
+    const ownedBy = (node: number) => world.node(node).ipam!.status().owned.flatMap(alignedBlocks);
+    const own = ownedBy(0).reduce((sum, { prefixLength }) => sum + cidrSize(prefixLength), 0);
+    const avoid = [...ownedBy(0), ...ownedBy(1)];
+    // Its addresses rest, so its records call them free and it refuses them.
+    const others = world.node(2).ipam!.status().owned;
+    for (const { start, end } of others)
+      for (let address = start; address < end; address++) {
+        ask(world, 2, { kind: "claim", owner: eth0("c"), address: { address, prefixLength: 24 } });
+        ask(world, 2, { kind: "release", owner: eth0("c"), address });
+      }
+    world.runFor(5_000);
+    const { taken } = takeAll(world, avoid);
+    expect(taken.length).toBeGreaterThan(own);
+    expect(taken.filter((address) => isWithinAny(others, address))).toEqual([]);
   });
 });
 

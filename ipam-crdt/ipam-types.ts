@@ -87,8 +87,8 @@ export type IpamRequest =
       readonly kind: "allocate";
       readonly owner: AddressOwner;
       readonly subnet: Cidr | undefined;
-      /** Parts of `subnet` whose addresses are given only if there are no others: the subnets of separate networks. */
-      readonly avoid?: readonly Cidr[];
+      /** Parts of `subnet` whose addresses are given only if there are no others; those of the last list last. */
+      readonly avoid?: readonly (readonly Cidr[])[];
     }
   | { readonly kind: "claim"; readonly owner: AddressOwner; readonly address: Cidr }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }

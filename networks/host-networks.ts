@@ -30,7 +30,7 @@ import {
 } from "./declaration.ts";
 import { isSameSubnet, MeshNetworks } from "./mesh-networks.ts";
 import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
-import { newNetwork, refused } from "./new-network.ts";
+import { assertUsable, newNetwork, refused } from "./new-network.ts";
 
 export interface NetworksPorts {
   readonly self: PeerKey;
@@ -144,6 +144,14 @@ export class HostNetworks {
     return this.#mesh().all;
   }
 
+  /** The separate networks that have a bridge on this host. */
+  usedHere(): readonly Network[] {
+    const held = [...this.#holds.values()];
+    return this.#ports.devices
+      .present()
+      .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
+  }
+
   /** The default network first. */
   list(): readonly NetworkView[] {
     const mesh = this.#mesh();
@@ -215,7 +223,8 @@ export class HostNetworks {
     try {
       return await this.#inTurn(async () => {
         const network = this.get(name);
-        this.#assertSeparate(network);
+        if (!this.usedHere().some((one) => one.name === name))
+          assertUsable(network, this.#mesh(), this.#ports.ipam().range, await listAttached());
         this.#holds.set(holder, network);
         await this.#addDevices(network.number);
         await this.#share(this.#revised());
@@ -283,11 +292,7 @@ export class HostNetworks {
   }
 
   #revised(): HostDeclarations {
-    const held = [...this.#holds.values()];
-    const used = this.#ports.devices
-      .present()
-      .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
-    return this.#mesh().revised(used, newId);
+    return this.#mesh().revised(this.usedHere(), newId);
   }
 
   readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
@@ -300,17 +305,6 @@ export class HostNetworks {
     if (bytesEqual(value ?? none, this.#ports.values.get(name) ?? none)) return;
     await this.#ports.share(name, value);
     this.#read([name]);
-  }
-
-  /** Two names with one number would be one segment. A host that uses one of them already keeps it. */
-  #assertSeparate({ name, number }: Network): void {
-    const used = this.#mesh()
-      .withNumber(number)
-      .filter(({ users }) => users.length > 0);
-    const twin = used.find((one) => one.name !== name);
-    if (twin === undefined || (used[0]?.name === name && used[0].users.includes(this.#ports.self))) return;
-    const text = `cannot use network ${name}: it has the same number as ${twin.name}, which is in use on ${this.#named(twin.users)}. Use another name`;
-    throw apiError("NETWORK_REFUSED", text, { network: name });
   }
 
   #inUse(name: string, users: readonly PeerKey[]): Error {

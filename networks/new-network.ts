@@ -1,6 +1,7 @@
-/** Checks a network that a user wants to create, and chooses its subnet. */
+/** Checks a network before this host creates it or begins to use it, and chooses its subnet. */
 import { apiError } from "../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../base/address.ts";
+import type { Attachment } from "../host/attachment.ts";
 import type { IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import { covers, joined, type Range, rangeOf } from "../ipam-crdt/range.ts";
 import type { MeshNetworks } from "./mesh-networks.ts";
@@ -31,10 +32,39 @@ export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetw
   throw refused(name, `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`);
 }
 
+/**
+ * Another member may have declared the network. It must not share a segment with another network, nor take the host's routes
+ * to other containers.
+ * @throws NETWORK_REFUSED
+ */
+export function assertUsable(
+  { name, number, subnet }: Network,
+  mesh: MeshNetworks,
+  range: Cidr | undefined,
+  attached: readonly Attachment[],
+): void {
+  const refusal = (reason: string) =>
+    apiError("NETWORK_REFUSED", `cannot use network ${name}: ${reason}`, { network: name });
+  const twin = mesh.withNumber(number).find((one) => one.name !== name && one.users.length > 0);
+  if (twin !== undefined) throw refusal(`it has the same number as ${twin.name}, which is in use. Use another name`);
+  if (range !== undefined && !isPartOf(range, subnet))
+    throw refusal(`its subnet ${formatCidr(subnet)} is not a part of the mesh's range. Remove it and create it again`);
+  const inside = attached.find(
+    ({ network, addresses }) => network !== number && addresses.some(({ address }) => cidrContains(subnet, address)),
+  );
+  if (inside !== undefined)
+    throw refusal(
+      `${inside.containerId} is on another network and has an address in ${formatCidr(subnet)}. Detach it first, or create the network again with another subnet`,
+    );
+}
+
+function isPartOf(range: Cidr, subnet: Cidr): boolean {
+  return covers(rangeOf(range), rangeOf(subnet)) && subnet.prefixLength > range.prefixLength;
+}
+
 function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamStatus): void {
   const range = ipam.range as Cidr;
-  const isPart = covers(rangeOf(range), rangeOf(subnet)) && subnet.prefixLength > range.prefixLength;
-  if (!isPart || subnet.prefixLength > prefixLengthMax) {
+  if (!isPartOf(range, subnet) || subnet.prefixLength > prefixLengthMax) {
     const text = `${formatCidr(subnet)} is not a valid subnet for network ${name}. Use a part of the mesh's range ${formatCidr(range)}, /${prefixLengthMax} or larger`;
     throw apiError("NETWORK_INVALID", text, { network: name });
   }

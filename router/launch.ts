@@ -137,7 +137,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     },
     crash: (error, lastInputs) => parts.crash(error, lastInputs),
   });
-  const request = avoidingSubnets(requestUnlessRefused(driver), () => networks.separate());
+  const request = avoidingSubnets(requestUnlessRefused(driver), () => networks);
   const ipam = () => core.ipamStatus();
   const addresses = watchKernel();
   const transport = new TcpTransport(

@@ -2,8 +2,7 @@
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { ringTimeoutMs } from "../containers/routes.ts";
-import { HostNetworks, type NetworksPorts } from "../networks/host-networks.ts";
-import type { Network } from "../networks/network.ts";
+import { HostNetworks, type Networks, type NetworksPorts } from "../networks/host-networks.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
@@ -41,12 +40,12 @@ export function networksOf({ config, core, key, request, devices, report }: Netw
   });
 }
 
-/** Keeps allocations in a wider subnet out of the networks' subnets, so that a container can be on both. */
-export function avoidingSubnets(request: Request, separate: () => readonly Network[]): Request {
+/**
+ * Keeps allocations in a wider subnet out of the networks' subnets, so that a container can be on both. If members declared
+ * the whole range, they still avoid the networks of this host.
+ */
+export function avoidingSubnets(request: Request, networks: () => Networks): Request {
+  const avoid = () => [networks().separate(), networks().usedHere()].map((list) => list.map(({ subnet }) => subnet));
   return (body, timeoutMs, signal) =>
-    request(
-      body.kind === "allocate" ? { ...body, avoid: separate().map(({ subnet }) => subnet) } : body,
-      timeoutMs,
-      signal,
-    );
+    request(body.kind === "allocate" ? { ...body, avoid: avoid() } : body, timeoutMs, signal);
 }

@@ -162,6 +162,7 @@ const networks: Operations["networks"] = {
   find: () => network,
   get: (name) => (name === "weave" ? { ...network, name, number: 0 } : network),
   separate: () => [],
+  usedHere: () => [],
   list: () => [{ ...network, subnet: "10.32.0.0/12", hosts: ["h1"], warnings: [] }],
   create: async () => network,
   remove: async () => {},

@@ -4,10 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { AttachedView } from "../../api/containers.ts";
-import { type Cidr, cidrContains, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { alignedBlocks, rangeOf, without } from "../../ipam-crdt/range.ts";
 import { labKill, labStart } from "../../lab/power.ts";
 import { numberOf } from "../../networks/network.ts";
 import { meshLab, until } from "./mesh-lab.ts";
@@ -240,6 +241,25 @@ test("any host removes a network after its last container", async () => {
   await listed("h2", "weave: web:h1,h2");
   await lab.ok("h2", "weave", "network", "create", "db", "--subnet", subnet);
   await listed("h1", "weave: db: web:h1,h2");
+});
+
+test("networks that another member declared over the free addresses stop no attach to the default network", async () => {
+  const { subnet } = (await networksOf("h1")).find(({ name }) => name === "web")!;
+  await lab.client("h2").call("DELETE /v1/networks/{name}", { name: "db" });
+  // All that is free; the router refuses the rest.
+  const free = without(rangeOf(parseCidr("10.32.0.0/12")!), [rangeOf(parseCidr(subnet)!)]).flatMap(alignedBlocks);
+  const created: Cidr[] = [];
+  for (const [at, block] of free.entries()) {
+    const creating = lab.client("h2").call("POST /v1/networks", { name: `all${at}`, subnet: formatCidr(block) });
+    if (await creating.then(Boolean, () => false)) created.push(block);
+  }
+  await until(async () => (await networksOf("h1")).length === created.length + 2, { what: "the networks" });
+  const block = created.at(-1)!;
+  const fixed = formatCidr({ address: block.address + 9, prefixLength: 12 });
+  const members = await Promise.all([attach("h1", []), attach("h1", [fixed])]);
+  await Promise.all(members.map((member) => reaches(member, default2.address)));
+  const refused = await weave("h1", `attach --network all${free.indexOf(block)} ${web1.namespace.path}`);
+  expect(refused.stderr).toContain("is on another network and has an address in");
 });
 
 test("a host is exposed again after a reboot, and reset leaves nothing", async () => {
