@@ -152,13 +152,8 @@ export async function reconcileAttachments(hostNetns?: string): Promise<readonly
     hostNetns,
   );
   for (const name of halfMade) await deleteLink(name, hostNetns);
-  for (const one of complete.filter(({ hostInterface }) => loose.includes(hostInterface))) {
-    const options = { isolated: false, learning: hasOtherMacs(one) };
-    const bridge = bridgeOf(one.network);
-    // The caller creates a missing bridge and calls again.
-    if ((await showLink(bridge, hostNetns)) !== undefined)
-      await addBridgePort(bridge, one.hostInterface, options, hostNetns);
-  }
+  for (const one of complete.filter(({ hostInterface }) => loose.includes(hostInterface)))
+    if ((await showLink(bridgeOf(one.network), hostNetns)) !== undefined) await rejoin(one, hostNetns);
   await switchOffIpv6(
     complete.map(({ hostInterface }) => hostInterface),
     hostNetns,
@@ -168,6 +163,18 @@ export async function reconcileAttachments(hostNetns?: string): Promise<readonly
     hostNetns,
   );
   return complete;
+}
+
+/** Puts a network's containers on its bridge, which was deleted and is new. */
+export async function rejoinNetwork(network: number): Promise<void> {
+  const { complete, loose } = await findAttachments();
+  for (const one of complete) if (one.network === network && loose.includes(one.hostInterface)) await rejoin(one);
+}
+
+async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
+  const { network, hostInterface: port, mac } = attachment;
+  await addBridgePort(bridgeOf(network), port, { isolated: false, learning: hasOtherMacs(attachment) }, hostNetns);
+  await pinWhatIsThere([{ mac, port }], hostNetns);
 }
 
 /** The interface inside has another MAC already: from now on the host knows it by that. */

@@ -12,11 +12,9 @@ import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
-import { reconcileAttachments } from "../host/attach.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
-import { filterNewBridge } from "../host/bridged-frames.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
-import { bridgeOf, defaultNetwork } from "../host/network-devices.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
 import type { Task } from "../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../host/turns.ts";
@@ -60,6 +58,7 @@ export type Networks = Pick<
   | "find"
   | "get"
   | "separate"
+  | "usedHere"
   | "list"
   | "create"
   | "remove"
@@ -100,8 +99,6 @@ export class HostNetworks {
     const used = new Set(attached.map(({ network }) => network));
     for (const number of [...used].filter((one) => !this.here().includes(one)))
       await this.#addDevices(number).catch((error: Error) => this.#report("network-not-restored", error));
-    // Puts containers back on a bridge that was missing at the launch.
-    if (this.here().length > 1) await reconcileAttachments();
     await this.#isolate();
     this.#hasBegun = true;
   }
@@ -111,7 +108,7 @@ export class HostNetworks {
   }
 
   update(names: ReadonlySet<string>): void {
-    if (this.#read(names) && this.#hasBegun)
+    if (this.#read(names) && this.#hasBegun && this.#declarations.has(this.#ports.self))
       this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
@@ -329,7 +326,6 @@ export class HostNetworks {
     if (!isNew) return;
     // Before the bridge has an address, without which the host routes nothing from it.
     await this.#isolate();
-    await filterNewBridge(bridgeOf(number));
     await this.#notify();
   }
 

@@ -8,7 +8,7 @@
 import type { Endpoint } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
-import { reconcileAttachments, removeAttachments } from "../host/attach.ts";
+import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../host/attach.ts";
 import type { Attachment } from "../host/attachment.ts";
 import {
   addBridgePort,
@@ -19,6 +19,7 @@ import {
   overlayBridge,
   removeBridge,
 } from "../host/bridge.ts";
+import { filterNewBridge } from "../host/bridged-frames.ts";
 import { removeDnsAddress } from "../host/dns-address.ts";
 import { removeDockerDns } from "../host/docker-dns.ts";
 import {
@@ -103,10 +104,13 @@ function joinBridge(network: number): Promise<void> {
 
 /** Bridge and TAP device of a separate network (network-ports.ts). */
 export async function ensureSeparateDevices(network: number, bridge: BridgeSettings): Promise<void> {
+  const isNew = (await showLink(bridgeOf(network))) === undefined;
   await ensureBridge({ name: bridgeOf(network), ...bridge });
+  await filterNewBridge(bridgeOf(network));
   await closeWithoutAddress(bridgeOf(network));
   await ensureTap(tapOf(network), bridge.mtu);
   await joinBridge(network);
+  if (isNew) await rejoinNetwork(network);
 }
 
 /** An interface of another type that has one of the names is not ours, and stays. */
