@@ -57,6 +57,11 @@ nftables nft
 bind9-dnsutils dig
 dnsmasq-base dnsmasq
 dbus-daemon dbus-daemon
+cyclonedds-tools ddsperf
+libavahi-core7 /usr/share/doc/libavahi-core7
+libavahi-client3 /usr/share/doc/libavahi-client3
+libdaemon0 /usr/share/doc/libdaemon0
+libgdbm6 /usr/share/doc/libgdbm6
 musl-tools musl-gcc
 groff-base groff
 strace strace
