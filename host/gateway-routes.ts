@@ -41,15 +41,17 @@ const allForwarding = "net/ipv4/conf/all/forwarding";
 export async function setGatewayRoutes(wanted: GatewayRoutes): Promise<void> {
   const { address, range, guard } = wanted;
   await setRouteGuard(bridgedRouteGuard(address, range, guard));
+  const present = await routeAddresses();
   await ipBatch([
-    `address replace ${address}/32 dev ${overlayBridge} label ${label}`,
+    // The kernel reports even the replacement of an address by itself, and each report makes the router look again.
+    ...(present.includes(address) ? [] : [`address replace ${address}/32 dev ${overlayBridge} label ${label}`]),
     `route replace ${range} dev ${overlayBridge} src ${address} metric ${rangeMetric}`,
     // The containers' next hop. dns-address.ts adds it only on a host with a DNS server.
     `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
     ...(await routeChanges(tables.containers, wanted.containerRoutes, address)),
     ...(await routeChanges(tables.host, wanted.hostRoutes, address)),
     ...(await ruleChanges(rulesOf(wanted))),
-    ...(await addressRemovals(address)),
+    ...present.filter((one) => one !== address).map(addressRemoval),
   ]);
   // A gateway receives replies on its other interfaces.
   const isGateway = guard.forwarded.length > 0;
@@ -65,7 +67,7 @@ export async function removeGatewayRoutes(): Promise<void> {
     ...(await ruleChanges([])),
     ...(await routeChanges(tables.containers, {}, "")),
     ...(await routeChanges(tables.host, {}, "")),
-    ...(await addressRemovals(undefined)),
+    ...(await routeAddresses()).map(addressRemoval),
   ]);
   await allowEntering(overlayBridge, []);
   await removeRouteGuard();
@@ -121,13 +123,14 @@ function routeText(network: string, nextHop: NextHop, source: string | undefined
   return `${network} via ${nextHop} dev ${overlayBridge} onlink src ${source}`;
 }
 
+async function routeAddresses(): Promise<readonly string[]> {
+  const links = await listed<{ addr_info?: { local: string; label?: string }[] }>("address", "show", overlayBridge);
+  return links.flatMap(({ addr_info = [] }) => addr_info).flatMap((one) => (one.label === label ? one.local : []));
+}
+
 /** The route to the range goes with its source address. */
-async function addressRemovals(kept: string | undefined): Promise<readonly string[]> {
-  const links = await listed<{ addr_info?: { local?: string; label?: string }[] }>("address", "show", overlayBridge);
-  return links
-    .flatMap(({ addr_info = [] }) => addr_info)
-    .filter((one) => one.label === label && one.local !== kept)
-    .map(({ local }) => `address del ${local}/32 dev ${overlayBridge}`);
+function addressRemoval(address: string): string {
+  return `address del ${address}/32 dev ${overlayBridge}`;
 }
 
 /** Empty if the table or the interface does not exist. */

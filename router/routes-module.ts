@@ -37,6 +37,7 @@ export function routesModule(parts: RoutesModuleParts): { routes: MeshRoutes; ha
     ...common,
     values: core.values,
     share: (name, value) => request({ kind: "share", name, value }),
+    isConnected: (peer) => core.topology()?.peers.get(peer)?.reachable === true,
     underlayPeers: () => underlayPeers(core.status()),
     hearsPeers: () =>
       core.status().datapath.peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs),

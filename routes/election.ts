@@ -41,9 +41,17 @@ export function compareNetworks(a: Cidr, b: Cidr): number {
   return a.address - b.address || a.prefixLength - b.prefixLength;
 }
 
-/** The term with which `self` stays the gateway. Undefined: it is not the gateway, or its term is the highest already. */
-export function termToClaim({ candidates, gateway }: Election, self: PeerKey): number | undefined {
-  if (gateway.host !== self) return undefined;
+/**
+ * The term with which `self` stays the gateway. Undefined: it is not the gateway, its term is the highest already, or a
+ * better candidate `isConnected` to the mesh. Two gateways that only miss each other's probes would take turns for ever.
+ */
+export function termToClaim(
+  { candidates, gateway }: Election,
+  self: PeerKey,
+  isConnected: (host: PeerKey) => boolean,
+): number | undefined {
+  const better = candidates.slice(0, candidates.indexOf(gateway));
+  if (gateway.host !== self || better.some(({ host }) => isConnected(host))) return undefined;
   const rivals = candidates.filter(({ host }) => host !== self).map(({ term }) => term);
   // Above 0, which a host has that announces the network later.
   const term = Math.min(termMax, Math.max(0, ...rivals) + 1);

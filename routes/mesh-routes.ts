@@ -27,6 +27,8 @@ export interface MeshRoutesPorts extends AnnouncementsPorts {
   ipam(): IpamStatus;
   /** Undefined: the topology does not have the host. */
   host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  /** Control connections lead to the host, directly or through other hosts. */
+  isConnected(key: PeerKey): boolean;
   /** The addresses or names at which this host reaches other hosts. */
   underlayPeers(): readonly string[];
   /** Whether a datagram of any other host arrived in the last seconds. */
@@ -283,7 +285,7 @@ export class MeshRoutes {
   /** A host that hears no other host may be the one that failed. It claims nothing, so that the gateway stays. */
   #claim(elections: readonly Election[]): void {
     const claims = elections.flatMap((election) => {
-      const term = termToClaim(election, this.#ports.self);
+      const term = termToClaim(election, this.#ports.self, (host) => this.#ports.isConnected(host));
       return term === undefined ? [] : [{ network: election.network, term }];
     });
     const rounds = new Map<string, number>();

@@ -83,12 +83,17 @@ test("all hosts choose the same gateway, and one that took over stays when the o
       const { gateway } = election;
       expect(answers(gateway)).toBe(true);
       expect(elect(all.toReversed(), answers)[0]?.gateway).toBe(gateway);
-      const claimed = all.map((one) => ({ ...one, term: termToClaim(election, one.host) ?? one.term }));
+      const claimed = all.map((one) => ({ ...one, term: termToClaim(election, one.host, () => false) ?? one.term }));
       const later = elect(claimed, () => true)[0] as Election;
       expect(later.gateway.host).toBe(gateway.host);
-      expect(termToClaim(later, gateway.host)).toBeUndefined();
+      expect(termToClaim(later, gateway.host, () => false)).toBeUndefined();
     }),
   );
+});
+
+test("a standby that misses the answers of a connected gateway does not outbid it", () => {
+  const election = elect([candidate(1, office, 1), candidate(2, office)], ({ host }) => host === keyOf(2))[0] as Election;
+  expect([true, false].map((isConnected) => termToClaim(election, keyOf(2), () => isConnected))).toEqual([undefined, 2]);
 });
 
 test("a host keeps its way out, its own networks and its way to other hosts", () => {

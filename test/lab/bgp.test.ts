@@ -124,22 +124,28 @@ describe("a bridged mesh behind two hosts", () => {
     await upstream.routesVia(container, "h2", "h3");
     await upstream.reaches(container);
 
-    // Requests arrive through h3, and replies leave through h2.
-    await upstream.birdc("h2", "disable", "upstream");
-    await upstream.routesVia(container, "h3");
-    const { routes } = await lab.client("h1").call("GET /v1/routes");
-    expect(routes.find(({ state }) => state === "active")?.host.nickname).toBe("h2");
+    // Requests arrive through the standby, and replies leave through the gateway.
+    const [gateway = "", standby = ""] = await until(
+      async () => {
+        const { routes } = await lab.client("h1").call("GET /v1/routes");
+        return routes.map(({ state }) => state).join() === "active,standby" && routes.map(({ host }) => host.nickname);
+      },
+      { what: "a gateway and a standby" },
+    );
+    await upstream.birdc(gateway, "disable", "upstream");
+    await upstream.routesVia(container, standby);
     await upstream.reaches(container);
-    await upstream.birdc("h2", "enable", "upstream");
+    await upstream.birdc(gateway, "enable", "upstream");
     await upstream.routesVia(container, "h2", "h3");
 
-    await lab.ok("h2", "ip", "link", "set", "dev", "site", "down");
-    const began = performance.now();
-    await upstream.killBird("h2");
-    await labKill(lab.name, "h2", "host");
-    await upstream.routesVia(container, "h3");
+    await lab.ok(gateway, "ip", "link", "set", "dev", "site", "down");
+    await Promise.all([upstream.killBird(gateway), labKill(lab.name, gateway, "host")]);
+    const died = performance.now();
+    await upstream.routesVia(container, standby);
+    const withdrawnMs = Math.round(performance.now() - died);
     await upstream.reaches(container);
-    console.log(`the container answered again ${Math.round(performance.now() - began)} ms after the host died`);
+    const answeredMs = Math.round(performance.now() - died);
+    console.log(`after the host died, bird withdrew it in ${withdrawnMs} ms, and the container answered in ${answeredMs} ms`);
   });
 });
 

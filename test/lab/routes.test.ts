@@ -155,6 +155,7 @@ test("continues through the second gateway when the first one dies, and stays th
   console.log(`the second gateway answered ${Math.round(performance.now() - began)} ms after the first one died`);
   for (const from of ["h1c1", "h1"]) await site.becomes(from, machine, third);
   for (const network of [siteNetwork, "default"]) await statesBecome("h1", network, "h3 active, h2 down");
+  console.log(`it raised its term after ${Math.round(performance.now() - began)} ms`);
 
   await labStart(lab.name, "h2");
   await connectGateway("h2");
