@@ -92,8 +92,14 @@ test("all hosts choose the same gateway, and one that took over stays when the o
 });
 
 test("a standby that misses the answers of a connected gateway does not outbid it", () => {
-  const election = elect([candidate(1, office, 1), candidate(2, office)], ({ host }) => host === keyOf(2))[0] as Election;
-  expect([true, false].map((isConnected) => termToClaim(election, keyOf(2), () => isConnected))).toEqual([undefined, 2]);
+  const election = elect(
+    [candidate(1, office, 1), candidate(2, office)],
+    ({ host }) => host === keyOf(2),
+  )[0] as Election;
+  expect([true, false].map((isConnected) => termToClaim(election, keyOf(2), () => isConnected))).toEqual([
+    undefined,
+    2,
+  ]);
 });
 
 test("a host keeps its way out, its own networks and its way to other hosts", () => {

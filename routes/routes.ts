@@ -71,7 +71,9 @@ function announced(parts: RoutesParts): readonly HostRoute[] {
 
 function routesView(parts: RoutesParts): RoutesView {
   const elections = parts.routes.elections();
-  const routes = announced(parts).toSorted((a, b) => compareNetworks(a.network, b.network) || b.term - a.term || (a.host < b.host ? -1 : 1));
+  const routes = announced(parts).toSorted(
+    (a, b) => compareNetworks(a.network, b.network) || b.term - a.term || (a.host < b.host ? -1 : 1),
+  );
   return {
     mode: parts.ipam().mode ?? null,
     routes: routes.map((route) => routeView(parts, route, elections)),

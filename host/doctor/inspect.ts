@@ -144,7 +144,10 @@ async function bridgedFramesAreFiltered(): Promise<boolean> {
 
 /** Undefined: the host has no address of the mesh that containers could use as their gateway. */
 async function forwardsForContainers(range: Cidr): Promise<boolean | undefined> {
-  const addresses = await ipv4Addresses(overlayBridge).catch(() => []);
+  // The single address that each host has for `weave route` does not make it a gateway (gateway-routes.ts).
+  const addresses = (await ipv4Addresses(overlayBridge).catch(() => [])).filter(
+    ({ prefixLength }) => prefixLength < 32,
+  );
   if (!addresses.some(({ address }) => cidrContains(range, address))) return undefined;
   return (await readSysctl("net/ipv4/ip_forward")) === "1";
 }

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { formatIpv4, parseIpv4 } from "../../base/address.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
@@ -80,6 +81,7 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
       .stdout;
 
   return {
+    site,
     runScript,
     seenAs,
     birdc: (host: string, ...words: string[]) => run("birdc", ["-s", socketOf(host), ...words]),
@@ -145,7 +147,9 @@ describe("a bridged mesh behind two hosts", () => {
     const withdrawnMs = Math.round(performance.now() - died);
     await upstream.reaches(container);
     const answeredMs = Math.round(performance.now() - died);
-    console.log(`after the host died, bird withdrew it in ${withdrawnMs} ms, and the container answered in ${answeredMs} ms`);
+    console.log(
+      `after the host died, bird withdrew it in ${withdrawnMs} ms, and the container answered in ${answeredMs} ms`,
+    );
   });
 });
 
@@ -167,6 +171,14 @@ describe("each host of a routed mesh with its own blocks", () => {
     for (const host of ["h1", "h2"]) await upstream.runScript(host);
     await upstream.routesVia(moved, "h2");
     await upstream.reaches(moved);
+  });
+
+  test("lets containers out to an announced network with their own address, but not to control ports", async () => {
+    await lab.client("h1").call("PUT /v1/routes", { network: `${machine}/32`, twoWay: true });
+    await lab.ok("h1c1", "ip", "route", "add", machine, "via", linkLocalAddress);
+    await upstream.site.becomes("h1c1", machine, lab.address("h1c1"));
+    expect(await upstream.site.seenAs("h1c1", `${machine}:6783`)).toBeUndefined();
+    await lab.client("h1").call("DELETE /v1/routes", { network: `${machine}/32` });
   });
 
   test("refuses a masqueraded route, and closes the mesh when the route is removed", async () => {

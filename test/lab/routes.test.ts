@@ -109,8 +109,11 @@ test("opens nothing else: no other network, no host, no control port, and no con
   expect(seen.filter(([, , address]) => address !== undefined)).toEqual([]);
 
   // `weave expose` still opens the host.
-  await lab.client("h1").call("POST /v1/expose", {});
+  const { addresses } = await lab.client("h1").call("POST /v1/expose", {});
   await site.becomes("h1c1", addressOf(lab, "h1"), lab.address("h1c1"));
+  // As a pod whose gateway is its host.
+  await lab.ok("h1c2", "ip", "route", "replace", "default", "via", addresses[0]?.split("/")[0] ?? "");
+  await site.becomes("h1c2", machine, second);
   await lab.client("h1").call("POST /v1/hide", {});
   expect(await site.seenAs("h1c1", addressOf(lab, "h1"))).toBeUndefined();
   await Promise.all(servers.map((server) => server.stop()));
