@@ -5,6 +5,9 @@ import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.t
 export type RegisteredName = Json<typeof RegisteredName>;
 export const RegisteredName = v.object({
   name: about(v.string(), "`db.weave.local`."),
+  network: v.optional(
+    about(v.string(), "The separate network whose containers find the name. Absent: the default network."),
+  ),
   addresses: v.array(v.string()),
   services: about(v.record(v.string(), integer), "Ports by service: `_http._tcp`."),
   owner: about(

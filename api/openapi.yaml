@@ -1982,6 +1982,9 @@ components:
             type: object
             properties:
               name: {type: string, description: "`db.weave.local`."}
+              network:
+                type: string
+                description: "The separate network whose containers find the name. Absent: the default network."
               addresses: {type: array, items: {type: string}}
               services:
                 type: object
@@ -2364,6 +2367,9 @@ components:
       type: object
       properties:
         name: {type: string, description: "`db.weave.local`."}
+        network:
+          type: string
+          description: "The separate network whose containers find the name. Absent: the default network."
         addresses: {type: array, items: {type: string}}
         services:
           type: object

@@ -6,10 +6,11 @@
 import type { CniRequest } from "../api/containers.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { lookInside, sameAddress } from "../host/inside.ts";
+import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";
-import { networkOf, previousResultOf } from "./network.ts";
+import { meshNetworkOf, networkOf, previousResultOf } from "./network.ts";
 import type { CniResult } from "./result.ts";
 
 /** @throws CNI_CHECK_FAILED, CNI_CONFIG_INVALID, HOST_NAMESPACE_INVALID */
@@ -38,6 +39,8 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
     (one) => one.containerId === containerId && one.interface === name,
   );
   if (attachment === undefined) throw fail(`${name} does not hang on the bridge of this host`);
+  const network = meshNetworkOf(invocation) ?? defaultNetworkName;
+  if (attachment.network !== numberOf(network)) throw fail(`${name} is not on the network ${network}`);
   if (mac !== undefined) await overlay.takeMac({ container: containerId, interface: name }, inside.mac);
   const held = overlay.held().find(({ owner }) => owner.container === containerId && owner.interface === name);
   const lost = attachment.addresses.find(({ address }) => !held?.addresses.some((one) => one.address === address));

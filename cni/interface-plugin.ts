@@ -7,7 +7,7 @@ import type { Joining } from "../containers/attach.ts";
 import type { DualAddress } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { type Attachment, recordTag } from "../host/attachment.ts";
-import { overlayBridge } from "../host/bridge.ts";
+import { bridgeOf } from "../host/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
 import { checkInterface } from "./check.ts";
 import { collectInterfaces } from "./collect.ts";
@@ -16,7 +16,15 @@ import type { CniOverlay } from "./delegations.ts";
 import { cniError, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";
-import { delegateOf, exactRequests, type Network, networkOf, previousResultOf, refuseUnsupported } from "./network.ts";
+import {
+  type Network as Configured,
+  delegateOf,
+  exactRequests,
+  meshNetworkOf,
+  networkOf,
+  previousResultOf,
+  refuseUnsupported,
+} from "./network.ts";
 import { addedTo, type CniResult, type CniRoute, renderResult } from "./result.ts";
 
 export async function answerInterface(
@@ -47,6 +55,11 @@ function ownerOf({ containerId, interface: name }: Invocation): AddressOwner {
   return { container: containerId, interface: name };
 }
 
+interface Network extends Configured {
+  /** Of the mesh's network; undefined: the default one. */
+  readonly name: string | undefined;
+}
+
 /** Where a container's addresses come from. */
 interface Source {
   readonly addressRequests: readonly AddressRequest[];
@@ -68,9 +81,14 @@ async function add(
   const program = delegateOf(invocation);
   const failure = carriedFailure(call);
   if (failure !== undefined) return { kind: "failed", failure };
-  const network = networkOf(invocation);
+  const configured = networkOf(invocation);
   refuseUnsupported(invocation);
   const netns = await namespaceOf(call);
+  // The `ipam.subnet` of another plugin is this host's share, not the network's.
+  const wantedSubnet = program === undefined ? configured.subnet : undefined;
+  const name = meshNetworkOf(invocation);
+  const subnet = name === undefined ? configured.subnet : await overlay.ensureNetwork(name, wantedSubnet, signal);
+  const network = { ...configured, name, subnet };
   const done = async (source: Source): Promise<CniAnswer> => {
     const ours = await attach(invocation, { network, netns, source }, overlay, signal);
     return { kind: "done", result: renderResult(addedTo(previousResultOf(invocation), ours), invocation.version) };
@@ -162,7 +180,16 @@ function joiningOf(
     hairpin: network.hairpinMode,
     routes: routes.map(({ dst, gw, mtu }) => ({ destination: dst, gateway: gw, mtu })),
   };
-  return { id: containerId, netns, interface: name, addressRequests, ipv6, mtu: network.mtu, extras };
+  return {
+    id: containerId,
+    netns,
+    interface: name,
+    network: network.name,
+    addressRequests,
+    ipv6,
+    mtu: network.mtu,
+    extras,
+  };
 }
 
 /**
@@ -197,12 +224,16 @@ async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay
     const isNeeded = network.isGateway || network.ipMasq || network.routes.some(({ gw }) => gw === undefined);
     if (!isNeeded) return known;
     return textsOf(
-      await overlay.gateway({ kind: "subnet", subnet: gatewaySubnet(source, network, overlay) }, network.ipMasq),
+      await overlay.gateway(
+        { kind: "subnet", subnet: gatewaySubnet(source, network, overlay) },
+        network.ipMasq,
+        network.name,
+      ),
     );
   }
   const address = parseAddressWithPrefix(source.gateways.find((text) => !text.includes(":")) ?? "");
   if (!isOwn && (network.isGateway || network.ipMasq) && address !== undefined)
-    await overlay.gateway({ kind: "exact", address }, network.ipMasq);
+    await overlay.gateway({ kind: "exact", address }, network.ipMasq, network.name);
   return known;
 }
 
@@ -248,7 +279,7 @@ function describe(
   const ip = (address: string, gateway: string | undefined) => ({ address, ...(gateway && { gateway }), interface: 2 });
   return {
     interfaces: [
-      { name: overlayBridge, mac: overlay.mac, mtu: overlay.mtu },
+      { name: bridgeOf(attachment.network), mac: overlay.mac, mtu: overlay.mtu },
       { name: hostInterface, mac: hostMac, mtu },
       { name: invocation.interface, mac, mtu, sandbox: invocation.netns },
     ],

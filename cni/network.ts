@@ -8,6 +8,7 @@ import { type Cidr, isAddress, parseAddressWithPrefix, parseCidr, parseIpv4 } fr
 import { type Fields, fieldsAt, flagAt, isFields, listAt, numberAt, textAt, wrong } from "../base/fields.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
 import { overlayBridge } from "../host/bridge.ts";
+import { isNetworkName } from "../networks/network.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import type { CniAddress, CniInterface, CniResult, CniRoute } from "./result.ts";
@@ -52,6 +53,13 @@ export function delegateOf({ config }: Invocation): string | undefined {
   // The interface plugin would run itself without end.
   if (type !== interfacePlugin && /^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(type)) return type;
   throw wrong("ipam.type", type, "an IPAM plugin's name");
+}
+
+/** The name of the mesh's network; undefined: the default one. For interfaces only, as `refuseUnsupported`. @throws CNI_CONFIG_INVALID */
+export function meshNetworkOf({ config }: Invocation): string | undefined {
+  const name = textAt(config, "network");
+  if (name === undefined || isNetworkName(name)) return name;
+  throw wrong("network", name, "a name of letters, digits and _.-");
 }
 
 /** @throws CNI_CONFIG_INVALID, CNI_FIELD_UNSUPPORTED, CNI_ENVIRONMENT_INVALID */

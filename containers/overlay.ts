@@ -8,6 +8,7 @@ import { type Attachment, listAttached } from "../host/attachment.ts";
 import { carriesIpv6 } from "../host/sysctl.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 import { granted, type RequestIpam } from "./address-requests.ts";
 import type { Containers, Joining } from "./attach.ts";
 import type { Exposure } from "./exposure.ts";
@@ -28,9 +29,17 @@ export interface Overlay {
   subnet(): Cidr;
   /** Of all addresses of the mesh. */
   range(): Cidr;
+  /**
+   * Creates a separate network unless it exists, and returns its subnet. For the default network, which is also `undefined`, `subnet`
+   * is the part of the range to use.
+   * @throws NETWORK_INVALID, NETWORK_REFUSED
+   */
+  ensureNetwork(name: string | undefined, subnet: Cidr | undefined, signal: AbortSignal): Promise<Cidr>;
   /** Containers on different hosts share no segment. */
   isRouted(): boolean;
   join(joining: Joining, signal: AbortSignal): Promise<Attachment>;
+  /** Returns when the DNS server knows which networks each container is on. `join` includes it. */
+  recordsChanged(): Promise<void>;
   /** The runtime gave the interface another MAC. One that another container of this host has is refused. */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
   /** One interface and its addresses; that nothing is there is no error. */
@@ -64,6 +73,7 @@ export interface OverlayParts {
   /** These two before a ring tells. */
   readonly subnet: Cidr;
   readonly range: Cidr;
+  recordsChanged(): Promise<void>;
   assurePassage(): Promise<void>;
 }
 
@@ -75,8 +85,17 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     networks: parts.networks,
     subnet: () => parts.ipam().defaultSubnet ?? parts.subnet,
     range: () => parts.ipam().range ?? parts.range,
+    async ensureNetwork(name = defaultNetworkName, subnet, signal) {
+      if (name === defaultNetworkName) return subnet ?? parts.networks.get(name).subnet;
+      return (await parts.networks.create(name, subnet, signal)).subnet;
+    },
     isRouted: () => parts.ipam().mode === "routed",
-    join: (joining, signal) => containers.join(joining, signal),
+    async join(joining, signal) {
+      const attachment = await containers.join(joining, signal);
+      await parts.recordsChanged();
+      return attachment;
+    },
+    recordsChanged: () => parts.recordsChanged(),
     takeMac: (owner, mac) => containers.takeMac(owner, mac),
     leave: (owner) => containers.leave(owner),
     unplug: (owner) => containers.unplug(owner),

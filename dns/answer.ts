@@ -7,7 +7,7 @@ import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
 import { parseIpv4 } from "../base/address.ts";
 import { formatIpv6Groups } from "../base/ipv6.ts";
 import { type Random, shuffled } from "../base/random.ts";
-import { type Directory, type Holding, recordsMax } from "./directory.ts";
+import { type Holding, type Names, recordsMax } from "./directory.ts";
 
 export interface Zone {
   /** In lower case, without a dot at the end. */
@@ -29,7 +29,7 @@ export interface OwnAnswer {
 /** Undefined: ask others. Several records come in any order, so that those who take the first share them. */
 export function answerTo(
   { name: asked, type }: Question,
-  directory: Directory,
+  directory: Names,
   zone: Zone,
   random: Random,
 ): OwnAnswer | undefined {
@@ -67,7 +67,7 @@ export function authorityOf({ domain, ttl }: Zone): Answer {
 }
 
 /** `_http._tcp.web.weave.local`: the port, and the addresses of `web.weave.local` with it. */
-function serviceAnswer(asked: string, whole: string, directory: Directory, zone: Zone, random: Random): OwnAnswer {
+function serviceAnswer(asked: string, whole: string, directory: Names, zone: Zone, random: Random): OwnAnswer {
   const [first = "", second = "", ...rest] = whole.split(".");
   const [service, target] = [`${first}.${second}`, rest.join(".")];
   const holdings = directory.named(target)?.filter(({ services }) => services[service] !== undefined) ?? [];

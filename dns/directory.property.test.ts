@@ -9,6 +9,7 @@ const questions = [...names, "x.a.w", "x.b.a.w", "x.y.w", "x.d.w", "x.x.d.w", "w
 const aRegistration = fc.record({
   owner: fc.constantFrom("one", "two"),
   name: fc.constantFrom(...names),
+  network: fc.constantFrom(0, 0, 1, 11),
   addresses: fc.uniqueArray(fc.constantFrom("10.0.0.1", "10.0.0.2", "fd00::1"), { minLength: 1 }),
   services: fc.constant({}),
 });
@@ -20,8 +21,10 @@ const aPage = fc.record({
 type Page = typeof aPage extends fc.Arbitrary<infer T> ? T : never;
 
 /** RFC 4592 by the letter: the wildcard right below the closest name that is there. */
-function search(pages: readonly Page[], name: string): string | undefined {
-  const all = pages.flatMap(({ registrations, isAway }) => registrations.map((one) => ({ ...one, isAway })));
+function search(pages: readonly Page[], name: string, network: number): string | undefined {
+  const all = pages.flatMap(({ registrations, isAway }) =>
+    registrations.filter((one) => one.network === network).map((one) => ({ ...one, isAway })),
+  );
   const isThere = (node: string) => all.some((one) => one.name === node || one.name.endsWith(`.${node}`));
   const shown = (found: typeof all) => {
     const here = found.filter(({ isAway }) => !isAway);
@@ -37,7 +40,7 @@ function search(pages: readonly Page[], name: string): string | undefined {
   return found.length === 0 ? undefined : shown(found);
 }
 
-test("whatever pages come and go, each question finds what a search finds", () => {
+test("whatever pages come and go, each question finds what a search of its network finds", () => {
   fc.assert(
     fc.property(fc.array(aPage, { maxLength: 12 }), (changes) => {
       const directory = new Directory(() => true);
@@ -46,36 +49,43 @@ test("whatever pages come and go, each question finds what a search finds", () =
         directory.set(change.page, change.registrations, change.isAway);
         pages.set(change.page, change);
       }
-      for (const name of questions) {
-        const found = directory.named(name)?.flatMap(({ addresses }) => addresses);
-        expect(found?.toSorted().join(), name).toBe(search([...pages.values()], name));
-      }
+      for (const name of questions)
+        for (const network of [0, 1]) {
+          const found = directory
+            .seenFrom([network])
+            .named(name)
+            ?.flatMap(({ addresses }) => addresses);
+          expect(found?.toSorted().join(), name).toBe(search([...pages.values()], name, network));
+        }
       for (const page of pages.keys()) directory.set(page, [], false);
-      expect(questions.map((name) => directory.named(name) ?? directory.at(name)[0])).toEqual(
-        questions.map(() => undefined),
-      );
+      expect(
+        questions.map((name) => directory.seenFrom([0]).named(name) ?? directory.seenFrom([0]).at(name)[0]),
+      ).toEqual(questions.map(() => undefined));
     }),
   );
 });
 
 test("an address has the names of those who are reached, and no wildcards", () => {
   const directory = new Directory(() => true);
-  const one = (name: string): Registration => ({ owner: "o", name, addresses: ["10.0.0.1"], services: {} });
+  const one = (name: string): Registration => ({ owner: "o", name, network: 0, addresses: ["10.0.0.1"], services: {} });
   directory.set("p", [one("a.w"), one("*.a.w")], true);
-  expect(directory.at("10.0.0.1")).toEqual(["a.w"]);
+  expect(directory.seenFrom([0]).at("10.0.0.1")).toEqual(["a.w"]);
   directory.set("q", [one("b.w")], false);
-  expect(directory.at("10.0.0.1")).toEqual(["b.w"]);
+  expect(directory.seenFrom([0]).at("10.0.0.1")).toEqual(["b.w"]);
 });
 
 test("one name 60,000 times costs a search no more than an answer has room for", () => {
   const directory = new Directory(() => true);
   const registrations = Array.from({ length: 60_000 }, (_, at): Registration => {
-    return { owner: `c${at}`, name: "a.w", addresses: ["10.0.0.1"], services: {} };
+    return { owner: `c${at}`, name: "a.w", network: 0, addresses: ["10.0.0.1"], services: {} };
   });
   directory.set("p", registrations, false);
-  expect([directory.named("a.w")?.length, directory.at("10.0.0.1")]).toEqual([recordsMax, ["a.w"]]);
+  expect([directory.seenFrom([0]).named("a.w")?.length, directory.seenFrom([0]).at("10.0.0.1")]).toEqual([
+    recordsMax,
+    ["a.w"],
+  ]);
   directory.set("p", [], false);
-  expect(directory.named("a.w")).toBeUndefined();
+  expect(directory.seenFrom([0]).named("a.w")).toBeUndefined();
 });
 
 test("names are as DNS has them, and what a page has beside them is left out", () => {
@@ -90,6 +100,6 @@ test("names are as DNS has them, and what a page has beside them is left out", (
     null,
     1,
   ];
-  expect(readPage(Buffer.from(JSON.stringify([good, ...bad])))).toEqual([good]);
+  expect(readPage(Buffer.from(JSON.stringify([good, ...bad])))).toEqual([{ ...good, network: 0 }]);
   expect([undefined, Buffer.from("{"), Buffer.from("{}")].map(readPage)).toEqual([[], [], []]);
 });

@@ -9,6 +9,17 @@ export interface Holding extends Registration {
   readonly isAway: boolean;
 }
 
+/** The part of the directory that one client sees. */
+export interface Names {
+  /**
+   * The holdings of this name. A wildcard counts for names below its place that do not exist themselves (RFC 4592). Undefined: the name
+   * does not exist.
+   */
+  named(name: string): readonly Holding[] | undefined;
+  /** Names of an address, as `Registration` has both. */
+  at(address: string): readonly string[];
+}
+
 /** Of a name or an address: an answer of 64 KiB has no room for more records. */
 export const recordsMax = 2_048;
 
@@ -74,14 +85,25 @@ export class Directory {
     for (const holding of holdings) this.#add(holding);
   }
 
-  /**
-   * The holdings of this name. A wildcard counts for names below its place that do not exist themselves (RFC 4592). Undefined: the name
-   * does not exist.
-   */
-  named(name: string): readonly Holding[] | undefined {
-    if (this.#byName.has(name)) return this.#byName.find(name);
-    if (this.#below.has(name)) return [];
-    for (const parent of parentsOf(name)) {
+  /** For a client on these networks. If several of them have a name, the first one counts, as with Docker's own networks. */
+  seenFrom(networks: readonly number[]): Names {
+    return {
+      named: (name) => {
+        const found = networks.map((network) => this.#named(keyOf(name, network)));
+        return found.find((holdings) => holdings?.length) ?? found.find((holdings) => holdings !== undefined);
+      },
+      at: (address) => {
+        if (!this.#isOwn(address)) return [];
+        const holdings = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
+        return [...new Set(holdings.map(({ name }) => name))].filter((name) => !name.startsWith("*"));
+      },
+    };
+  }
+
+  #named(key: string): readonly Holding[] | undefined {
+    if (this.#byName.has(key)) return this.#byName.find(key);
+    if (this.#below.has(key)) return [];
+    for (const parent of parentsOf(key)) {
       const wildcard = `*.${parent}`;
       if (this.#byName.has(wildcard)) return this.#byName.find(wildcard);
       if (this.#byName.has(parent) || this.#below.has(parent)) return undefined;
@@ -89,28 +111,28 @@ export class Directory {
     return undefined;
   }
 
-  /** Names of an address, as `Registration` has both. */
-  at(address: string): readonly string[] {
-    if (!this.#isOwn(address)) return [];
-    const names = new Set(this.#byAddress.find(address).map(({ name }) => name));
-    return [...names].filter((name) => !name.startsWith("*"));
-  }
-
   #add(holding: Holding): void {
-    this.#byName.add(holding.name, holding);
-    for (const address of holding.addresses) this.#byAddress.add(address, holding);
-    for (const parent of parentsOf(holding.name)) this.#below.set(parent, (this.#below.get(parent) ?? 0) + 1);
+    const key = keyOf(holding.name, holding.network);
+    this.#byName.add(key, holding);
+    for (const address of holding.addresses) this.#byAddress.add(keyOf(address, holding.network), holding);
+    for (const parent of parentsOf(key)) this.#below.set(parent, (this.#below.get(parent) ?? 0) + 1);
   }
 
   #remove(holding: Holding): void {
-    this.#byName.delete(holding.name, holding);
-    for (const address of holding.addresses) this.#byAddress.delete(address, holding);
-    for (const parent of parentsOf(holding.name)) {
+    const key = keyOf(holding.name, holding.network);
+    this.#byName.delete(key, holding);
+    for (const address of holding.addresses) this.#byAddress.delete(keyOf(address, holding.network), holding);
+    for (const parent of parentsOf(key)) {
       const left = (this.#below.get(parent) ?? 0) - 1;
       if (left > 0) this.#below.set(parent, left);
       else this.#below.delete(parent);
     }
   }
+}
+
+/** The network comes last, so that the parents of a name are in the same network. */
+function keyOf(nameOrAddress: string, network: number): string {
+  return `${nameOrAddress} ${network}`;
 }
 
 /** The nearest first: of `a.b.c` those are `b.c` and `c`. */

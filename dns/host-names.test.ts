@@ -18,6 +18,8 @@ function namesOn(
     values: { get: (name) => told.get(name), all: () => told.entries() },
     share: async (name, value) => told.set(name, value),
     host: () => ({ name: "a", nickname: "a", isAway: false }),
+    separateNetworks: () => [],
+    networkName: () => undefined,
     warn: (what) => expect.fail(what),
   });
 }
@@ -26,12 +28,14 @@ const attached = (containerId: string, last: number) =>
   ({
     containerId,
     interface: "ethwe",
+    network: 0,
     addresses: [{ address: 0x0a200000 + last, prefix: 12 }],
     ipv6: [],
   }) as unknown as Attachment;
 const named = (owner: string, name: string, last: number) => ({
   owner,
   name: `${name}.weave.local`,
+  network: 0,
   addresses: [`10.32.0.${last}`],
   services: {},
 });

@@ -4,24 +4,25 @@
  * and no other. An address of the mesh counts only if the host owns it. The record of that may arrive after the name, so a change of
  * owners is a reason to look again.
  */
-import { apiError } from "../api/error.ts";
-import type { NamesView } from "../api/names.ts";
+import type { NamesView, RegisteredName } from "../api/names.ts";
 import { type Cidr, formatCidr } from "../base/address.ts";
 import { ignoring } from "../base/error.ts";
-import { formatIpv6Prefix } from "../base/ipv6.ts";
+import { formatIpv6Prefix, ipv6Of } from "../base/ipv6.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { isShareable, type SharedValuesView } from "../gossip/shared-values.ts";
 import { type Attachment, listAttached } from "../host/attachment.ts";
 import type { Container } from "../host/container.ts";
+import type { Segment } from "../host/dns-address.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { resolvConf } from "../host/resolv-conf.ts";
+import { sharedTurns } from "../host/turns.ts";
+import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
 import {
   addressesMax,
-  addressOf,
   countedNames,
-  isService,
   nameFor,
   nameOf,
   type Registration,
@@ -30,6 +31,7 @@ import {
 } from "./registration.ts";
 import { RegistrationPages } from "./registration-pages.ts";
 import { NameService } from "./service.ts";
+import { checkedName, invalid } from "./user-input.ts";
 
 export interface NamesOptions {
   /** In lower case, without a dot at the end. */
@@ -53,6 +55,10 @@ export interface NamesPorts {
   };
   /** Undefined: the mesh has forgotten it. */
   host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  /** The separate networks that have a bridge on this host. */
+  separateNetworks(): readonly Segment[];
+  /** Undefined: the mesh has no network of this number. */
+  networkName(network: number): string | undefined;
   warn(what: string, facts: Readonly<Record<string, string>>): void;
 }
 
@@ -109,14 +115,32 @@ export class HostNames {
     this.update(Array.from(this.#ports.values.all(), ([name]) => name));
     await this.recall().catch(ignoring("ROUTER_FENCED"));
     await this.keep(async () => attached);
+    await this.readClients();
     this.#review();
   }
 
   async #look({ interfaces }: KernelChanges): Promise<void> {
-    if (interfaces) await this.keep(() => listAttached());
+    if (interfaces) await Promise.all([this.keep(() => listAttached()), this.readClients()]);
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));
+  }
+
+  /** Tells the name server which networks each container is on. Without separate networks it does not ask the kernel. */
+  readonly readClients = sharedTurns(async () => {
+    const { ipv6Prefix } = this.#ports.ipam();
+    const subnets = this.#ports
+      .separateNetworks()
+      .flatMap(({ number, subnet }) => [
+        { network: number, range: formatCidr(subnet) },
+        ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
+      ]);
+    this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await listAttached(), subnets));
+  });
+
+  /** The network that an address is on. Addresses outside the mesh count as the default network's. */
+  networkAt(address: string): number {
+    return networksOf(this.#service.clients, address)[0] as number;
   }
 
   /**
@@ -131,7 +155,7 @@ export class HostNames {
       if (isSame(value, this.#shared.get(name))) continue;
       for (const one of readPage(value)) {
         const isHere = one.owner.startsWith(hostsOwn) || this.#here.has(one.owner);
-        if (isHere && this.#own.get(one.owner, one.name) === undefined) this.#own.set(one);
+        if (isHere && this.#own.get(one) === undefined) this.#own.set(one);
       }
       this.#own.recall(Number(name.slice(this.#prefix.length)));
     }
@@ -150,7 +174,9 @@ export class HostNames {
     const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
     const addresses = addressesOn(attachment);
     this.#saw(container.id, addresses);
-    for (const name of new Set(names)) await this.add({ owner: container.id, name, addresses, services: {} });
+    await this.readClients();
+    const { network } = attachment;
+    for (const name of new Set(names)) await this.add({ owner: container.id, name, network, addresses, services: {} });
     const [name] = names;
     if (wanted !== undefined || name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`))
       return [];
@@ -162,16 +188,16 @@ export class HostNames {
   /** Names that a runtime gave an interface, whether DNS can have them or not. `former`: one that it took away. */
   async publish(attachment: Attachment, names: readonly string[], former: string | undefined): Promise<void> {
     const { domain } = this.#options;
-    const [owner, addresses] = [attachment.containerId, addressesOn(attachment)];
+    const [{ containerId: owner, network }, addresses] = [attachment, addressesOn(attachment)];
     this.#saw(owner, addresses);
     if (former !== undefined) await this.remove((one) => one.owner === owner && one.name === nameFor(former, domain));
-    for (const name of names) await this.add({ owner, name: nameFor(name, domain), addresses, services: {} });
+    for (const name of names) await this.add({ owner, name: nameFor(name, domain), network, addresses, services: {} });
   }
 
   /** A name more, or addresses and services more for one that its owner has. @throws NAME_INVALID */
   async add(registration: Registration): Promise<Registration> {
     this.#fresh.add(registration.owner);
-    const before = this.#own.get(registration.owner, registration.name);
+    const before = this.#own.get(registration);
     const merged = {
       ...registration,
       addresses: [...new Set([...(before?.addresses ?? []), ...registration.addresses])],
@@ -283,18 +309,7 @@ export class HostNames {
 
   /** `db`, or `db.weave.local`, as everybody then finds it. @throws NAME_INVALID */
   whole(text: string): string {
-    const { domain } = this.#options;
-    const name = nameOf(text);
-    if (text === "*" || name === `*.${domain}`)
-      throw invalid(
-        text,
-        "it would answer for every name, also outside the mesh. Use a name below one of yours: *.apps",
-      );
-    if (name === undefined)
-      throw invalid(text, "a name has at most 16 labels, each of at most 63 letters, digits and hyphens");
-    if (name.endsWith(`.${domain}`)) return name;
-    if (!name.replace(/^\*\./, "").includes(".")) return `${name}.${domain}`;
-    throw invalid(text, `the mesh's domain is ${domain}. Use ${name}.${domain}`);
+    return checkedName(text, this.#options.domain);
   }
 
   /** Undefined: this host has no DNS server. */
@@ -302,12 +317,17 @@ export class HostNames {
     return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
   }
 
+  viewOf({ network, ...registration }: Registration): RegisteredName {
+    if (network === defaultNetwork) return registration;
+    return { ...registration, network: this.#ports.networkName(network) ?? String(network) };
+  }
+
   status(): NamesView {
     const { addresses, failures, counts, upstream } = this.#service.state;
     const names = [...this.#service.pages].flatMap(([page, { registrations, isAway }]) => {
       const host = this.#ports.host(page.split("/")[0] as PeerKey);
       return registrations.map((registration) => ({
-        ...registration,
+        ...this.viewOf(registration),
         host: { name: host?.name ?? "", nickname: host?.nickname ?? "" },
         away: isAway,
       }));
@@ -369,27 +389,6 @@ export class HostNames {
   }
 }
 
-/** @throws NAME_INVALID */
-export function checkedService(name: string, port: number): readonly [string, number] {
-  if (isService(name) && Number.isInteger(port) && port > 0 && port <= 65_535) return [name, port];
-  throw invalid(name, "use a service such as _http._tcp, with a port");
-}
-
-/** @throws NAME_INVALID */
-export function checkedAddress(text: string): string {
-  const address = addressOf(text.split("/")[0] ?? "");
-  if (address !== undefined) return address;
-  throw apiError("NAME_INVALID", `${JSON.stringify(text)} is not a valid address`, { name: text });
-}
-
-function invalid(name: string, reason: string): Error {
-  return apiError("NAME_INVALID", name === "" ? reason : `${name} is not a valid name: ${reason}`, { name });
-}
-
 function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0);
-}
-
-function addressesOn({ addresses, ipv6 }: Attachment): readonly string[] {
-  return [...addresses.map(formatCidr), ...ipv6].map(checkedAddress);
 }

@@ -7,6 +7,7 @@ import { RegistrationPages } from "./registration-pages.ts";
 const registration = (owner: number, name = "n.w"): Registration => ({
   owner: `c${owner}`,
   name,
+  network: owner % 3,
   addresses: [`10.32.${owner >> 8}.${owner & 255}`],
   services: { "_http._tcp": 80 },
 });

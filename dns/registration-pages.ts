@@ -3,19 +3,22 @@
  * again, not all.
  */
 import { hashOf } from "../base/bytes.ts";
-import type { Registration } from "./registration.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
+import { type Registration, writePage } from "./registration.ts";
+
+type Identity = Pick<Registration, "owner" | "name" | "network">;
 
 /** What a page is meant to hold: six kilobytes or so. */
 const pageSize = 64;
 
 export class RegistrationPages {
-  /** Always a power of two; each by owner and name. */
+  /** Always a power of two; each by owner, name and network. */
   #pages: Map<string, Registration>[] = [new Map()];
   readonly #changed = new Set<number>();
   #size = 0;
 
-  get(owner: string, name: string): Registration | undefined {
-    const key = keyOf({ owner, name });
+  get(registration: Identity): Registration | undefined {
+    const key = keyOf(registration);
     return this.#pages[this.#pageOf(key)]?.get(key);
   }
 
@@ -29,7 +32,7 @@ export class RegistrationPages {
     if (this.#size > pageSize * this.#pages.length) this.#divide(2 * this.#pages.length);
   }
 
-  delete(registration: Pick<Registration, "owner" | "name">): void {
+  delete(registration: Identity): void {
     const key = keyOf(registration);
     const page = this.#pageOf(key);
     if (this.#pages[page]?.delete(key) !== true) return;
@@ -48,7 +51,7 @@ export class RegistrationPages {
   takeChanged(): ReadonlyMap<number, Uint8Array | undefined> {
     const changed = [...this.#changed].map((number): [number, Uint8Array | undefined] => {
       const page = [...(this.#pages[number]?.values() ?? [])];
-      return [number, page.length === 0 ? undefined : Buffer.from(JSON.stringify(page))];
+      return [number, page.length === 0 ? undefined : writePage(page)];
     });
     this.#changed.clear();
     return new Map(changed);
@@ -75,6 +78,7 @@ export class RegistrationPages {
   }
 }
 
-function keyOf({ owner, name }: Pick<Registration, "owner" | "name">): string {
-  return `${owner} ${name}`;
+function keyOf({ owner, name, network }: Identity): string {
+  // Registrations of the default network stay on the pages on which release 0.2.0 stored them.
+  return network === defaultNetwork ? `${owner} ${name}` : `${owner} ${name} ${network}`;
 }

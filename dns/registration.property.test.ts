@@ -2,14 +2,23 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Directory } from "./directory.ts";
-import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax } from "./registration.ts";
+import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax, writePage } from "./registration.ts";
 
-const good: Registration = { owner: "c", name: "a.w", addresses: ["10.0.0.1"], services: { "_http._tcp": 80 } };
+const good: Registration = {
+  owner: "c",
+  name: "a.w",
+  network: 0,
+  addresses: ["10.0.0.1"],
+  services: { "_http._tcp": 80 },
+};
 const bytesOf = (value: unknown) => Buffer.from(JSON.stringify(value) ?? "");
 
 /** A registration with other fields, and with values of all sorts in its own. */
 const aHostileOne = fc
-  .tuple(fc.dictionary(fc.constantFrom(...Object.keys(good), "more", "__proto__"), fc.jsonValue()), fc.boolean())
+  .tuple(
+    fc.dictionary(fc.constantFrom(...Object.keys(good), "registration", "more", "__proto__"), fc.jsonValue()),
+    fc.boolean(),
+  )
   .map(([fields, isNearlyGood]) => (isNearlyGood ? { ...good, ...fields } : fields));
 
 test("whatever a page has, reading it gives registrations with known fields, and never throws", () => {
@@ -21,8 +30,8 @@ test("whatever a page has, reading it gives registrations with known fields, and
   fc.assert(
     fc.property(aPage, (page) => {
       const read = readPage(page);
-      for (const one of read) expect(Object.keys(one)).toEqual(["owner", "name", "addresses", "services"]);
-      expect(readPage(bytesOf(read))).toEqual(read);
+      for (const one of read) expect(Object.keys(one)).toEqual(["owner", "name", "network", "addresses", "services"]);
+      expect(readPage(writePage(read))).toEqual(read);
       // As on its way to the name server's thread.
       new Directory(() => true).set("p", structuredClone(read), false);
     }),
@@ -34,12 +43,21 @@ test("one registration that cannot be read costs itself alone, and surplus is no
   const nested = `{"owner":"c","name":"b.w","addresses":[],"services":{},"more":${"[".repeat(50_000)}${"]".repeat(50_000)}}`;
   const page = Buffer.from(`[${nested},${JSON.stringify({ ...good, owner: "\u001b[2J" })},${JSON.stringify(good)}]`);
   const read = readPage(page);
-  expect(structuredClone(read)).toEqual([{ owner: "c", name: "b.w", addresses: [], services: {} }, good]);
+  expect(structuredClone(read)).toEqual([{ owner: "c", name: "b.w", network: 0, addresses: [], services: {} }, good]);
   const services = Object.fromEntries(Array.from({ length: servicesMax + 1 }, (_, at) => [`_s${at}._tcp`, 1]));
   const addresses = Array.from({ length: addressesMax + 1 }, () => "10.0.0.1");
   const deep = { ...good, name: `${"a.".repeat(20)}w` };
   expect(readPage(bytesOf([{ ...good, services }, { ...good, addresses }, deep, good]))).toEqual([good]);
   expect(readPage(bytesOf(Array.from({ length: 60_000 }, () => good))).length).toBeLessThan(1_000);
+});
+
+test("a name of a separate network has no field that release 0.2.0 reads, and needs a valid number", () => {
+  const separate = { ...good, network: 7 };
+  const page = writePage([separate]);
+  expect(readPage(page)).toEqual([separate]);
+  expect(JSON.parse(Buffer.from(page).toString()).flatMap(Object.keys)).toEqual(["network", "registration"]);
+  const wrong = [0, -1, 1.5, 65_536, "7", null].map((network) => ({ network, registration: good }));
+  expect(readPage(bytesOf(wrong))).toEqual([]);
 });
 
 test("a container has a valid name however it is called, and no two have the same one by that", () => {

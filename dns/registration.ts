@@ -5,13 +5,17 @@
 
 import { parseIpv4 } from "../base/address.ts";
 import { hashOf } from "../base/bytes.ts";
+import { isFields } from "../base/fields.ts";
 import { formatIpv6Groups, ipv6Groups } from "../base/ipv6.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 
 export interface Registration {
   /** A container's id; or `weave:extern` and `weave:expose`, for what is not a container. */
   readonly owner: string;
   /** Whole and in lower case, without a dot at the end: `db.weave.local`, `*.shop.weave.local`. */
   readonly name: string;
+  /** Its number. Only containers on this network find the name. */
+  readonly network: number;
   /** IPv4 and IPv6, as text; at most `addressesMax`. */
   readonly addresses: readonly string[];
   /** Ports by service, `_http._tcp`; at most `servicesMax`. */
@@ -70,12 +74,23 @@ export function isService(text: string): boolean {
   return service.test(text);
 }
 
+/**
+ * A registration of a separate network is nested. Hosts of release 0.2.0 cannot read that and skip it. They would ignore a further
+ * field, and give the name to the default network.
+ */
+export function writePage(registrations: readonly Registration[]): Uint8Array {
+  const entries = registrations.map(({ network, ...registration }) =>
+    network === defaultNetwork ? registration : { network, registration },
+  );
+  return Buffer.from(JSON.stringify(entries));
+}
+
 /** What cannot be read is left out: it may be of a later version. */
 export function readPage(value: Uint8Array | undefined): readonly Registration[] {
   if (value === undefined) return [];
   try {
     const listed: unknown = JSON.parse(Buffer.from(value).toString());
-    return Array.isArray(listed) ? listed.slice(0, registrationsMax).flatMap((one) => readRegistration(one) ?? []) : [];
+    return Array.isArray(listed) ? listed.slice(0, registrationsMax).flatMap((one) => readEntry(one) ?? []) : [];
   } catch {
     return [];
   }
@@ -99,7 +114,14 @@ export function countedNames(
   return counted.length === shared.length && counted.every((one, at) => one === shared[at]) ? shared : counted;
 }
 
-function readRegistration(value: unknown): Registration | undefined {
+function readEntry(entry: unknown): Registration | undefined {
+  if (!isFields(entry) || entry["registration"] === undefined) return readRegistration(entry, defaultNetwork);
+  const { network, registration } = entry;
+  const isSeparate = typeof network === "number" && Number.isInteger(network) && network > 0 && network <= 0xffff;
+  return isSeparate ? readRegistration(registration, network) : undefined;
+}
+
+function readRegistration(value: unknown, network: number): Registration | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const { owner, name, addresses, services } = value as Partial<Record<keyof Registration, unknown>>;
   if (typeof owner !== "string" || !ownerPattern.test(owner)) return undefined;
@@ -109,7 +131,7 @@ function readRegistration(value: unknown): Registration | undefined {
   if (typeof services !== "object" || services === null) return undefined;
   const ports = Object.entries(services);
   if (ports.length > servicesMax || !ports.every(isServiceWithPort)) return undefined;
-  return { owner, name, addresses: [...addresses], services: Object.fromEntries(ports) };
+  return { owner, name, network, addresses: [...addresses], services: Object.fromEntries(ports) };
 }
 
 function isNormalAddress(value: unknown): value is string {

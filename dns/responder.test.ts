@@ -21,6 +21,7 @@ const directory = new Directory((address) => !address.startsWith("192.0.2."));
 const registered = (name: string, addresses: readonly string[], services = {}): Registration => ({
   owner: "o",
   name: `${name}.weave.local`,
+  network: 0,
   addresses,
   services,
 });
@@ -38,13 +39,31 @@ const queryFor = (name: string, type: RecordType, more: Packet = {}) =>
   encode({ type: "query", id: 4_711, flags: 256, questions: [{ name, type }], ...more });
 
 function answerTo(query: Buffer, isStream = false): DecodedPacket {
-  const response = responder.respond(query, isStream);
+  const response = responder.respond(query, isStream, [0]);
   if (response.kind !== "answer") throw new Error(response.kind);
   return decode(Buffer.from(response.bytes));
 }
 
 const rcode = ({ flags = 0 }: Packet) => flags & 15;
 const dataOf = ({ answers = [] }: Packet) => answers.map((answer) => (answer as Answer & { data: unknown }).data);
+
+test("a client gets the names of its networks only, also when the answer was kept for another client", () => {
+  const names = new Directory(() => true);
+  const on = (network: number, name: string) => ({ ...registered(name, [`10.${32 + network}.0.1`]), network });
+  names.set("p", [on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")], false);
+  const server = new Responder(names, { domain: "weave.local", ttl: 7 }, seededRandom(1));
+  const found = (name: string, type: RecordType, networks: readonly number[]) => {
+    const response = server.respond(queryFor(name, type), false, networks);
+    return response.kind === "answer" ? dataOf(decode(Buffer.from(response.bytes))).join() : "";
+  };
+  const clients = [[0], [1], [2], [2, 1], [1, 2], [3]];
+  const addresses = (name: string) => clients.map((networks) => found(`${name}.weave.local`, "A", networks));
+  expect(addresses("db")).toEqual(["10.32.0.1", "10.33.0.1", "10.34.0.1", "10.34.0.1", "10.33.0.1", ""]);
+  for (const name of ["a.apps", "cache"])
+    expect(addresses(name)).toEqual(["", "", "10.34.0.1", "10.34.0.1", "10.34.0.1", ""]);
+  const reverse = clients.map((networks) => found("1.0.32.10.in-addr.arpa", "PTR", networks));
+  expect(reverse).toEqual(["db.weave.local", "", "", "", "", ""]);
+});
 
 describe("a question for", () => {
   test.each([
@@ -76,7 +95,7 @@ describe("a question for", () => {
   });
 
   test("a name without a dot that the mesh does not have goes to other servers, and does not exist if they do not know", () => {
-    const response = responder.respond(queryFor("printer", "A"), false);
+    const response = responder.respond(queryFor("printer", "A"), false, [0]);
     if (response.kind !== "forward") throw new Error(response.kind);
     expect(rcode(decode(Buffer.from(response.otherwise ?? [])))).toBe(3);
   });
@@ -90,7 +109,7 @@ describe("a question for", () => {
     ["1.2.0.192.in-addr.arpa", "PTR"],
     ["myweave.local", "A"],
   ] as const)("%s %s is others' business", (name, type) => {
-    expect(responder.respond(queryFor(name, type), false).kind).toBe("forward");
+    expect(responder.respond(queryFor(name, type), false, [0]).kind).toBe("forward");
   });
 
   test("a service finds port and addresses", () => {
@@ -118,7 +137,7 @@ test("what does not fit is cut and said to be, and comes whole by TCP", () => {
   expect(counts[0]).toBeGreaterThan(10);
   expect(counts[1]).toBeGreaterThan(counts[0] as number);
   expect(counts[2]).toBe(50);
-  const bytes = responder.respond(query, false);
+  const bytes = responder.respond(query, false, [0]);
   expect(bytes.kind === "answer" && bytes.bytes.length).toBeLessThanOrEqual(700);
 });
 
@@ -144,7 +163,7 @@ test("nonsense is refused or ignored, and answers are never answered", () => {
   isAnswer.writeUInt8(0x80, 2);
   const isStatus = Buffer.from(query);
   isStatus.writeUInt8(0x10, 2);
-  expect(responder.respond(isAnswer, false).kind).toBe("ignore");
+  expect(responder.respond(isAnswer, false, [0]).kind).toBe("ignore");
   expect(rcode(answerTo(isStatus))).toBe(4);
   expect(rcode(answerTo(query.subarray(0, 20)))).toBe(1);
   const failed = decode(Buffer.from(failure(query)));
@@ -153,8 +172,8 @@ test("nonsense is refused or ignored, and answers are never answered", () => {
     fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(40), (bytes, at) => {
       const broken = Buffer.from(query);
       broken.set(bytes.subarray(0, Math.max(0, broken.length - at)), Math.min(at, broken.length));
-      responder.respond(broken, false);
-      responder.respond(Buffer.from(bytes), true);
+      responder.respond(broken, false, [0]);
+      responder.respond(Buffer.from(bytes), true, [0]);
     }),
     { numRuns: 2_000 },
   );

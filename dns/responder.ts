@@ -49,10 +49,11 @@ export class Responder {
     this.#random = random;
   }
 
-  respond(query: Buffer, isStream: boolean): Response {
+  /** `networks`: those whose names the client may see. */
+  respond(query: Buffer, isStream: boolean, networks: readonly number[]): Response {
     // An answer to an answer would begin a conversation without end.
     if (query.length < headerLength || ((query[2] as number) & 0x80) !== 0) return { kind: "ignore" };
-    const key = isStream ? undefined : query.toString("latin1", 2);
+    const key = isStream ? undefined : `${networks.join()} ${query.toString("latin1", 2)}`;
     const kept = key === undefined ? undefined : this.#find(key);
     if (kept !== undefined) return { ...kept, bytes: numberedAs(query, kept.bytes) };
     const packet = read(query);
@@ -60,7 +61,7 @@ export class Responder {
     const [question] = packet.questions ?? [];
     if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
     if (question === undefined || packet.questions?.length !== 1) return refusal(query, codes.formatError);
-    const answer = answerTo(question, this.#directory, this.#zone, this.#random);
+    const answer = answerTo(question, this.#directory.seenFrom(networks), this.#zone, this.#random);
     if (answer === undefined) return { kind: "forward" };
     const bytes = this.#encode(packet, question, answer, isStream);
     if (answer.mayBeElsewhere === true) return { kind: "forward", otherwise: bytes };

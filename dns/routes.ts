@@ -7,12 +7,13 @@ import type { Handlers } from "../api/routes.ts";
 import type { Parsed } from "../api/schema.ts";
 import { listAttached } from "../host/attachment.ts";
 import { resolveContainer } from "../host/container.ts";
-import { checkedAddress, checkedService, type HostNames } from "./host-names.ts";
+import type { HostNames } from "./host-names.ts";
 import type { Registration } from "./registration.ts";
+import { checkedAddress, checkedService } from "./user-input.ts";
 
 export type NamesOperations = Pick<
   HostNames,
-  "status" | "servedDomain" | "publish" | "whole" | "add" | "remove" | "started"
+  "status" | "servedDomain" | "publish" | "whole" | "add" | "remove" | "started" | "networkAt" | "viewOf"
 >;
 
 interface Parts {
@@ -39,12 +40,17 @@ async function add({ names, containers }: Parts, request: Parsed<typeof NameRequ
   const { container, name, addresses, services } = request;
   const who = await ownerOf(container, containers);
   const given = addresses.map(checkedAddress);
-  return names.add({
+  const common = {
     owner: who.owner,
     name: names.whole(name ?? who.name ?? ""),
-    addresses: given.length > 0 ? given : await addressesOf(who.id ?? who.owner, containers),
     services: Object.fromEntries(Object.entries(services).map(([one, port]) => checkedService(one, port))),
-  });
+  };
+  const all = given.length > 0 ? given : await addressesOf(who.id ?? who.owner, containers);
+  // Each network finds the addresses that are on it.
+  const added: Registration[] = [];
+  for (const [network, onIt] of Map.groupBy(all, (address) => names.networkAt(address)))
+    added.push(await names.add({ ...common, network, addresses: onIt }));
+  return { ...names.viewOf(added[0] as Registration), addresses: added.flatMap((one) => one.addresses) };
 }
 
 async function remove(

@@ -5,6 +5,7 @@
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
 import { createServer, type Server, type Socket } from "node:net";
 import { ClientQuota } from "./client-quota.ts";
+import { networksOf, noClients } from "./clients.ts";
 import { failure, type Responder } from "./responder.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, type Upstream } from "./upstream.ts";
@@ -48,6 +49,7 @@ const unreadBytesMax = 256 * 1024;
 
 export class DnsServer {
   readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
+  clients = noClients;
   readonly #port: number;
   readonly #responder: Responder;
   readonly #upstream: Upstream;
@@ -140,7 +142,7 @@ export class DnsServer {
   }
 
   async #answer({ query, isStream, client, send }: Asked): Promise<void> {
-    const response = this.#responder.respond(query, isStream);
+    const response = this.#responder.respond(query, isStream, networksOf(this.clients, client));
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {
       this.counts[response.isName ? "answered" : "unknown"]++;

@@ -4,6 +4,7 @@
  */
 import { extname } from "node:path";
 import { Worker } from "node:worker_threads";
+import { type Clients, noClients } from "./clients.ts";
 import type { Registration } from "./registration.ts";
 import type { FromThread, ThreadSettings, ToThread } from "./thread.ts";
 
@@ -29,6 +30,7 @@ export class NameService {
   readonly #settings: ThreadSettings;
   readonly #ports: ServicePorts;
   readonly #pages = new Map<string, Page>();
+  #clients = noClients;
   #thread: Worker | undefined;
   /** Calls of `listen` that the thread has not answered yet, the oldest first. */
   #waiting: (() => void)[] = [];
@@ -42,6 +44,16 @@ export class NameService {
 
   get pages(): ReadonlyMap<string, Page> {
     return this.#pages;
+  }
+
+  get clients(): Clients {
+    return this.#clients;
+  }
+
+  setClients(clients: Clients): void {
+    if (clients === this.#clients) return;
+    this.#clients = clients;
+    this.#say({ kind: "clients", clients });
   }
 
   /** In place of what the page had; undefined: nothing. */
@@ -93,6 +105,7 @@ export class NameService {
       this.end();
       this.#ports.failed(error.message);
     });
+    this.#say({ kind: "clients", clients: this.#clients });
     for (const [page, { registrations, isAway }] of this.#pages)
       this.#say({ kind: "page", page, registrations, isAway });
   }

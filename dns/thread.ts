@@ -7,6 +7,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { networkHas } from "../base/address.ts";
 import type { Random } from "../base/random.ts";
 import type { Zone } from "./answer.ts";
+import type { Clients } from "./clients.ts";
 import { Directory } from "./directory.ts";
 import type { Registration } from "./registration.ts";
 import { Responder } from "./responder.ts";
@@ -27,6 +28,7 @@ export type ToThread =
       readonly registrations: readonly Registration[];
       readonly isAway: boolean;
     }
+  | { readonly kind: "clients"; readonly clients: Clients }
   | { readonly kind: "listen"; readonly addresses: readonly string[]; readonly ranges: readonly string[] };
 
 export interface FromThread extends Listening {
@@ -55,6 +57,10 @@ const server = new DnsServer(port, new Responder(directory, zone, systemOrder())
 parentPort?.on("message", (message: ToThread) => {
   if (message.kind === "page") {
     directory.set(message.page, message.registrations, message.isAway);
+    return;
+  }
+  if (message.kind === "clients") {
+    server.clients = message.clients;
     return;
   }
   ranges = message.ranges;

@@ -1,15 +1,15 @@
 /** What Docker is refused, and what it may repeat; real Docker is in test/lab/docker.test.ts. */
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
-import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { answerDocker } from "./answer.ts";
+import type { DockerOverlay } from "./network-names.ts";
 
 const range = parseCidr("10.32.0.0/12") as Cidr;
 const signal = new AbortController().signal;
 
 /** With the addresses that the test's Docker holds, and nothing else. */
-function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[], isRouted = false): Overlay {
+function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[], isRouted = false): DockerOverlay {
   return {
     range: () => range,
     subnet: () => range,
@@ -26,7 +26,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
         1,
       ),
     attachments: async () => [],
-  } as unknown as Overlay;
+  } as unknown as DockerOverlay;
 }
 
 const networkWith = (pool: string, multicast: string) => ({
@@ -45,13 +45,9 @@ test.each([
   ["IpamDriver.RequestPool", { Pool: "10.0.0.0/8" }, /addresses of 10\.32\.0\.0\/12/],
   ["IpamDriver.RequestPool", { Pool: 7 }, /Pool must be a text, not 7/],
   ["IpamDriver.RequestAddress", { PoolID: "none" }, /PoolID/],
-  ["NetworkDriver.CreateNetwork", { IPv4Data: [{ AddressSpace: "LocalDefault" }] }, /--ipam-driver weave/],
+  ["NetworkDriver.CreateNetwork", { IPv4Data: [{ AddressSpace: "LocalDefault" }] }, /-d weave --ipam-driver null NAME/],
+  ["IpamDriver.RequestPool", {}, /needs --subnet.*--ipam-driver null/],
   ["NetworkDriver.CreateNetwork", networkWith("10.32.0.0/12", "false"), /--opt/],
-  [
-    "NetworkDriver.CreateNetwork",
-    networkWith("10.35.0.0/16", "true"),
-    /multicast is for containers of 10\.32\.0\.0\/12/,
-  ],
   ["NetworkDriver.CreateEndpoint", { Interface: { Address: "10.32.0.9/12" } }, /not asked for/],
   ["NetworkDriver.Join", { EndpointID: "gone" }, /endpoint gone/],
 ])("%s %j is refused", async (call, request, reason) => {

@@ -4,11 +4,11 @@
  */
 import { WeaveError } from "../base/error.ts";
 import { type Fields, isFields } from "../base/fields.ts";
-import type { Overlay } from "../containers/overlay.ts";
 import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
 import { createEndpoint, createNetwork, deleteEndpoint, endpointInfo, joinEndpoint } from "./endpoints.ts";
+import type { DockerOverlay } from "./network-names.ts";
 
-type Answer = (request: Fields, overlay: Overlay, signal: AbortSignal) => object | Promise<object>;
+type Answer = (request: Fields, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
 
 const nothing: Answer = () => ({});
 
@@ -17,6 +17,7 @@ const answers: Readonly<Record<string, Answer>> = {
   // Each Docker keeps its own list of networks; containers of other hosts are reached all the same.
   "NetworkDriver.GetCapabilities": () => ({ Scope: "local", ConnectivityScope: "global" }),
   "NetworkDriver.CreateNetwork": createNetwork,
+  // The mesh keeps the network: Docker on other hosts may use it.
   "NetworkDriver.DeleteNetwork": nothing,
   "NetworkDriver.CreateEndpoint": createEndpoint,
   "NetworkDriver.EndpointOperInfo": endpointInfo,
@@ -43,7 +44,7 @@ const answers: Readonly<Record<string, Answer>> = {
 export async function answerDocker(
   call: string,
   request: unknown,
-  overlay: Overlay,
+  overlay: DockerOverlay,
   signal: AbortSignal,
 ): Promise<object | undefined> {
   const answer = Object.hasOwn(answers, call) ? answers[call] : undefined;

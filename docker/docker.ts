@@ -3,15 +3,15 @@ import type { ContainerView } from "../api/containers.ts";
 import { apiError } from "../api/error.ts";
 import type { WeaveError } from "../base/error.ts";
 import type { Containers } from "../containers/attach.ts";
-import type { Overlay } from "../containers/overlay.ts";
 import { isDockers } from "../containers/owners.ts";
 import { resolveContainer } from "../host/container.ts";
-import { askDocker } from "../host/docker.ts";
+import { askDocker, dockerPid } from "../host/docker.ts";
 import { answerDocker } from "./answer.ts";
+import type { DockerOverlay } from "./network-names.ts";
 
 /** @throws API_NOT_FOUND */
 export async function answerDockersCall(
-  overlay: Overlay,
+  overlay: DockerOverlay,
   { call, ...request }: { readonly call: string; readonly [field: string]: unknown },
   signal: AbortSignal,
 ): Promise<Readonly<Record<string, unknown>>> {
@@ -54,10 +54,9 @@ export function besideDocker(containers: Containers): Containers {
 }
 
 async function named(containers: readonly ContainerView[]): Promise<readonly ContainerView[]> {
-  if (!containers.some(mayBeDockers)) return containers;
-  const answer = await askDocker("/containers/json", { timeoutMs: dockerMsMax });
-  if (answer?.status !== 200) return containers;
-  const listed = JSON.parse(answer.text) as readonly Listed[];
+  if (!containers.some(({ id }) => isDockers({ container: id }) || isRuntimeId(id))) return containers;
+  const listed = await listContainers();
+  if (listed === undefined) return containers;
   const byId = new Map(listed.map((one) => [one.Id, one]));
   const byMac = new Map(
     listed.flatMap((one) => Object.values(one.NetworkSettings.Networks).map(({ MacAddress: mac }) => [mac, one])),
@@ -69,7 +68,18 @@ async function named(containers: readonly ContainerView[]): Promise<readonly Con
   });
 }
 
-/** Attached by Docker, or by its id. */
-export function mayBeDockers({ id }: Pick<ContainerView, "id">): boolean {
-  return isDockers({ container: id }) || /^[0-9a-f]{64}$/.test(id);
+/** Whether one of these containers is Docker's. Also true if Docker runs, and does not answer. */
+export async function includesDockers(ids: readonly string[]): Promise<boolean> {
+  if (ids.some((container) => isDockers({ container }))) return true;
+  if (!ids.some(isRuntimeId) || dockerPid() === undefined) return false;
+  return (await listContainers())?.some(({ Id }) => ids.includes(Id)) ?? true;
 }
+
+/** Those that run. Undefined: Docker does not answer. */
+async function listContainers(): Promise<readonly Listed[] | undefined> {
+  const answer = await askDocker("/containers/json", { timeoutMs: dockerMsMax });
+  return answer?.status === 200 ? (JSON.parse(answer.text) as readonly Listed[]) : undefined;
+}
+
+/** Docker, podman and containerd all have ids of this form: only Docker knows which are its own. */
+const isRuntimeId = (id: string) => /^[0-9a-f]{64}$/.test(id);

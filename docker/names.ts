@@ -1,5 +1,5 @@
 /** The names of containers on weave's networks. Docker does not tell them to its plugins, so the router asks its API. */
-import { type Fields, fieldsAt, isFields } from "../base/fields.ts";
+import { type Fields, fieldsAt, isFields, listAt } from "../base/fields.ts";
 import { isDockers } from "../containers/owners.ts";
 import { type Attachment, hasAttachments, listAttached, recordTag } from "../host/attachment.ts";
 import { askDocker } from "../host/docker.ts";
@@ -8,6 +8,8 @@ export interface NamedEndpoint {
   readonly attachment: Attachment;
   /** The container's name, and its aliases on this network. */
   readonly names: readonly string[];
+  /** Of the container's `--dns`. */
+  readonly servers: readonly unknown[];
 }
 
 /** Docker answers about a container that is starting only when it has started. */
@@ -25,6 +27,7 @@ export async function namedEndpointsOf(id: string): Promise<readonly NamedEndpoi
   return endpointsOf(container, await listAttached()).map(({ attachment, aliases }) => ({
     attachment,
     names: [name, ...(Array.isArray(aliases) ? aliases.filter(isAlias).slice(0, aliasesMax) : [])],
+    servers: listAt(fieldsAt(container, "HostConfig"), "Dns"),
   }));
 }
 

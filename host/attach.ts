@@ -187,8 +187,15 @@ export async function changeMac(attachment: Attachment, mac: string, hostNetns?:
     netns: hostNetns,
     acceptStatus: [0, 1, 2, 255],
   });
-  await run("ip", ["link", "set", "dev", port, "alias", encodeAlias(changed)], { netns: hostNetns });
+  await writeRecord(changed, hostNetns);
   return changed;
+}
+
+/** Replaces the record, and changes nothing else. */
+export async function writeRecord(attachment: Attachment, hostNetns?: string): Promise<void> {
+  await run("ip", ["link", "set", "dev", attachment.hostInterface, "alias", encodeAlias(attachment)], {
+    netns: hostNetns,
+  });
 }
 
 /** Removes every attachment: `weave reset`. */

@@ -32,6 +32,10 @@ export interface Attachment {
   readonly tag?: string | undefined;
   /** The tag of the Kubernetes pod's id; undefined when it is no pod, or a static one. */
   readonly pod?: string | undefined;
+  /** Where the runtime hides the container's id, as Docker does: a tag that all interfaces of the container share. */
+  readonly sandbox?: string | undefined;
+  /** Counts from 0, and differs between the interfaces of a sandbox. */
+  readonly rank?: number | undefined;
   /** What leaves the host from its subnet bears the host's address. */
   readonly masquerade?: boolean | undefined;
   /** Its host forwards its packets by announced routes (gateway-routes.ts). */
@@ -48,7 +52,7 @@ export interface AttachmentsFound {
   readonly halfMade: readonly string[];
 }
 
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r";
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "x" | "y";
 
 /** Of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -134,6 +138,8 @@ function recordText(record: {
   readonly network?: number;
   readonly tag?: string | undefined;
   readonly pod?: string | undefined;
+  readonly sandbox?: string | undefined;
+  readonly rank?: number | undefined;
   readonly masquerade?: boolean | undefined;
   readonly usesRoutes?: boolean | undefined;
 }): string {
@@ -141,7 +147,8 @@ function recordText(record: {
   const s = record.allowed?.length ? record.allowed : undefined;
   const w = record.network === defaultNetwork ? undefined : record.network;
   const r = record.usesRoutes === true ? 1 : undefined;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, q: masquerade === true ? 1 : undefined });
+  const { sandbox: x, rank: y } = record;
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, x, y, q: masquerade === true ? 1 : undefined });
 }
 
 /** The 12 bytes that all IPv6 addresses begin with, when the IPv4 addresses tell the rest: one record holds more so. */
@@ -193,6 +200,7 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       ...(typeof record.n === "string" && { tag: record.n }),
       ...(typeof record.k === "string" && { pod: record.k }),
       ...(record.r === 1 && { usesRoutes: true }),
+      ...(typeof record.x === "string" && typeof record.y === "number" && { sandbox: record.x, rank: record.y }),
       ...(record.q === 1 && { masquerade: true }),
     };
   } catch {

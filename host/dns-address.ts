@@ -2,12 +2,13 @@
  * Lets containers reach their host's DNS server at `linkLocalAddress`, and nothing else of the host (decision 0038).
  *
  * The address is a local route, not an address of the bridge: the reverse-path filter refuses everything from an interface
- * without an address unless a route leads back by it, even in loose mode (bridge.ts). The only such route is in a table
+ * without an address unless a route leads back by it, even in loose mode (bridge.ts). The only such routes are in a table
  * that applies to packets from this address. spoof-rules.ts limits it to port 53, and keeps it off the overlay.
  */
 import { type Cidr, formatCidr } from "../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
 import { ipBatch } from "./link.ts";
+import { bridgeOf } from "./network-devices.ts";
 import type { Task } from "./periodic.ts";
 import { run } from "./run.ts";
 import { oneAtATime } from "./turns.ts";
@@ -17,44 +18,61 @@ const table = "6784";
 const rule = ["pref", "6780", "from", linkLocalAddress, "lookup", table];
 const sweepEveryMs = 20_000;
 
+/** The addresses behind a network's bridge: the mesh's whole range for the default network. */
+export interface Segment {
+  readonly number: number;
+  readonly subnet: Cidr;
+}
+
 export class DnsAddress {
   readonly name = "DNS address";
   readonly tasks: readonly Task[] = [
     { everyMs: sweepEveryMs, run: ({ interfaces, routes }) => (interfaces || routes ? this.restore() : this.follow()) },
   ];
-  readonly #range: () => Cidr | undefined;
+  readonly #segments: () => readonly Segment[];
   readonly #inTurn = oneAtATime();
-  /** The range that has a route; empty: none. */
-  #routed = "";
+  /** Lines of `ip -batch` that are in force. */
+  #routes: ReadonlySet<string> = new Set();
 
-  /** `range`: the mesh's; undefined: this host runs no DNS server. */
-  constructor(range: () => Cidr | undefined) {
-    this.#range = range;
+  /** `segments`: empty if this host runs no DNS server. */
+  constructor(segments: () => readonly Segment[]) {
+    this.#segments = segments;
   }
 
   begin(): Promise<void> {
     return this.restore();
   }
 
-  /** A host that joins learns the range from the mesh. Starts no program unless the range changed. */
-  async follow(): Promise<void> {
-    const range = this.#range();
-    if (range !== undefined && formatCidr(range) !== this.#routed) await this.restore();
+  /**
+   * Call it after a bridge came or went, and when a host that joins learns the range. Starts no program unless a route is new.
+   * @throws HOST_COMMAND_FAILED
+   */
+  follow(): Promise<void> {
+    return this.#inTurn(() => this.#addMissing());
   }
 
-  /** The kernel removes the routes when the bridge goes down or loses its last address. @throws HOST_COMMAND_FAILED */
+  /** The kernel removes the routes when a bridge goes down or loses its last address. @throws HOST_COMMAND_FAILED */
   restore(): Promise<void> {
-    return this.#inTurn(async () => {
-      const range = this.#range();
-      if (range === undefined) return;
+    return this.#inTurn(() => {
+      this.#routes = new Set();
+      return this.#addMissing();
+    });
+  }
+
+  async #addMissing(): Promise<void> {
+    const wanted = this.#segments().map(
+      ({ number, subnet }) => `route replace ${formatCidr(subnet)} dev ${bridgeOf(number)} table ${table}`,
+    );
+    const missing = wanted.filter((line) => !this.#routes.has(line));
+    if (missing.length > 0) {
       const { stdout } = await run("ip", ["-4", "rule", "show", ...rule]);
       await ipBatch([
         `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
-        `route replace ${formatCidr(range)} dev ${overlayBridge} table ${table}`,
         ...(stdout.trim() === "" ? [`rule add ${rule.join(" ")}`] : []),
+        ...missing,
       ]);
-      this.#routed = formatCidr(range);
-    });
+    }
+    this.#routes = new Set(wanted);
   }
 }
 

@@ -8,7 +8,7 @@
  */
 import { namePrefix } from "./attachment.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
-import { anyBridge } from "./network-devices.ts";
+import { anyBridge, separateBridgePrefix } from "./network-devices.ts";
 import {
   accept,
   add,
@@ -212,7 +212,11 @@ const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "=
 const dnsRules: readonly Rule[] = [
   [match("iifname", "==", "lo"), accept],
   // Not from the underlay: the server forwards questions, and tells the mesh's names.
-  ...[overlayBridge, "docker*", "podman*"].map((name) => [match("iifname", "==", name), ...isDns, accept]),
+  ...[overlayBridge, `${separateBridgePrefix}*`, "docker*", "podman*"].map((name) => [
+    match("iifname", "==", name),
+    ...isDns,
+    accept,
+  ]),
   [drop],
 ];
 

@@ -5,15 +5,15 @@ import type { HttpReply } from "../api/routes.ts";
 import { version } from "../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
-import { type Fields, wrong } from "../base/fields.ts";
+import { type Fields, textAt, wrong } from "../base/fields.ts";
 import { namespaceOf } from "../cni/namespace.ts";
 import type { Overlay } from "../containers/overlay.ts";
-import type { AddressOwner } from "../containers/owners.ts";
-import { checkedAddress } from "../dns/host-names.ts";
+import { type AddressOwner, isDockers, isKept } from "../containers/owners.ts";
 import type { NamesOperations } from "../dns/routes.ts";
+import { checkedAddress } from "../dns/user-input.ts";
 import { type Attachment, findAttachment } from "../host/attachment.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
-import { inputOf, isPodmans, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
+import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
 
 interface Parts {
   readonly overlay: Overlay;
@@ -36,7 +36,7 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
     case "info":
       return { version, api_version: "1.0.0" };
     case "create":
-      return create(parts, inputOf(call.input));
+      return create(parts, inputOf(call.input), signal);
     case "setup":
       return setUp(parts, setupOf(inputOf(call.input)), await namespaceOf(call), signal);
     case "teardown":
@@ -45,13 +45,15 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
   }
 }
 
-/** The router stores nothing about a network: podman repeats it in each call. */
-function create({ overlay }: Parts, input: Fields): Fields {
-  const network = networkOf(input);
+/** podman stores the answer, and repeats it in each call. */
+async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): Promise<Fields> {
+  const asked = networkOf(input);
+  const network = { ...asked, name: asked.name ?? textAt(input, "name") };
   const { subnet } = network;
   const range = overlay.range();
   if (subnet !== undefined && (subnet.prefixLength < range.prefixLength || !cidrContains(range, subnet.address)))
     throw wrong("--subnet", formatCidr(subnet), `a part of the mesh's range ${formatCidr(range)}`);
+  await overlay.ensureNetwork(network.name, subnet, signal);
   return storedNetwork(input, network);
 }
 
@@ -59,15 +61,23 @@ function create({ overlay }: Parts, input: Fields): Fields {
 async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSignal): Promise<Fields> {
   const { overlay, names } = parts;
   const { owner, network, mac } = setup;
-  const subnet = network.subnet ?? overlay.subnet();
+  // Also here: the network may have been removed from the mesh since podman stored it.
+  const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
   const addressRequests = await addressRequestsFor(overlay, subnet, setup.ipv4);
-  const gateways = network.isInternal ? {} : await gatewaysOf(overlay, subnet);
+  const gateways = network.isInternal ? {} : await gatewaysOf(overlay, network.name, subnet);
   const routes = [
     { destination: "0.0.0.0/0", gateway: gateways.ipv4 },
     { destination: "::/0", gateway: gateways.ipv6 },
   ].filter(({ gateway }) => gateway !== undefined);
   const extras = { mac, routes, masquerade: !network.isInternal };
-  const joining = { id: owner.container, interface: owner.interface, netns, addressRequests, extras };
+  const joining = {
+    id: owner.container,
+    interface: owner.interface,
+    netns,
+    network: network.name,
+    addressRequests,
+    extras,
+  };
   const attachment = await overlay.join(joining, signal);
   try {
     assertHasIpv6(attachment, setup.ipv6);
@@ -89,12 +99,16 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
 }
 
 /** The host's own addresses in the subnet, without prefix length. It forwards and translates what leaves the mesh. */
-async function gatewaysOf(overlay: Overlay, subnet: Cidr): Promise<{ ipv4?: string; ipv6?: string | undefined }> {
+async function gatewaysOf(
+  overlay: Overlay,
+  network: string | undefined,
+  subnet: Cidr,
+): Promise<{ ipv4?: string; ipv6?: string | undefined }> {
   if (overlay.isRouted())
     throw unsupported(
       "a routed mesh has no default route. Create the network with --internal, and add --network podman for the internet",
     );
-  const { ipv4, ipv6 } = await overlay.gateway({ kind: "subnet", subnet }, true);
+  const { ipv4, ipv6 } = await overlay.gateway({ kind: "subnet", subnet }, true, network);
   return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6?.split("/")[0] };
 }
 
@@ -107,8 +121,9 @@ async function addressRequestsFor(
   const outside = wanted.find((address) => !cidrContains(subnet, address));
   if (outside !== undefined) throw wrong("--ip", formatIpv4(outside), `in the network's subnet ${formatCidr(subnet)}`);
   // After a power failure Quadlet starts a new container, whose address the old one would hold for another minute.
+  // The holder's runtime does not matter, unless it holds addresses without an interface.
   for (const { owner, addresses } of overlay.held())
-    if (isPodmans(owner) && addresses.some(({ address }) => wanted.includes(address)))
+    if (!isKept(owner) && !isDockers(owner) && addresses.some(({ address }) => wanted.includes(address)))
       await overlay.releaseIfGone(owner);
   return wanted.map((address) => ({ kind: "exact", address: { address, prefixLength: subnet.prefixLength } }));
 }

@@ -26,9 +26,9 @@ test("a stored network means what the user asked for, and podman assigns none of
     fc.property(fc.option(subnets.map(subnetOf)), fc.boolean(), fc.boolean(), (subnet, isInternal, hasDns) => {
       const given = subnet && [{ subnet: formatCidr(subnet) }];
       const asked = { ...network, internal: isInternal, dns_enabled: hasDns, subnets: given };
-      const stored = storedNetwork(asked, networkOf(asked));
+      const stored = storedNetwork(asked, { ...networkOf(asked), name: "db" });
       expect(stored).toMatchObject({ name: "mesh", driver: "weave", subnets: [] });
-      expect(networkOf(stored)).toEqual({ subnet: subnet ?? undefined, isInternal, hasDns });
+      expect(networkOf(stored)).toEqual({ name: "db", subnet: subnet ?? undefined, isInternal, hasDns });
     }),
   );
 });

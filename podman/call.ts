@@ -6,9 +6,12 @@ import { formatIpv6Groups, ipv6Groups } from "../base/ipv6.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { unicastMac } from "../host/allowed-address.ts";
 import { interfaceNamePattern } from "../host/link.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 
 export interface Network {
-  /** Undefined: the mesh's default subnet. */
+  /** Of the mesh's network. Undefined: not stored yet, or stored by release 0.2.0, which had only the default network. */
+  readonly name: string | undefined;
+  /** Undefined: the subnet of the mesh's network. */
   readonly subnet: Cidr | undefined;
   /** Containers get no default route from this network. */
   readonly isInternal: boolean;
@@ -36,10 +39,6 @@ export function unsupported(message: string): WeaveError {
   return new WeaveError("PODMAN_UNSUPPORTED", message);
 }
 
-export function isPodmans({ container }: AddressOwner): boolean {
-  return containerId.test(container);
-}
-
 /** @throws FIELD_INVALID */
 export function inputOf(text: string): Fields {
   try {
@@ -57,7 +56,7 @@ export function networkOf(network: Fields): Network {
   const [first = {}, ...more] = listAt(network, "subnets");
   if (!isFields(first)) throw wrong("subnets", first, "a list of objects");
   const ipamDriver = textAt(fieldsAt(network, "ipam_options"), "driver") ?? "host-local";
-  const otherOption = Object.keys(options).find((key) => key !== "subnet");
+  const otherOption = Object.keys(options).find((key) => key !== "subnet" && key !== "network");
   const refused = Object.entries({
     "more than one --subnet": more.length > 0,
     "--gateway": textAt(first, "gateway") !== undefined,
@@ -72,15 +71,21 @@ export function networkOf(network: Fields): Network {
   const text = textAt(first, "subnet") ?? textAt(options, "subnet");
   const subnet = text === undefined ? undefined : parseCidr(text);
   if (text !== undefined && subnet === undefined) throw wrong("--subnet", text, "an IPv4 subnet such as 10.35.0.0/16");
-  return { subnet, isInternal: flagAt(network, "internal", false), hasDns: flagAt(network, "dns_enabled", true) };
+  return {
+    name: textAt(options, "network"),
+    subnet,
+    isInternal: flagAt(network, "internal", false),
+    hasDns: flagAt(network, "dns_enabled", true),
+  };
 }
 
 /**
  * The network as podman shall store it. The subnet becomes an option, because podman assigns the addresses of `subnets`
  * itself, and would assign the same ones on each host.
  */
-export function storedNetwork(input: Fields, { subnet }: Network): Fields {
-  return { ...input, subnets: [], ipam_options: {}, options: subnet ? { subnet: formatCidr(subnet) } : {} };
+export function storedNetwork(input: Fields, { name, subnet }: Network): Fields {
+  const options = { network: name, ...(subnet && { subnet: formatCidr(subnet) }) };
+  return { ...input, subnets: [], ipam_options: {}, options };
 }
 
 /** All that `teardown` needs: it must succeed also for a container that `setup` refused. @throws FIELD_INVALID */
@@ -100,7 +105,7 @@ export function setupOf(input: Fields): Setup {
   if (!network.isInternal && listAt(input, "port_mappings").length > 0)
     throw unsupported(
       "the driver weave does not publish ports. Omit -p if only the mesh connects to this container. Otherwise run " +
-        "`podman network create -d weave --internal mesh-only`, and use --network podman --network mesh-only",
+        `\`podman network create -d weave --internal -o network=${network.name ?? defaultNetworkName} inner\`, and use --network podman --network inner`,
     );
 
   const options = fieldsAt(input, "network_options");

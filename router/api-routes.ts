@@ -13,6 +13,7 @@ import type { CniOverlay } from "../cni/delegations.ts";
 import { type ContainersOperations, containersHandlers, ringTimeoutMs } from "../containers/routes.ts";
 import { namesHandlers } from "../dns/routes.ts";
 import { answerDockersCall } from "../docker/docker.ts";
+import type { DockerOverlay } from "../docker/network-names.ts";
 import type { HostLan } from "../lan/host-lan.ts";
 import { type MembersOperations, membersHandlers } from "../members/routes.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -52,8 +53,8 @@ export interface Operations extends Omit<ContainersOperations, "request" | "over
   readonly policy: PolicyOperations;
   readonly routes: RoutesHandlers;
   readonly lan: Pick<HostLan, "list" | "bridge" | "unbridge">;
-  /** What the CNI plugins see of the router. */
-  readonly overlay: CniOverlay;
+  /** What the runtimes' plugins see of the router. */
+  readonly overlay: CniOverlay & DockerOverlay;
   /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
   peerKeyOf(peer: string): PeerKey;
   /** Ends the router after the answer left. */

@@ -13,6 +13,7 @@ import { HostNames } from "../dns/host-names.ts";
 import { HostDocker } from "../docker/host-docker.ts";
 import { HostFlows } from "../flows/host-flows.ts";
 import { DnsAddress } from "../host/dns-address.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { HostPolicy } from "../policy/host-policy.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -64,22 +65,31 @@ export function containerModules(parts: ContainerModuleParts) {
     },
   );
   const hasDns = config.dns.listenAt.length > 0;
-  const dnsAddress = new DnsAddress(() => (hasDns ? (ipam().range ?? config.range) : undefined));
+  const separateNetworks = () =>
+    networks.here().flatMap((number) => (number === defaultNetwork ? [] : (networks.find(number) ?? [])));
+  const dnsAddress = new DnsAddress(() =>
+    hasDns ? [{ number: defaultNetwork, subnet: ipam().range ?? config.range }, ...separateNetworks()] : [],
+  );
   const names = new HostNames(config.dns, {
     self: key,
     values: core.values,
     share,
     host: (peer) => standingOf(core.topology(), peer),
     ipam,
+    separateNetworks,
+    networkName: (number) => networks.find(number)?.name,
     warn: (what, facts) => report(event("warn", what, facts)),
   });
+  networks.watch(() => dnsAddress.follow());
+  networks.watch(() => names.readClients());
   const docker = new HostDocker(
-    { socket: paths.socket, domain: hasDns ? config.dns.domain : undefined },
+    { socket: paths.socket, domain: hasDns ? config.dns.domain : undefined, store },
     {
       subnet() {
         const { mode = config.mode, defaultSubnet = config.defaultSubnet ?? config.range } = ipam();
         return mode === "routed" ? undefined : formatCidr(defaultSubnet);
       },
+      createNetwork: (network, subnet) => networks.create(network, subnet),
       publish: (attachment, wanted, former) => names.publish(attachment, wanted, former),
       event: report,
     },

@@ -320,6 +320,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     policy,
     lan,
     names,
+    dockerNetworks: docker.networks,
     flows,
     multicast,
     refusedSenders,

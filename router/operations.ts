@@ -12,6 +12,7 @@ import type { RefusedSenders } from "../containers/refused-senders.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import type { HostNames } from "../dns/host-names.ts";
 import { besideDocker } from "../docker/docker.ts";
+import type { DockerNetworkNames } from "../docker/network-names.ts";
 import type { HostFlows } from "../flows/host-flows.ts";
 import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { overlayBridge } from "../host/bridge.ts";
@@ -52,6 +53,7 @@ export interface OperationsParts {
   readonly policy: HostPolicy;
   readonly lan: Operations["lan"];
   readonly names: HostNames;
+  readonly dockerNetworks: DockerNetworkNames;
   readonly flows: HostFlows;
   readonly multicast: HostMulticast;
   readonly refusedSenders: RefusedSenders;
@@ -205,8 +207,10 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
         mac: drive.status().mesh.name,
         subnet: config.defaultSubnet ?? config.range,
         range: config.range,
+        recordsChanged: () => parts.names.readClients(),
         assurePassage: () => parts.assurePassage(),
       }),
+      dockerNetworks: parts.dockerNetworks,
       delegations: new Delegations(),
     },
     peerKeyOf: (peer) => peerKeyOf(drive.status(), peer),

@@ -87,12 +87,12 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   cni: {
     job: "the CNI plugins: their executable, and the router's answers to it",
-    imports: ["base", "host", "api", "containers"],
+    imports: ["base", "host", "api", "networks", "containers"],
   },
   docker: { job: "the router as Docker's network and address plugin", imports: ["base", "host", "api", "containers"] },
   podman: {
     job: "the router as podman's network plugin (netavark)",
-    imports: ["base", "host", "api", "containers", "cni", "dns"],
+    imports: ["base", "host", "api", "networks", "containers", "cni", "dns"],
   },
   dns: {
     job: "names of containers: publishes this host's, and answers DNS questions",

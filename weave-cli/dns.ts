@@ -15,6 +15,11 @@ export interface NameOptions {
   readonly service?: readonly string[];
 }
 
+export interface LookupOptions {
+  readonly json?: boolean;
+  readonly network?: string;
+}
+
 export async function add(words: readonly string[], { json = false, name, service }: NameOptions): Promise<void> {
   const services = service && Object.fromEntries(service.map(splitService));
   const registered = await new WeaveClient().call("POST /v1/names", { ...requestOf(words, name), services });
@@ -29,8 +34,21 @@ export async function remove(words: readonly string[], { json = false, name }: N
 /**
  * Asks this host's DNS server, first for the name in the mesh's domain. Prints one address per line, or nothing if the name does not exist.
  */
-export async function lookup(name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
-  const { listening, domain } = await new WeaveClient().call("GET /v1/names");
+export async function lookup(name: string, { json = false, network }: LookupOptions): Promise<void> {
+  const view = await new WeaveClient().call("GET /v1/names");
+  const answer = network === undefined ? await resolved(name, view) : listed(name, network, view);
+  print({ json }, answer, ({ addresses }) => addresses.join("\n"));
+}
+
+/** The DNS server gives the host only the names of the default network. */
+function listed(text: string, network: string, { names, domain }: NamesView) {
+  const short = text.toLowerCase().replace(/\.$/, "");
+  const name = short.endsWith(`.${domain}`) ? short : `${short}.${domain}`;
+  const found = names.filter((one) => one.name === name && (one.network ?? "weave") === network);
+  return { name, addresses: found.flatMap(({ addresses }) => addresses) };
+}
+
+async function resolved(name: string, { listening, domain }: NamesView) {
   const resolver = new Resolver({ timeout: 3_000, tries: 2 });
   resolver.setServers(serversFrom(listening));
   const isWhole = name.endsWith(".") || name.toLowerCase().endsWith(`.${domain}`);
@@ -38,7 +56,7 @@ export async function lookup(name: string, { json = false }: { readonly json?: b
   for (const asked of isWhole ? [name] : [`${name}.${domain}`, name]) {
     if (answer.addresses.length === 0) answer = { name: asked, addresses: await addressesOf(asked, resolver) };
   }
-  print({ json }, answer, ({ addresses }) => addresses.join("\n"));
+  return answer;
 }
 
 async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
@@ -59,8 +77,11 @@ export function namesText({ domain, listening, failures, upstream, names }: Name
     upstream.length === 0
       ? "there is no DNS server for other names"
       : `other names are forwarded to ${upstream.join(", ")}`;
-  const rows = names.map(({ name, addresses, owner, host, away }) => [
+  const hasSeparate = names.some(({ network }) => network !== undefined);
+  const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
+  const rows = names.map(({ name, network, addresses, owner, host, away }) => [
     name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name,
+    ...(hasSeparate ? [network ?? "weave"] : []),
     addresses.join(" "),
     /^[0-9a-f]{64}$/.test(owner) ? owner.slice(0, 12) : owner,
     `${host.nickname}${away ? " (away)" : ""}`,
@@ -68,7 +89,7 @@ export function namesText({ domain, listening, failures, upstream, names }: Name
   return [
     `names of ${domain} are ${where}; ${others}`,
     ...Object.entries(failures).map(([address, reason]) => `  ! not served at ${address}: ${reason}`),
-    ...(rows.length === 0 ? [] : ["", table([["NAME", "ADDRESSES", "CONTAINER", "HOST"], ...rows])]),
+    ...(rows.length === 0 ? [] : ["", table([headings, ...rows])]),
   ].join("\n");
 }
 

@@ -283,6 +283,9 @@ export const operations: Operations = {
     allocate: async () => ({ ipv4: address, ipv6: "fd00::a20:1/108" }),
     release: async () => {},
     held: () => [],
+    ensureNetwork: async () => range,
+    recordsChanged: async () => {},
+    dockerNetworks: { nameOf: async () => "db", read: async () => [] },
     delegations: new Delegations(),
     ready: async () => ({ ready: true, checks: [] }),
   },
@@ -314,6 +317,8 @@ export const operations: Operations = {
     return () => listeners.delete(take);
   },
   names: {
+    networkAt: () => 0,
+    viewOf: () => registered,
     status: () => ({
       domain: "weave.local",
       ttl: 1,
@@ -326,7 +331,7 @@ export const operations: Operations = {
     servedDomain: () => "weave.local",
     publish: async () => {},
     whole: (name) => name,
-    add: async () => registered,
+    add: async () => ({ ...registered, network: 0 }),
     remove: async () => 1,
     started: async () => {},
   },

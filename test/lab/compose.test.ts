@@ -10,14 +10,18 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { NamesView } from "../../api/names.ts";
 import { run } from "../../host/run.ts";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { blocksOf } from "../markdown.ts";
 import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { container, netavarkCaller, network as podmanNetwork } from "./netavark-calls.ts";
 import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
 
 const lab = meshLab({ hosts: 2, containers: 0 });
 const hosts = ["h1", "h2"] as const;
-const [file, start, move] = blocksOf(readFileSync(new URL("../../docs/compose.md", import.meta.url), "utf8"));
+const [file, start, move, separateFile, separateStart] = blocksOf(
+  readFileSync(new URL("../../docs/compose.md", import.meta.url), "utf8"),
+);
 const condaPrefix = fileURLToPath(new URL("../../build/compose", import.meta.url));
 const current = join(condaPrefix, "bin/docker-compose");
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
@@ -32,6 +36,8 @@ beforeAll(async () => {
   await makeBusyboxImage(folder);
   await mkdir(join(folder, "shop"));
   await writeFile(join(folder, "shop/compose.yaml"), file?.text ?? "");
+  await mkdir(join(folder, "separate"));
+  await writeFile(join(folder, "separate/compose.yaml"), separateFile?.text ?? "");
   await writeFile(join(folder, "resolv.conf"), "nameserver 10.99.0.1\n");
   await Promise.all(
     hosts.map(async (host) => {
@@ -66,7 +72,17 @@ test("Docker has the network as soon as weave launch returns, and the output nam
   expect(joined).toMatch(/docker run .*--network weave.*"Subnet": "10\.48\.0\.0\/16"/s);
 });
 
-test.each(["/usr/bin/docker-compose", ...(isFull ? [current] : [])])("the guide works with %s", async (compose) => {
+test("a container of podman, whose id looks like one of Docker, does not redirect Docker's DNS questions", async () => {
+  await using pod = await scratchNamespace("pod");
+  const input = container("a", {}, { network: { ...podmanNetwork, internal: true } });
+  expect(await netavarkCaller(lab)(["setup", pod.path], input)).toHaveProperty("interfaces");
+  expect(await lab.ok("h1", "nft", "list", "tables")).not.toContain("weave_docker_dns");
+  await netavarkCaller(lab)(["teardown", pod.path], input);
+});
+
+const composes = ["/usr/bin/docker-compose", ...(isFull ? [current] : [])];
+
+test.each(composes)("the guide works with %s", async (compose) => {
   const type = (host: string, line: string) =>
     lab.ok(host, "sh", "-c", `cd ${folder}/shop && ${line.replace("docker compose", compose)}`);
   const follow = async (block = "") => {
@@ -82,6 +98,52 @@ test.each(["/usr/bin/docker-compose", ...(isFull ? [current] : [])])("the guide 
   await follow(move?.text);
   expect(await type("h1", "docker compose run --rm client")).toContain("hello");
   await type("h2", "docker compose down");
+});
+
+test.each(composes)("two networks across two hosts are isolated as Docker's own, with %s", async (compose) => {
+  const type = (host: string, line: string) =>
+    lab.ok(host, "sh", "-c", `cd ${folder}/separate && ${line.replace("docker compose", compose)}`);
+  /** Waits until both hosts know the name. */
+  const addressOf = async (name: string, network: string) => {
+    const lookUp = async (host: string) =>
+      (await lab.client(host).call("GET /v1/names")).names.find(
+        (one) => one.name === `${name}.weave.local` && one.network === network,
+      )?.addresses[0];
+    await until(() => lookUp("h1"), { what: `${name} on ${network}` });
+    return until(() => lookUp("h2"), { what: `${name} on ${network}` });
+  };
+  let printed = "";
+  for (const [, host, line = ""] of separateStart?.text.matchAll(/^host(\d)# (.*)$/gm) ?? []) {
+    printed = await type(`h${host}`, line);
+    if (line.endsWith("api")) await addressOf("api", "store_front");
+  }
+  expect(printed).toContain("hello");
+
+  await type("h2", "docker compose -p other up -d db");
+  const [apiFront, apiBack] = [await addressOf("api", "store_front"), await addressOf("api", "store_back")];
+  const [db, otherDb] = [await addressOf("db", "store_back"), await addressOf("db", "other_back")];
+  /** In a new container, so that the first question counts. */
+  const inService = (host: string, project: string, service: string, script: string) =>
+    type(host, `docker compose -p ${project} run --rm -T ${service} sh -c '${script}'`);
+  const lookUp = (name: string) => `nslookup -type=a ${name} | sed -n "3,\\$s/^Address: //p"`;
+  const get = (address: string) => `timeout 2 wget -qO- ${address} || echo failed`;
+  const lines = (text: string) => text.trim().split("\n");
+
+  const client = `${lookUp("api")}; ${lookUp("db")}; ${get(`${db}`)}`;
+  expect(lines(await inService("h2", "store", "client", client))).toEqual([apiFront, "failed"]);
+  expect(lines(await inService("h1", "store", "api", `${lookUp("db")}; wget -qO- db`))).toEqual([db, "hello"]);
+  expect(lines(await inService("h2", "store", "db", `${lookUp("api")}; wget -qO- api`))).toEqual([apiBack, "hello"]);
+  expect(lines(await inService("h1", "other", "api", `${lookUp("db")}; ${get(`${db}`)}`))).toEqual([otherDb, "failed"]);
+
+  // It keeps a route to the DNS server, whichever network it leaves.
+  const api = (await type("h1", "docker compose -p store ps -q api")).trim();
+  for (const step of ["disconnect store_back", "connect store_back", "disconnect store_front"])
+    await lab.ok("h1", dockerClient, "network", ...step.split(" "), api);
+  expect(lines(await lab.ok("h1", dockerClient, "exec", api, "sh", "-c", lookUp("db")))).toEqual([db]);
+
+  for (const project of ["store", "other"])
+    await Promise.all(hosts.map((host) => type(host, `docker compose -p ${project} down -t 0`)));
+  for (const host of hosts) expect(await lab.ok(host, "ip", "-o", "link")).not.toMatch(/weavenet|vethwepl/);
 });
 
 test("a container that is also on another Docker network finds the names of both", async () => {

@@ -121,7 +121,7 @@ test("an address and a MAC that a user chose; refuses those of other containers 
   const taken = ["run", "--rm", "--network", "weave", "--ip", "10.32.7.7", busyboxImage, "true"];
   expect(await refused(...taken)).toMatch(/10\.32\.7\.7/);
   const create = (...words: string[]) => refused("network", "create", "--driver", "weave", ...words, "other");
-  expect(await create()).toContain("--ipam-driver weave");
+  expect(await create()).toContain("docker network create -d weave --ipam-driver null NAME");
   expect(await create("--ipam-driver", "weave", "--subnet", "192.168.0.0/24")).toContain("10.32.0.0/12");
   expect(await create("--ipam-driver", "weave", "--subnet", "10.33.0.0/16", "--gateway", "10.33.0.1")).toContain(
     "leave --gateway out",
@@ -152,16 +152,21 @@ test("weave attach is for Docker's containers without network or on its bridge, 
   await docker("h1", "rm", "--force", "sharer", "guest", "none", "bridged", "host");
 });
 
-test("another network by the same name on each host, with addresses that a user wants", async () => {
+test("a separate network with a subnet, and addresses that a user wants", async () => {
   const [near, far] = ["10.35.0.9", "10.35.200.9"];
   const create = ["network", "create", "--driver", "weave", "--ipam-driver", "weave", "--subnet", "10.35.0.0/16"];
-  const multicast = ["--opt", "works.weave.multicast=true", "other"];
-  expect((await lab.exec("h1", dockerClient, ...create, ...multicast)).stderr).toContain("10.32.0.0/12");
   await Promise.all(hosts.map((host) => docker(host, ...create, "backend")));
+  // Docker still has it, so its next container creates it again.
+  await until(async () => (await lab.exec("h2", "weave", "network", "rm", "backend")).status === 0, {
+    what: "the removal",
+  });
   const on = (address: string) => ["run", "--network", "backend", "--ip", address];
   await docker("h2", ...on(far), "--detach", "--name", "asked", busyboxImage, "sleep", "1000");
-  const ping = ["ping", "-c1", "-W5", far];
-  expect(await docker("h1", ...on(near), "--rm", busyboxImage, ...ping)).toContain("1 packets received");
+  expect(await docker("h1", ...on(near), "--rm", busyboxImage, "ping", "-c1", "-w30", far)).toContain(
+    "1 packets received",
+  );
+  // Its subnet contains the address, so it asks on its own link.
+  expect((await lab.exec("h1", dockerClient, "exec", "one", "ping", "-c1", "-W1", far)).status).toBe(1);
   await docker("h2", "rm", "--force", "asked");
   await Promise.all(hosts.map((host) => docker(host, "network", "rm", "backend")));
 });
@@ -197,6 +202,9 @@ test.each(["SIGTERM", "SIGKILL"])(
 
 test("a container is back on the mesh after its Docker was killed, and nothing is left when all are gone", async () => {
   await runDetached("h1", "four", "--restart", "always");
+  // Docker starts it before its API can tell the network's name.
+  await docker("h1", "network", "create", "--driver", "weave", "--ipam-driver", "null", "apart");
+  await docker("h1", "run", "--detach", "--name", "five", "--network", "apart", "--restart", "always", busyboxImage);
   await lab.ok("h1", "sh", "-c", "kill -KILL $(cat /run/docker.pid)");
   await daemons[0]?.ended;
   daemons = [await startDocker(lab, "h1", folder), ...daemons.slice(1)];
@@ -206,7 +214,9 @@ test("a container is back on the mesh after its Docker was killed, and nothing i
   await until(reaches, { what: "the container to be back" });
   const four = await addressOf("h1", "four", "IPAddress");
   await until(async () => (await known("h2", "four")) === four, { what: "its name" });
-  await docker("h1", "rm", "--force", "one", "four");
+  const isBack = async () => (await attached()).some(({ name, network }) => name === "five" && network === "apart");
+  await until(isBack, { what: "the container of the separate network" });
+  await docker("h1", "rm", "--force", "one", "four", "five");
   expect(await attached()).toEqual([]);
   expect(await lab.ok("h1", "ip", "-o", "link", "show", "type", "veth")).not.toMatch(/vethwepl|we[0-9a-f]{12}/);
 });

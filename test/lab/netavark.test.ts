@@ -20,7 +20,10 @@ async function namesOf(digit: string): Promise<readonly string[]> {
 test("info and create", async () => {
   expect(await plugin(["info"], {})).toMatchObject({ api_version: "1.0.0" });
   const create = (subnet: string) => plugin(["create"], { ...network, subnets: [{ subnet }] });
-  expect(await create("10.35.0.0/16")).toMatchObject({ ...network, options: { subnet: "10.35.0.0/16" } });
+  expect(await create("10.35.0.0/16")).toMatchObject({
+    ...network,
+    options: { network: "mesh", subnet: "10.35.0.0/16" },
+  });
   expect((await create("10.32.0.0/11"))?.error).toContain("the mesh's range 10.32.0.0/12");
 });
 

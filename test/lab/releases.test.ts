@@ -1,5 +1,6 @@
 /** Hosts of the previous release and of this tree in one closed mesh, and an upgrade of the older ones under traffic. */
 import { beforeAll, describe, expect, test } from "vitest";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { awaitRouter, processesOf, startRouter } from "../../lab/host-process.ts";
 import { pingMatrix } from "../../lab/ping-matrix.ts";
 import { labKill } from "../../lab/power.ts";
@@ -41,6 +42,23 @@ test("containers of both releases reach each other and know each other's names",
   await allReachAll(true);
   await findsByName("h1", "h4c1");
   await findsByName("h4", "h1c1");
+});
+
+test("an older host does not give the names of a separate network to its containers, and passes them on", async () => {
+  await using pod = await scratchNamespace("pod");
+  await lab.ok("h4", "weave", "network", "create", "apart");
+  await lab.ok("h4", "weave", "attach", "--network", "apart", "--name", "hidden", pod.path);
+  // In the same page, and later.
+  await lab.ok("h4", "weave", "dns-add", "192.0.2.7", "--name", "printer");
+  const lookUp = (host: string, ...words: string[]) => lab.ok(host, "weave", "dns-lookup", ...words);
+  await until(async () => (await lookUp("h3", "printer.weave.local")).includes("192.0.2.7"), {
+    what: "the later name",
+  });
+  expect(await lab.ok("h3", "weave", "status", "dns")).not.toContain("hidden");
+  await until(async () => (await lookUp("h2", "hidden", "--network", "apart")).includes("."), {
+    what: "the name on h2",
+  });
+  await lab.ok("h4", "weave", "detach", pod.path);
 });
 
 test("multicast passes between the releases, and the older hosts get all groups", async () => {

@@ -76,6 +76,8 @@ beforeAll(async () => {
   }
   await connect();
   await ok("host1", "weave launch");
+  // The tests choose addresses in it.
+  await ok("host1", "weave network create mesh --subnet 10.44.0.0/14");
   const { token } = JSON.parse(await ok("host1", "weave invite --json")) as { token: string };
   await ok("host2", `weave launch --join ${token}`);
 }, 40 * minute);
@@ -114,7 +116,7 @@ test("--ip and --mac-address hold over restart and reload, and rm frees name and
   await start("host1", `${flags} --name fixed`);
   for (const line of ["true", "podman restart -t0 fixed", "podman network reload fixed"]) {
     await ok("host1", line);
-    expect(await ok("host1", "podman exec fixed ip address show eth0")).toMatch(/02:00:00:00:00:09.*10\.45\.0\.9\/12/s);
+    expect(await ok("host1", "podman exec fixed ip address show eth0")).toMatch(/02:00:00:00:00:09.*10\.45\.0\.9\/14/s);
     await serves("fixed");
   }
   expect(await failure("host2", `podman run --rm --network mesh --ip 10.45.0.9 ${webImage} true`)).toContain(
@@ -147,6 +149,7 @@ test("a pod has its name, and --subnet gives different addresses on each host", 
   await ok("host1", "podman pod create --network backend --name app");
   await start("host1", "--pod app --name in-pod");
   await start("host2", "--network backend --name worker");
+  expect(await failure("host2", "podman exec worker timeout 3 wget -qO- http://client")).toContain("bad address");
   await prints("host2", "podman exec worker timeout 10 wget -qO- http://app", "hello");
   const addresses = [await addressOf("host1", "in-pod"), await addressOf("host2", "worker")];
   expect([...new Set(addresses)]).toEqual(hosts.map(() => expect.stringMatching(/^10\.35\./)));

@@ -1,6 +1,6 @@
 /** Commands for the mesh's DNS. */
 import type { Command } from "commander";
-import type { NameOptions } from "../dns.ts";
+import type { LookupOptions, NameOptions } from "../dns.ts";
 import { command, repeated } from "./command.ts";
 
 export function addDnsCommands(program: Command): void {
@@ -39,6 +39,11 @@ export function addDnsCommands(program: Command): void {
     usage: "dns-lookup <name>",
     summary: "Look up a name at this host's DNS server",
     details: "Prints one address per line, and nothing if the name does not exist.",
-    examples: [["dns-lookup db", ""]],
-  }).action(async (name: string, options: { json?: boolean }) => (await import("../dns.ts")).lookup(name, options));
+    examples: [
+      ["dns-lookup db", ""],
+      ["dns-lookup db --network backend", "the addresses of db on a separate network"],
+    ],
+  })
+    .option("--network <NAME>", "list the name's addresses on this network, and ask no DNS server")
+    .action(async (name: string, options: LookupOptions) => (await import("../dns.ts")).lookup(name, options));
 }
