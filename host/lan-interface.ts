@@ -99,8 +99,8 @@ export async function leaveBridge(port: string): Promise<void> {
 
 /** Restores the interface and removes its rules. No error if it is gone, or was never taken. */
 export async function releaseInterface(name: string): Promise<void> {
-  releaseSysctls([ipv6Setting(name)]);
   const link = await showLink(name);
+  if (link === undefined) releaseSysctls([ipv6Setting(name)]);
   const [, state, ipv6 = "1", alias = ""] = aliasPattern.exec(link?.ifalias ?? "") ?? [];
   if (link !== undefined && state !== undefined) {
     if (ourNames.test(link.master ?? "")) await leaveBridge(name);

@@ -33,7 +33,7 @@ export interface HostLanParts extends Omit<LanPortParts, "isKnown" | "isOwnSessi
   acceptMtu(mtu: number | undefined): void;
 }
 
-const lookEveryMs = 1_000;
+const lookEveryMs = 2_000;
 const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
 const holderOf = (port: string) => `LAN port ${port}`;
 
@@ -171,9 +171,13 @@ export class HostLan {
   /** Puts the port to work, or releases it and returns why. */
   async #follow(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
-    const reason = await this.#ensure(setting).catch((error: Error) => error.message);
+    const reason = await this.#ensure(setting).catch((error: Error) => {
+      // A program that failed once is no reason to cut a LAN off.
+      if (this.#working.has(port)) throw error;
+      return error.message;
+    });
     if (reason === undefined) this.#unusable.delete(port);
-    // A refusal of a port that was never taken changes nothing.
+    // An unusable port was released before.
     else if (this.#written.has(port) || !this.#unusable.has(port)) await this.#release(port);
     return reason;
   }

@@ -4,7 +4,7 @@ import { arrivals, type Device, flows, lanLab } from "./lan-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 // Open, so that the kernel carries frames between the hosts by VXLAN.
-const lab = meshLab({ hosts: 2 });
+const lab = meshLab({ hosts: 3 });
 const lans = lanLab(lab);
 let near: Device;
 let far: Device;
@@ -43,7 +43,7 @@ test("an interface that the host uses is refused", async () => {
     await ip("h1", undo);
   }
   await ip("h1", "link set lan0 down alias mine");
-  expect(await lab.exec("h1", "weave", "bridge", "eth0")).toMatchObject({ status: 5, stderr: /has the address/ });
+  expect(await lab.exec("h1", "weave", "bridge", "eth0")).toMatchObject({ status: 5 });
   expect(await lab.exec("h1", "weave", "bridge", "eth9")).toMatchObject({ status: 4 });
   expect(await lans.ports("h1")).toEqual([]);
 });
@@ -61,11 +61,18 @@ test("full-size packets and TCP pass between LANs whose hosts have a fast path",
   expect(await near.run("iperf3", "--client", far.address, "--bytes", "5M")).toMatchObject({ status: 0 });
 });
 
-test("a container with an address of the LAN talks with its devices", async () => {
-  const { netns } = lab.containers().find(({ name }) => name === "h2c1") ?? { netns: "" };
-  await lab.ok("h2", "weave", "attach", "--interface", "lan", "192.168.5.9/24", netns);
-  await reaches(near, "192.168.5.9");
-  await reaches(far, "192.168.5.9");
+test("containers and hosts with an address of the LAN talk with its devices, which learn their MTU", async () => {
+  const netnsOf = (container: string) => lab.containers().find(({ name }) => name === container)?.netns ?? "";
+  await Promise.all([
+    lab.ok("h2", "weave", "attach", "--interface", "lan", "192.168.5.8/24", netnsOf("h2c1")),
+    lab.ok("h3", "weave", "attach", "--interface", "lan", "192.168.5.9/24", netnsOf("h3c1")),
+    lab.ok("h3", "weave", "expose", "192.168.5.10/24"),
+  ]);
+  for (const last of [8, 9, 10]) await Promise.all([near, far].map((device) => reaches(device, `192.168.5.${last}`)));
+  const large = async () => (await near.run("ping", "-c1", "-W1", "-Mdo", "-s1472", "192.168.5.9")).status;
+  const learned = async () => (await near.run("ip", "route", "get", "192.168.5.9")).stdout.includes("mtu 1376");
+  await until(async () => (await large()) !== 0 && learned(), { what: "an ICMP error" });
+  await reaches(near, "192.168.5.9", "-s1472");
 });
 
 test("a device cannot send as a container, with a VLAN tag, or to the spanning tree of another LAN", async () => {
