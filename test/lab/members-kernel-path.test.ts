@@ -3,6 +3,7 @@
  * member's router has just started, and keeps the kernel's entries of its predecessor.
  */
 import { describe, expect, test } from "vitest";
+import { addressOf } from "./fast-path-lab.ts";
 import { arrives, reach, shutOut } from "./intrusion.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { carrierBecomes, moveToOwnSegment } from "./segments.ts";
@@ -32,6 +33,14 @@ describe.each([
 
     await lab.ok("h1", "weave", "eject", "h3");
     await shutOut(lab, "h3c1", "h1c1", "h2c1");
+    // The reverse-path filter drops its containers' addresses too, but in a tunnel it could use other ones.
+    for (const host of isApart ? ["h1", "h2"] : []) {
+      const guard = () => lab.ok(host, "nft", "list", "table", "inet", "weave_routed");
+      await until(async () => !(await guard()).includes(`${addressOf(lab, "h3")} . `), {
+        what: `${host} to refuse the tunnels of h3`,
+        timeoutMs: 30_000,
+      });
+    }
     await reach(lab, "h1c1", "h2c1");
   });
 });
