@@ -5,6 +5,7 @@
  */
 import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
 import { networkOfBridge } from "./network-devices.ts";
+import { tunnelDevices } from "./routed-tunnels.ts";
 import { run } from "./run.ts";
 import { overlayTap } from "./tap.ts";
 
@@ -33,8 +34,9 @@ export async function ownNetworks(): Promise<readonly Cidr[]> {
   return (await routesIn(["table", "main"], undefined)).map(({ to }) => to).filter((to) => to.prefixLength > 1);
 }
 
-/** The TAP device has an address in a mesh that routes. */
-const isOurs = (device: string) => device === overlayTap || networkOfBridge(device) !== undefined;
+/** The TAP device and the tunnels have addresses in a mesh that routes. */
+const addressed: readonly string[] = [overlayTap, ...Object.values(tunnelDevices)];
+const isOurs = (device: string) => addressed.includes(device) || networkOfBridge(device) !== undefined;
 
 interface Route {
   readonly to: Cidr;

@@ -2,7 +2,7 @@
 import { WeaveClient } from "../api/client.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, print } from "./output.ts";
-import { birdText, directRoutesText, routesText } from "./routes-text.ts";
+import { birdText, routesText } from "./routes-text.ts";
 
 interface Json {
   readonly json?: boolean;
@@ -32,6 +32,6 @@ export async function list({ json = false, bird = false }: Json & { bird?: boole
   const client = new WeaveClient();
   const view = await client.call("GET /v1/routes");
   if (bird) return print({ json }, view, birdText);
-  const direct = view.mode === "routed" ? directRoutesText((await client.call("GET /v1/status")).datapath) : undefined;
-  print({ json }, view, () => routesText(view, direct));
+  const datapath = view.mode === "routed" ? (await client.call("GET /v1/status")).datapath : undefined;
+  print({ json }, view, () => routesText(view, datapath));
 }

@@ -4,13 +4,18 @@ import type { DatapathView } from "../api/status.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { peer, table } from "./render.ts";
 
-/** `direct`: the text of `directRoutesText`. */
-export function routesText({ routes, exported }: RoutesView, direct: string | undefined): string {
+/** `datapath`: only of a routed mesh. */
+export function routesText({ routes, exported }: RoutesView, datapath: DatapathView | undefined): string {
+  const direct = datapath && directRoutesText(datapath);
+  const tunnels = (datapath?.peers ?? []).flatMap(({ name, nickname, candidates }) =>
+    candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [peer(name, nickname), why]),
+  );
   const rows = routes.map((one) => [one.network, peer(one.host.name, one.host.nickname), one.state, noteOf(one)]);
   return [
     rows.length > 0 ? table([["NETWORK", "HOST", "STATE", ""], ...rows]) : "No host announces a route.",
     ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
     ...(direct === undefined ? [] : [`Routes between hosts: ${direct}.`]),
+    ...(tunnels.length > 0 ? [table(tunnels, "  ")] : []),
   ].join("\n");
 }
 

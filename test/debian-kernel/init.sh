@@ -21,6 +21,7 @@ ln -s /proc/self/fd /new/dev/fd
 mkdir -p /new/usr/lib/modules
 mount --bind "/new$folder/kernel/lib/modules" /new/usr/lib/modules
 cp /command /new/run/command
-# Without udev no program creates /dev/net/tun before the module is loaded.
+# Without udev no program creates /dev/net/tun before the module is loaded. The pipe hides the terminal, so that
+# the command does not draw progress bars.
 exec switch_root /new /bin/sh -c "/sbin/modprobe tun; /bin/busybox ip link set lo up
-sh /run/command; echo \$? >'$folder/out/status'; /bin/busybox poweroff -f"
+{ sh /run/command; echo \$? >'$folder/out/status'; } 2>&1 | cat; /bin/busybox poweroff -f"

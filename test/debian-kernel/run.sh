@@ -36,7 +36,7 @@ modprobe -d "$folder/kernel" -S "$release" --show-depends -a virtio_pci 9pnet_vi
 xargs cp -t "$initrd/modules" <"$initrd/order"
 quoted() { for word; do printf "'%s' " "$(printf %s "$word" | sed "s/'/'\\\\''/g")"; done; }
 echo "folder=$(quoted "$folder")" >"$initrd/settings"
-echo "cd $(quoted "$PWD") && env $(quoted "PATH=$PATH" HOME=/root NO_COLOR=1 TERM=dumb "$@")" >"$initrd/command"
+echo "cd $(quoted "$PWD") && env $(quoted "PATH=$PATH" HOME=/root NO_COLOR=1 "$@")" >"$initrd/command"
 (cd "$initrd" && find . | busybox cpio -o -H newc 2>/dev/null) >"$initrd.cpio"
 
 # With -icount the machine's clock counts instructions, so probes and time limits hold however slow the emulation is.
