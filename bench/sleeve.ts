@@ -24,7 +24,7 @@ export interface OurRow {
   /** In a routed mesh: what must carry the path `fast`. */
   readonly carrier?: "vxlan";
   /** Changes the underlay before the launch. */
-  prepare?(ground: Ground): Promise<void>;
+  readonly prepare?: (ground: Ground) => Promise<void>;
   /** The `weave` that launches the routers and attaches; this tree's by default. */
   readonly program?: string;
   /** A separate network to create for the containers. */
