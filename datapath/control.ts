@@ -135,7 +135,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       case "process-down":
         this.#event("warn", "datapath-process-down");
-        this.#processLost();
+        this.#tables.disconnected();
+        this.#counters = undefined;
+        for (const peer of this.#peers.values()) peer.counters = undefined;
         break;
       case "process":
         this.#processSaid(input.message);
@@ -224,12 +226,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     return made;
   }
 
-  #processLost(): void {
-    this.#tables.disconnected();
-    this.#counters = undefined;
-    for (const peer of this.#peers.values()) peer.counters = undefined;
-  }
-
   #processSaid(message: FromProcess): void {
     switch (message.kind) {
       case "state":
@@ -288,6 +284,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       }
       case "networks": // For router/network-ports.ts.
+      case "groups": // For multicast/.
+      case "group-rates":
     }
   }
 

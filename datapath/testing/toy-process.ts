@@ -83,6 +83,8 @@ export class ToyProcess {
       case "tcp-fallback":
       case "fast-paths":
       case "take-taps":
+      case "start-multicast":
+      case "groups":
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":

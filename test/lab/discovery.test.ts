@@ -118,7 +118,13 @@ test("DDS participants find those of their own network, by a group that only the
       const shown = async () =>
         (await lab.client("h1").call("GET /v1/multicast")).groups
           .filter(({ group }) => group === discoveryGroup)
-          .map(({ network, hosts: all }) => `${network}: ${all.map(({ nickname }) => nickname).sort()}`);
+          .map(
+            ({ network, hosts: all }) =>
+              `${network}: ${all
+                .map(({ nickname }) => nickname)
+                .sort()
+                .join(",")}`,
+          );
       await until(async () => (await shown()).join(" ") === "robots: h2,h3,h4 weave: h2,h3,h4", {
         what: "h1 to know the listeners",
       });

@@ -139,6 +139,8 @@ export class DatapathTwin {
         return; // frames have no length here
       case "fast-paths":
       case "take-taps":
+      case "start-multicast":
+      case "groups":
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":
