@@ -2,7 +2,7 @@ apiVersion: v2
 name: weave
 description: A decentralized, encrypted container network as a cluster's network
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 # For ValidatingAdmissionPolicy. "-0" also accepts versions with a vendor's suffix.
 kubeVersion: ">=1.30.0-0"
