@@ -1,6 +1,6 @@
 /**
  * Which networks' names a client of the DNS server may see. The server knows a client by its source address, which the
- * anti-spoofing rules and the reverse-path filter bind to its container and its network.
+ * anti-spoofing rules bind to its container, and host/network-isolation.ts to its network.
  */
 import { formatIpv4, networkHas } from "../base/address.ts";
 import type { Attachment } from "../host/attachment.ts";

@@ -8,7 +8,7 @@
 import { type Cidr, formatCidr } from "../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
 import { ipBatch } from "./link.ts";
-import { bridgeOf } from "./network-devices.ts";
+import { bridgeOf, defaultNetwork } from "./network-devices.ts";
 import type { Task } from "./periodic.ts";
 import { run } from "./run.ts";
 import { oneAtATime } from "./turns.ts";
@@ -60,20 +60,28 @@ export class DnsAddress {
   }
 
   async #addMissing(): Promise<void> {
-    const wanted = this.#segments().map(
-      ({ number, subnet }) => `route replace ${formatCidr(subnet)} dev ${bridgeOf(number)} table ${table}`,
-    );
-    const missing = wanted.filter((line) => !this.#routes.has(line));
-    if (missing.length > 0) {
-      const { stdout } = await run("ip", ["-4", "rule", "show", ...rule]);
-      await ipBatch([
-        `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
-        ...(stdout.trim() === "" ? [`rule add ${rule.join(" ")}`] : []),
-        ...missing,
-      ]);
+    const routes = new Set<string>();
+    for (const { number, subnet } of this.#segments()) {
+      const route = `route replace ${formatCidr(subnet)} dev ${bridgeOf(number)} table ${table}`;
+      try {
+        if (!this.#routes.has(route)) await ipBatch([...(number === defaultNetwork ? await shared() : []), route]);
+        routes.add(route);
+      } catch (error) {
+        // A bridge that is down or gone must not stop the launch, or containers of other networks. The next call retries.
+        if (number === defaultNetwork) throw error;
+      }
     }
-    this.#routes = new Set(wanted);
+    this.#routes = routes;
   }
+}
+
+/** The lines of `ip -batch` that all networks need. */
+async function shared(): Promise<readonly string[]> {
+  const { stdout } = await run("ip", ["-4", "rule", "show", ...rule]);
+  return [
+    `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
+    ...(stdout.trim() === "" ? [`rule add ${rule.join(" ")}`] : []),
+  ];
 }
 
 /** The routes go with the bridge. */

@@ -65,10 +65,8 @@ export function containerModules(parts: ContainerModuleParts) {
     },
   );
   const hasDns = config.dns.listenAt.length > 0;
-  const separateNetworks = () =>
-    networks.here().flatMap((number) => (number === defaultNetwork ? [] : (networks.find(number) ?? [])));
   const dnsAddress = new DnsAddress(() =>
-    hasDns ? [{ number: defaultNetwork, subnet: ipam().range ?? config.range }, ...separateNetworks()] : [],
+    hasDns ? [{ number: defaultNetwork, subnet: ipam().range ?? config.range }, ...networks.usedHere()] : [],
   );
   const names = new HostNames(config.dns, {
     self: key,
@@ -76,7 +74,7 @@ export function containerModules(parts: ContainerModuleParts) {
     share,
     host: (peer) => standingOf(core.topology(), peer),
     ipam,
-    separateNetworks,
+    separateNetworks: () => networks.usedHere(),
     networkName: (number) => networks.find(number)?.name,
     warn: (what, facts) => report(event("warn", what, facts)),
   });

@@ -75,6 +75,34 @@ test("a container of a separate network reaches nothing of its host but DNS", as
   expect(await Promise.all([misses(pod, linkLocalAddress), misses(pod, hostAddress)])).toEqual([true, true]);
 });
 
+test("a container on Docker's bridge cannot make the DNS server send into a network", async () => {
+  const [victim, forger] = [await newPod(), await newPod()];
+  const address = await attach("h1", victim, "red", "victim");
+  const outside = `ip link add docker9 type veth peer name eth0 netns ${forger.path}
+    ip address add 172.31.0.1/24 dev docker9; ip link set docker9 up; sysctl -w net.ipv4.conf.docker9.rp_filter=2`;
+  const inside = `ip address add 172.31.0.2/24 dev eth0; ip address add ${address}/32 dev eth0
+    ip link set eth0 up; ip route add default via 172.31.0.1`;
+  await lab.ok("h1", "sh", "-ec", outside);
+  await forger.run("sh", "-ec", inside);
+  const far = lab.address("h2c1");
+  expect(await lookUp(forger, "h2c1")).toBe(far);
+  await dig(forger, "-b", address, "+time=1", "+tries=1", "victim.weave.local");
+  // These answers come later by the same ways.
+  expect([await lookUp(forger, "h2c1"), await lookUp(victim, "victim")]).toEqual([far, address]);
+  expect((await victim.run("nstat", "-asz", "UdpNoPorts")).stdout).toMatch(/UdpNoPorts +0 /);
+  await lab.ok("h1", "ip", "link", "del", "docker9");
+});
+
+test("a bridge that another program took down does not affect the default network", async () => {
+  await lab.ok("h1", "ip", "link", "set", bridgeOf(numberOf("blue")), "down");
+  // This makes the router add the routes of its DNS server again.
+  await lab.ok("h1", "weave", "hide");
+  const pod = await newPod();
+  await lab.ok("h1", "weave", "attach", pod.path);
+  expect(await lookUp(pod, "h2c1")).toBe(lab.address("h2c1"));
+  await lab.ok("h1", "weave", "detach", pod.path);
+});
+
 test("CNI: the guide's network is a second interface without a default route; CHECK, DEL and GC", async () => {
   const guide = blocksOf(readFileSync(new URL("../../docs/cni.md", import.meta.url), "utf8"));
   const config = {
