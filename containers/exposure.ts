@@ -36,7 +36,7 @@ import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted, type RequestIpam } from "./address-requests.ts";
-import { requestIn } from "./placement.ts";
+import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 export interface ExposurePorts {
   readonly request: RequestIpam;
@@ -254,6 +254,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     async expose(texts, name, signal) {
       const network = ports.networks.get(name ?? defaultNetworkName);
       const addressRequests = addressRequestsOf(texts).map((requested) => requestIn(network, requested));
+      for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
       const taken: Cidr[] = [];
       await hold(network);
       try {

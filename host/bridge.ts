@@ -8,7 +8,7 @@
 import { hostError } from "./error.ts";
 import { allAddresses, deleteLink, ipBatch, type LinkRecord, showLink } from "./link.ts";
 import { run } from "./run.ts";
-import { carriesIpv6, switchOffIpv6, writeSysctls } from "./sysctl.ts";
+import { carriesIpv6, releaseSysctlsOf, switchOffIpv6, writeSysctls } from "./sysctl.ts";
 
 export const overlayBridge = "weave";
 
@@ -106,6 +106,7 @@ export async function addBridgePort(
 /** Removes the bridge; its ports stay, outside any bridge. */
 export async function removeBridge(name: string, netns?: string): Promise<void> {
   await deleteLink(name, netns);
+  if (netns === undefined) releaseSysctlsOf(name);
 }
 
 export interface ForwardingEntry {

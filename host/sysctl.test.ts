@@ -23,3 +23,12 @@ test("a setting is kept until it is released, also when that happens while setti
   expect(await program.ask("restore()")).toEqual([]);
   expect(await program.ask("readSysctl(forwarding)")).toBe("0");
 });
+
+test("a bridge that is removed and created again has no setting that another program changed", async () => {
+  await using host = await scratchNamespace("settings");
+  const bridges = `import * as bridge from "${new URL("./bridge.ts", import.meta.url).pathname}";`;
+  using program = scratchProgram(host, bridges + setUp);
+  const create = 'bridge.ensureBridge({ name: "b", mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62400 })';
+  for (const call of [create, 'bridge.removeBridge("b")', create]) await program.ask(call);
+  expect(await program.ask("restore()")).toEqual([]);
+});

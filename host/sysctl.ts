@@ -91,6 +91,11 @@ export function releaseSysctls(names: readonly string[]): void {
   for (const name of names) kept.delete(name);
 }
 
+/** For an interface that is removed: a new one of its name has the kernel's defaults, which no other program has set. */
+export function releaseSysctlsOf(device: string): void {
+  releaseSysctls([...kept.keys()].filter((name) => name.includes(`/conf/${device}/`)));
+}
+
 async function writeInNamespace(
   settings: Readonly<Record<string, string>>,
   netns: string,

@@ -8,8 +8,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
-import { overlayBridge } from "../bridge.ts";
 import { ipv4Addresses } from "../link.ts";
+import { bridgeOf, defaultNetwork, separateNetworks } from "../network-devices.ts";
 import { isAcceptable } from "../nftables/kernel.ts";
 import { Transaction } from "../nftables/transaction.ts";
 import { checkRequirements } from "../preflight.ts";
@@ -144,10 +144,10 @@ async function bridgedFramesAreFiltered(): Promise<boolean> {
 
 /** Undefined: the host has no address of the mesh that containers could use as their gateway. */
 async function forwardsForContainers(range: Cidr): Promise<boolean | undefined> {
+  const networks = [defaultNetwork, ...(await separateNetworks().catch(() => []))];
+  const found = await Promise.all(networks.map((network) => ipv4Addresses(bridgeOf(network)).catch(() => [])));
   // The single address that each host has for `weave route` does not make it a gateway (gateway-routes.ts).
-  const addresses = (await ipv4Addresses(overlayBridge).catch(() => [])).filter(
-    ({ prefixLength }) => prefixLength < 32,
-  );
+  const addresses = found.flat().filter(({ prefixLength }) => prefixLength < 32);
   if (!addresses.some(({ address }) => cidrContains(range, address))) return undefined;
   return (await readSysctl("net/ipv4/ip_forward")) === "1";
 }

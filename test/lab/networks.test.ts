@@ -6,6 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import type { AttachedView } from "../../api/containers.ts";
 import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { alignedBlocks, rangeOf, without } from "../../ipam-crdt/range.ts";
@@ -177,6 +178,7 @@ test("a container on two networks reaches both, and leaves one", async () => {
   expect((await weave("h1", `attach 10.33.7.9/12 --interface x ${both.namespace.path}`)).stderr).toContain(
     "belongs to network web",
   );
+  expect((await weave("h1", "expose net:10.33.7.0/24")).stderr).toContain("belongs to network web");
   await lab.ok("h1", "weave", "detach", "--network", "db", both.namespace.path);
   expect([await pings(both, default2.address), await pings(both, db2.address)]).toEqual([true, false]);
 });
@@ -243,7 +245,7 @@ test("any host removes a network after its last container", async () => {
   await listed("h1", "weave: db: web:h1,h2");
 });
 
-test("networks that another member declared over the free addresses stop no attach to the default network", async () => {
+test("networks that another member declared over the free addresses stop neither attach nor DNS on the default network", async () => {
   const { subnet } = (await networksOf("h1")).find(({ name }) => name === "web")!;
   await lab.client("h2").call("DELETE /v1/networks/{name}", { name: "db" });
   // All that is free; the router refuses the rest.
@@ -258,6 +260,8 @@ test("networks that another member declared over the free addresses stop no atta
   const fixed = formatCidr({ address: block.address + 9, prefixLength: 12 });
   const members = await Promise.all([attach("h1", []), attach("h1", [fixed])]);
   await Promise.all(members.map((member) => reaches(member, default2.address)));
+  for (const member of members)
+    expect((await inside(member, `dig +time=10 @${linkLocalAddress} none.weave.local`)).stdout).toContain("NXDOMAIN");
   const refused = await weave("h1", `attach --network all${free.indexOf(block)} ${web1.namespace.path}`);
   expect(refused.stderr).toContain("is on another network and has an address in");
 });
