@@ -129,8 +129,11 @@ test.each(composes)("two networks across two hosts are isolated as Docker's own,
   const get = (address: string) => `timeout 2 wget -qO- ${address} || echo failed`;
   const lines = (text: string) => text.trim().split("\n");
 
-  const client = `${lookUp("api")}; ${lookUp("db")}; ${get(`${db}`)}`;
-  expect(lines(await inService("h2", "store", "client", client))).toEqual([apiFront, "failed"]);
+  // Its address on Docker's gateway bridge, which the containers of all networks share.
+  const shown = await type("h2", "docker compose -p store exec -T db ip -4 address show eth0");
+  const wayOut = /inet ([\d.]+)/.exec(shown)?.[1] ?? expect.fail(shown);
+  const client = `${lookUp("api")}; ${lookUp("db")}; ${get(`${db}`)}; ${get(wayOut)}`;
+  expect(lines(await inService("h2", "store", "client", client))).toEqual([apiFront, "failed", "failed"]);
   expect(lines(await inService("h1", "store", "api", `${lookUp("db")}; wget -qO- db`))).toEqual([db, "hello"]);
   expect(lines(await inService("h2", "store", "db", `${lookUp("api")}; wget -qO- api`))).toEqual([apiBack, "hello"]);
   expect(lines(await inService("h1", "other", "api", `${lookUp("db")}; ${get(`${db}`)}`))).toEqual([otherDb, "failed"]);
@@ -144,6 +147,12 @@ test.each(composes)("two networks across two hosts are isolated as Docker's own,
   for (const project of ["store", "other"])
     await Promise.all(hosts.map((host) => type(host, `docker compose -p ${project} down -t 0`)));
   for (const host of hosts) expect(await lab.ok(host, "ip", "-o", "link")).not.toMatch(/weavenet|vethwepl/);
+});
+
+test("a container of an internal network has no interface on Docker's gateway bridge", async () => {
+  await lab.ok("h1", dockerClient, ..."network create -d weave --ipam-driver null --internal inner".split(" "));
+  const interfaces = await lab.ok("h1", dockerClient, ..."run --rm --network inner busybox ip -o -4 addr".split(" "));
+  expect(interfaces.match(/eth\w+(?= +inet)/g)).toEqual(["ethwe0"]);
 });
 
 test("a container that is also on another Docker network finds the names of both", async () => {

@@ -6,6 +6,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { separateBridges } from "../../host/firewall.ts";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { troublesAt } from "./doctor-ground.ts";
 import { placeFirewalld, startFirewalld } from "./firewalld-host.ts";
 import { meshLab, until } from "./mesh-lab.ts";
@@ -53,6 +55,16 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("firewalld", () => {
     await startFirewalld(lab, "h1", folder);
     await connectionsPass();
     for (const count of await stopPings(pings)) expect(longestGapMs(count)).toBeLessThan(gapMsMax);
+
+    await using near = await scratchNamespace("near");
+    await lab.ok("h1", "weave", "network", "create", "db");
+    await lab.ok("h1", "weave", "attach", "--network", "db", near.path);
+    const far = await until(async () => (await lab.exec("h2", "weave", "expose", "--network", "db")).stdout.trim(), {
+      what: "h2 to learn the network",
+    });
+    expect((await near.run("ping", "-c1", "-w20", far)).stdout).toContain("1 received");
+    expect(await lab.ok("h1", "firewall-cmd", "--zone=trusted", "--list-interfaces")).toContain(separateBridges);
+
     await lab.ok("h1", "weave", "reset");
     expect(await lab.ok("h1", "cat", `${folder}/etc/firewalld/zones/trusted.xml`)).not.toContain("weave");
   });
