@@ -216,6 +216,8 @@ export class HostNetworks {
    */
   async hold(name: string, holder: string | symbol): Promise<Network> {
     if (name === defaultNetworkName) return this.get(name);
+    // Without the range, a declaration of 0.0.0.0/0 would pass the check.
+    if (this.find(name) !== undefined && this.#ports.ipam().range === undefined) await this.#ports.awaitRing(undefined);
     const wasHeld = this.#holds.has(holder);
     try {
       return await this.#inTurn(async () => {
