@@ -200,7 +200,7 @@ export function steeringRules(network: number, devices: Readonly<Record<Underlay
     [match("ether type", "==", "arp"), accept],
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
     // Frames of LAN devices may be larger than VXLAN carries.
-    [match("meta mark", "==", lanMark), accept],
+    [match("meta mark &", "==", lanMark), accept],
     ...families.map((family) => [
       assign("meta mark", { select: "ether daddr", map: set(macsOf(network, family).name) }),
       match("meta mark", "==", set(live.name)),

@@ -2,6 +2,7 @@
  * An Ethernet interface of the host as a LAN port: whether it may be one, and how it joins a bridge and is given back. The interface's
  * alias records its former settings, so that they can be restored without a router, and are forgotten when the interface is.
  */
+import { readFile } from "node:fs/promises";
 import { lanMtu, lanTableOf, lanTablePrefix } from "./lan-rules.ts";
 import { allAddresses, ipBatch, type LinkRecord, showLink, showLinks } from "./link.ts";
 import { listChains } from "./nftables/listing.ts";
@@ -43,8 +44,8 @@ export async function refusalOf(link: LinkRecord): Promise<string | undefined> {
 
 async function isWireless(name: string): Promise<boolean> {
   // Unlike /sys, this file shows the network namespace of the process.
-  const { stdout } = await run("cat", ["/proc/self/net/wireless"], { acceptStatus: [0, 1] });
-  return stdout.split("\n").some((line) => line.trimStart().startsWith(`${name}:`));
+  const listed = await readFile("/proc/self/net/wireless", "utf8").catch(() => "");
+  return listed.split("\n").some((line) => line.trimStart().startsWith(`${name}:`));
 }
 
 interface RouteRow {

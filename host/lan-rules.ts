@@ -19,6 +19,7 @@ import {
   type Rule,
   remove,
   set,
+  transportHas,
   update,
 } from "./nftables/rules.ts";
 import { type Table, Transaction } from "./nftables/transaction.ts";
@@ -26,8 +27,11 @@ import { type Table, Transaction } from "./nftables/transaction.ts";
 /** Of Ethernet (RFC 894): what devices on a LAN expect. */
 export const lanMtu = 1_500;
 
-/** On frames of LAN devices, which are too large for VXLAN (fast-path-rules.ts), and on the frames of the router's socket. */
-export const lanMark = 0x45;
+/**
+ * On frames of LAN devices, which are too large for VXLAN (fast-path-rules.ts), and on the frames of the router's socket. It is one
+ * bit, because other programs add theirs to bridged packets: kube-proxy 0xc000, Calico 0xffff0000, the CNI plugin portmap 0x2000.
+ */
+export const lanMark = 0x40;
 
 /** For local experiments (IEEE 802). Probes of the fast path have it too, so the datapath never sends it to another host. */
 export const helloEtherType = 0x88b5;
@@ -75,6 +79,9 @@ export interface LanFilter {
   readonly sharesDhcp: boolean;
 }
 
+const dhcpServer = 67;
+const hopByHop = 0;
+
 const isHello = match("ether type", "==", helloEtherType);
 const says = (role: LanRole) => match("@ll,112,32", "==", helloHeader(role));
 
@@ -105,6 +112,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
     ...(ipv6Range === undefined ? [] : [match("ip6 saddr", "==", ipv6Range)]),
   ];
   const isAdvertisement = match("icmpv6 type", "==", "nd-neighbor-advert");
+  const isUnaddressed = match("ip saddr", "==", "0.0.0.0");
   const storm = limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true });
   return {
     hello_received: [
@@ -129,6 +137,22 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       [match("ether saddr", "==", set(containers.name)), drop],
       ...fromMesh.map((isFromMesh) => [isFromMesh, drop]),
       ...(ipv6Range === undefined ? [] : [[isAdvertisement, match("@th,64,128", "==", ipv6Range), drop]]),
+      [match("meta l4proto", "==", "igmp"), goto("igmp")],
+      // This source passes the reverse-path filter, so a broadcast would reach the UDP services of all hosts.
+      [isUnaddressed, match("udp dport", "==", dhcpServer), goto("admitted")],
+      [isUnaddressed, drop],
+      // The bridge would filter the containers' IPv6 groups (decision 0044). It also finds MLD behind an authentication header.
+      [match("icmpv6 type", "==", "mld-listener-query"), drop],
+      [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop],
+      [goto("admitted")],
+    ],
+    /** As for containers (spoof-rules.ts). A general query ends no membership, and a switch that snoops needs the answers. */
+    igmp: [
+      [match("meta pkttype", "==", "multicast"), match("igmp type", "!=", "membership-query"), goto("admitted")],
+      [match("igmp type", "==", "membership-query"), transportHas(4, [0, 0, 0, 0]), goto("admitted")],
+      [drop],
+    ],
+    admitted: [
       [match("meta pkttype", "==", ["broadcast", "multicast"]), storm, drop],
       [update(devices.name, "ether saddr"), remove(remotes.name, "ether saddr"), assign("meta mark", lanMark), accept],
       // The set of devices is full.
@@ -155,8 +179,7 @@ export function lanRules(port: string, filter: LanFilter): Transaction {
   const to = new Transaction(family, name);
   to.addTable();
   for (const one of Object.values(lanSets)) to.addSet(one);
-  to.addChain("hello_received");
-  to.addChain("hello_sent");
+  for (const chain of ["hello_received", "hello_sent", "igmp", "admitted"]) to.addChain(chain);
   to.addChain("arriving", { type: "filter", hook: "ingress", priority: 0, device: port });
   to.addChain("leaving", { type: "filter", hook: "egress", priority: 0, device: port });
   for (const [chain, rules] of Object.entries(chainsOf(filter))) to.replaceRules(chain, rules);

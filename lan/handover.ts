@@ -62,11 +62,11 @@ export class Handover {
 
   /** When the port has begun to forward: announces devices to the mesh, and the others to the LAN. Ends when `goesOn` is false. */
   async announce(socket: LanSocket, tap: string, goesOn: () => boolean): Promise<void> {
-    // The mesh sends a group's frames to this host only after a device has reported it here.
-    for (const query of groupQueries) socket.send(query);
     const tapIndex = (await showLink(tap))?.ifindex ?? 0;
     const macs = await listLanMacs(this.#port);
     const send = async (some: readonly LanMac[]) => {
+      // The mesh sends a group's frames to this host only after a device has reported it here.
+      for (const query of groupQueries) if (goesOn()) socket.send(query);
       for (const [index, { mac, isDevice }] of some.entries()) {
         if (index % framesAtOnce === framesAtOnce - 1) await sleep(pauseMs);
         if (goesOn()) socket.send(announcementOf(mac), isDevice ? tapIndex : undefined);

@@ -63,6 +63,8 @@ const table = {
   "meta l4proto": meta("inet_proto", "l4proto"),
   "meta pkttype": meta("pkt_type", "pkttype"),
   "meta mark": meta("mark", "mark"),
+  /** Matches the bits of its mask. */
+  "meta mark &": meta("mark_bits", "mark"),
   "meta skuid": meta("uid", "skuid"),
   "ct state": tracked("ct_state", "state"),
   "ct status": tracked("ct_status", "status"),

@@ -86,6 +86,7 @@ const table = {
   ipv4_addr: { number: 7, bytes: 4, order: "big" },
   ipv6_addr: { number: 8, bytes: 16, order: "big" },
   mark: { number: 19, bytes: 4, order: "host" },
+  mark_bits: { number: 19, bytes: 4, order: "host", isMask: true },
   nf_proto: { number: 2, bytes: 1, order: "host", names: { ipv4: 2, ipv6: 10 } },
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
   uid: { number: 24, bytes: 4, order: "host" },

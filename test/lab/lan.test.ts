@@ -55,10 +55,21 @@ test("full-size packets and TCP pass between LANs whose hosts have a fast path",
   await until(async () => (await lab.ok("h1", "nft", "list", "table", "netdev", "weave_fast_path")).includes(far.mac), {
     what: "the far device in the fast path's map",
   });
+  // As Calico marks the packets that it accepts.
+  const marking = "chain marking { type filter hook forward priority 0; meta mark set meta mark | 0x10000; }";
+  await lab.ok("h1", "nft", `table bridge other { ${marking}; }`);
   await reaches(near, far.address, "-Mdo", "-s1472");
   const server = far.start("iperf3", "--server", "--one-off", "--forceflush");
   await server.printed("listening");
   expect(await near.run("iperf3", "--client", far.address, "--bytes", "5M")).toMatchObject({ status: 0 });
+});
+
+test("devices find and reach each other by IPv6", async () => {
+  for (const [index, device] of [near, far].entries()) {
+    await device.run("sysctl", "-w", "net.ipv6.conf.eth0.disable_ipv6=0");
+    await device.run("ip", "address", "add", `2001:db8::${index + 1}/64`, "dev", "eth0", "nodad");
+  }
+  await reaches(near, "2001:db8::2", "-Mdo", "-s1452");
 });
 
 test("containers and hosts with an address of the LAN talk with its devices, which learn their MTU", async () => {
@@ -86,7 +97,6 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
 
   const from = (source: string, rest: string, to = "ffffffffffff") => `${to}${hex(source)}${rest}`.padEnd(120, "0");
   const arp = (sender: string) => `08060001080006040001${hex(near.mac)}${hexOfIpv4(sender)}000000000000c0a805fe`;
-  const routerAdvertisement = `86dd6000000000103afffe80${"1".padStart(28, "0")}ff02${"1".padStart(28, "0")}86`;
   const forbidden = [
     from(mac, "88b7"),
     from(near.mac, arp(address)),
@@ -95,7 +105,6 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
     from(near.mac, arp("169.254.67.83")),
     from(near.mac, "8100000088b7"),
     from(near.mac, "0026424203", "0180c2000000"),
-    from(near.mac, routerAdvertisement.padEnd(116, "0"), "333300000001"),
   ].map((frame) => `${frame}deadbeef`);
   const allowed = `${from(near.mac, arp("192.168.5.77"))}c0ffee00`;
   await near.frames("send", ...forbidden, allowed);

@@ -57,6 +57,11 @@ describe("a mesh that routes, without a password", () => {
     await expect(creating).rejects.toThrow("a routed mesh (--mode routed) has only one network");
   });
 
+  test("refuses LAN ports", async () => {
+    const bridging = lab.client("h1").call("PUT /v1/lan-ports/{port}", { port: "eth0" });
+    await expect(bridging).rejects.toThrow("a routed mesh (--mode routed) has no shared Ethernet");
+  });
+
   test("connects podman's containers by an internal network only", async () => {
     await using pod = await scratchNamespace("pod");
     const plugin = netavarkCaller(lab);
