@@ -1,6 +1,6 @@
 // Functions for unit tests of parts of the packet thread, without a running thread: replay windows, sealed records, path
-// MTU discovery, the MAC table, rate limits, queues of pending frames, candidates and relay selection. The product calls
-// none of them.
+// MTU discovery, the MAC table, the querier, rate limits, queues of pending frames, candidates and relay selection. The
+// product calls none of them.
 #include <map>
 #include <memory>
 
@@ -151,6 +151,24 @@ napi_value learnMacs(napi_env env, const Values &values) {
   return toNumbers(env, results);
 }
 
+// followGroup([milliseconds, isLeave] ...): the milliseconds at which a querier forgets a group with these reports, or nothing if
+// it still has the group after 20 s.
+napi_value followGroup(napi_env env, const Values &values) {
+  const std::vector<uint32_t> numbers = numbersOf(env, values.at(0));
+  const Group group = {0xff, 5};
+  Querier querier;
+  querier.joined(group, 0);
+  size_t at = 0;
+  for (Micros now = 0; now < 20_s; now += 100_ms) {
+    for (; at + 1 < numbers.size() && numbers[at] * 1_ms <= now; at += 2) {
+      numbers[at + 1] != 0 ? querier.mayHaveLeft(group) : querier.joined(group, now);
+    }
+    querier.tick(now, [](const Group &, Micros) {});
+    if (querier.size() == 0) return toNumbers(env, {static_cast<size_t>(now / 1_ms)});
+  }
+  return toNumbers(env, {});
+}
+
 // admitFloods(mac, bytes, copies, from, until (milliseconds), count, isNew): how many of `count` floods, evenly spread, are
 // admitted.
 napi_value admitFloods(napi_env env, const Values &values) {
@@ -273,6 +291,7 @@ void defineTests(napi_env env, napi_value exports) {
   define<mtuFound, 0>(env, exports, "mtuFound");
   define<admitsClaim, 4>(env, exports, "admitsClaim");
   define<learnMacs, 1>(env, exports, "learnMacs");
+  define<followGroup, 1>(env, exports, "followGroup");
   define<queueFrames, 1>(env, exports, "queueFrames");
   define<probeCandidates, 1>(env, exports, "probeCandidates");
   define<admitFloods, 7>(env, exports, "admitFloods");

@@ -25,6 +25,8 @@ class Querier {
     }
     const auto [entry, isNew] = members_.try_emplace(group);
     entry->second.expires = now + membershipInterval;
+    // Otherwise only the answer to the last query would count, and one lost frame would end the membership.
+    entry->second.queriesLeft = 0;
     isChanged_ = isChanged_ || (isNew && isComplete_);
   }
 
