@@ -53,12 +53,17 @@ function guardChains(present: readonly Tunnel[], { range, port }: TunnelSettings
       rules: [
         // Containers can send to a host's addresses in the range, and some may use any source address.
         [match("ip daddr", "==", formatCidr(range)), ...refused],
-        // A container in another network of this host can forge a peer's address.
-        [match("fib saddr . iif oif", "==", 0), ...refused],
         [isPeer("ip saddr", agreed.tunnelPeers), accept],
         [isPeer("ip saddr", agreed.formerTunnelPeers), accept],
         refused,
       ],
+    },
+    {
+      // A container in another network of this host can forge a peer's address. Before Linux 5.19 only this hook can
+      // check the reverse path.
+      name: "tunnels_forged",
+      hook: filter("prerouting", -300),
+      rules: ofTunnels(match("fib saddr . iif oif", "==", 0), match("fib daddr type", "==", "local"), ...refused),
     },
     { name: "tunnels_arriving", hook: filter("input", -300), rules: ofTunnels(goto("tunnel_senders")) },
     {

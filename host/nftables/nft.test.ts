@@ -163,6 +163,7 @@ const inet: TableCase = {
       "meta iif != 0 fib saddr type local drop",
       [match("meta iif", "!=", 0), match("fib saddr type", "==", "local"), drop],
     ],
+    ["fib daddr type local drop", [match("fib daddr type", "==", "local"), drop]],
     ["fib saddr . iif oif missing drop", [match("fib saddr . iif oif", "==", 0), drop]],
     [
       "meta l4proto { tcp, udp } th dport { 6783, 6784 } drop",

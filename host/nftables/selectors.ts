@@ -111,6 +111,7 @@ const table = {
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),
   /** Which kind of address the routes know it as. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */
   "fib saddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 1 } },
+  "fib daddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 } },
   /** 0 (`missing`) unless a route leads back to it by the interface it came by. NFT_FIB_RESULT_OIF, NFTA_FIB_F_IIF and _PRESENT */
   "fib saddr . iif oif": { type: "ifindex", load: { name: "fib", result: 1, flags: 1 | 8 | 32 } },
 } as const satisfies Record<string, Selected>;
