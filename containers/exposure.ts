@@ -141,8 +141,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   async function apply(): Promise<boolean> {
     withGateway = new Set(heldBy(gateways).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
     const all = held().filter(({ network }) => ports.networks.here().includes(network));
-    await ports.changed();
     await setForwarding(all.length > 0);
+    await ports.changed();
     let isIncomplete = false;
     for (const network of new Set(all.map((one) => one.network)))
       if (await addAddresses(bridgeOf(network), heldIn(network))) isIncomplete = true;

@@ -5,7 +5,8 @@
  */
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
 import { allowEntering } from "./firewall.ts";
-import { ipBatch } from "./link.ts";
+import { forwardFrom } from "./forwarding-interfaces.ts";
+import { ipBatch, type LinkRecord } from "./link.ts";
 import { bridgedRouteGuard, type RouteGuardSets, removeRouteGuard, setRouteGuard } from "./route-guard.ts";
 import { run } from "./run.ts";
 import { releaseSysctls, writeSysctls } from "./sysctl.ts";
@@ -34,43 +35,47 @@ const tables = { containers: "6790", host: "6791" } as const;
 const label = `${overlayBridge}:routes`;
 const rangeMetric = 6791;
 const bridgeForwarding = `net/ipv4/conf/${overlayBridge}/forwarding`;
-/** The same setting as `net.ipv4.ip_forward`, which gateway.ts keeps and releases under that name. */
-const allForwarding = "net/ipv4/conf/all/forwarding";
 
 /** Makes the kernel's state this. Packets keep flowing meanwhile. @throws HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED */
 export async function setGatewayRoutes(wanted: GatewayRoutes): Promise<void> {
   const { address, range, guard } = wanted;
-  await setRouteGuard(bridgedRouteGuard(address, range, guard));
-  const present = await routeAddresses();
+  // All at once, because a failover waits for them.
+  const [links, ...changes] = await Promise.all([
+    addressedLinks(),
+    routeChanges(tables.containers, wanted.containerRoutes, address),
+    routeChanges(tables.host, wanted.hostRoutes, address),
+    ruleChanges(rulesOf(wanted)),
+  ]);
+  const outside = links.filter(({ ifname }) => ifname !== "lo" && !ifname.startsWith(overlayBridge));
+  const bridges = outside.flatMap(({ ifname, linkinfo }) => (linkinfo?.info_kind === "bridge" ? ifname : []));
+  await forwardFrom(guard.forwarded.length > 0 ? outside.map(({ ifname }) => ifname) : [], (opened) =>
+    setRouteGuard(bridgedRouteGuard(address, range, guard, { opened, bridges })),
+  );
+  const present = routeAddresses(links);
   await ipBatch([
     // The kernel reports even the replacement of an address by itself, and each report makes the router look again.
     ...(present.includes(address) ? [] : [`address replace ${address}/32 dev ${overlayBridge} label ${label}`]),
     `route replace ${range} dev ${overlayBridge} src ${address} metric ${rangeMetric}`,
     // The containers' next hop. dns-address.ts adds it only on a host with a DNS server.
     `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
-    ...(await routeChanges(tables.containers, wanted.containerRoutes, address)),
-    ...(await routeChanges(tables.host, wanted.hostRoutes, address)),
-    ...(await ruleChanges(rulesOf(wanted))),
+    ...changes.flat(),
     ...present.filter((one) => one !== address).map(addressRemoval),
   ]);
-  // A gateway receives replies on its other interfaces.
-  const isGateway = guard.forwarded.length > 0;
-  if (!isGateway) releaseSysctls([allForwarding]);
-  await writeSysctls({ ...(isGateway && { [allForwarding]: "1" }), [bridgeForwarding]: "1" });
+  await writeSysctls({ [bridgeForwarding]: "1" });
   await allowEntering(overlayBridge, wanted.twoWayNetworks);
 }
 
-/** The guard goes last. Forwarding stays on, because other programs may depend on it by now. */
+/** The guard goes last. */
 export async function removeGatewayRoutes(): Promise<void> {
-  releaseSysctls([allForwarding, bridgeForwarding]);
+  releaseSysctls([bridgeForwarding]);
   await ipBatch([
     ...(await ruleChanges([])),
     ...(await routeChanges(tables.containers, {}, "")),
     ...(await routeChanges(tables.host, {}, "")),
-    ...(await routeAddresses()).map(addressRemoval),
+    ...routeAddresses(await addressedLinks()).map(addressRemoval),
   ]);
   await allowEntering(overlayBridge, []);
-  await removeRouteGuard();
+  await forwardFrom([], removeRouteGuard);
 }
 
 function rulesOf({ address, containers }: GatewayRoutes): readonly string[] {
@@ -123,8 +128,18 @@ function routeText(network: string, nextHop: NextHop, source: string | undefined
   return `${network} via ${nextHop} dev ${overlayBridge} onlink src ${source}`;
 }
 
-async function routeAddresses(): Promise<readonly string[]> {
-  const links = await listed<{ addr_info?: { local: string; label?: string }[] }>("address", "show", overlayBridge);
+interface AddressedLink extends LinkRecord {
+  readonly addr_info?: readonly { readonly local: string; readonly label?: string }[];
+}
+
+/** The interfaces that have an IPv4 address. */
+async function addressedLinks(): Promise<readonly AddressedLink[]> {
+  return (await listed<AddressedLink>("-details", "address", "show")).filter(
+    ({ addr_info = [] }) => addr_info.length > 0,
+  );
+}
+
+function routeAddresses(links: readonly AddressedLink[]): readonly string[] {
   return links.flatMap(({ addr_info = [] }) => addr_info).flatMap((one) => (one.label === label ? one.local : []));
 }
 

@@ -4,10 +4,21 @@
  * instead, and forward only between the mesh and the networks that the host announces.
  */
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
+import { anyBridge } from "./network-devices.ts";
 import { commit } from "./nftables/kernel.ts";
-import { hasTable } from "./nftables/listing.ts";
+import { hasTable, listElements } from "./nftables/listing.ts";
 import { removeTable } from "./nftables/remove-table.ts";
-import { accept, drop, type Interval, masquerade, match, type Rule, resetTcp, set } from "./nftables/rules.ts";
+import {
+  accept,
+  drop,
+  type Interval,
+  masquerade,
+  match,
+  type NamedSet,
+  type Rule,
+  resetTcp,
+  set,
+} from "./nftables/rules.ts";
 import { type Hook, type Table, Transaction } from "./nftables/transaction.ts";
 
 /** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
@@ -27,10 +38,13 @@ export interface RouteGuardSets {
 
 export interface RouteGuard {
   readonly sets: Partial<RouteGuardSets>;
+  /** forwarding-interfaces.ts */
+  readonly opened: readonly string[];
   readonly chains: readonly { readonly name: string; readonly hook: Hook; readonly rules: readonly Rule[] }[];
 }
 
 const table: Table = { family: "inet", name: "weave_routes" };
+const openedSet: NamedSet = { name: "opened", key: "ifname" };
 const fromMesh = match("iifname", "==", overlayBridge);
 const toMesh = match("oifname", "==", overlayBridge);
 const toOutside = match("oifname", "!=", overlayBridge);
@@ -39,8 +53,30 @@ const isIn = (field: "ip saddr" | "ip daddr", name: keyof RouteGuardSets) => mat
 /** After connection tracking, before policies and iptables. */
 const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -20 });
 
+/** The host's interfaces outside the mesh. */
+interface OutsideInterfaces {
+  /** They forward only because the host is a gateway (forwarding-interfaces.ts). */
+  readonly opened: readonly string[];
+  readonly bridges: readonly string[];
+}
+
+/**
+ * Keeps machines in the host's other networks from forging an address of a two-way network (RFC 3704). Before Linux 5.19
+ * only this hook can check the reverse path.
+ */
+function forgeryChain(twoWay: keyof RouteGuardSets, range: string): RouteGuard["chains"][number] {
+  const entering = [match("iifname", "!=", anyBridge), isIn("ip saddr", twoWay), match("ip daddr", "==", range)];
+  const rules = [[...entering, match("fib saddr . iif oif", "==", 0), drop]];
+  return { name: "entering", hook: filter("prerouting"), rules };
+}
+
 /** `address`: this host's for routes. `range`: the mesh's. */
-export function bridgedRouteGuard(address: string, range: string, sets: RouteGuardSets): RouteGuard {
+export function bridgedRouteGuard(
+  address: string,
+  range: string,
+  sets: RouteGuardSets,
+  { opened, bridges }: OutsideInterfaces,
+): RouteGuard {
   const isNotIpv4 = match("meta nfproto", "!=", "ipv4");
   const isProbe = match("tcp dport", "==", probePort);
   const toAddress = match("ip daddr", "==", address);
@@ -63,6 +99,11 @@ export function bridgedRouteGuard(address: string, range: string, sets: RouteGua
     [fromMesh, isIn("ip saddr", "open"), accept],
     [fromMesh, fromRange, isIn("ip daddr", "forwarded"), accept],
     [fromMesh, drop],
+    // With br_netfilter, bridged frames pass this hook too.
+    ...bridges
+      .filter((name) => opened.includes(name))
+      .map((name) => [match("iifname", "==", name), match("oifname", "==", name), accept]),
+    [match("iifname", "==", set(openedSet.name)), toOutside, drop],
     [toOutside, accept],
     [isIn("ip daddr", "open"), accept],
     // Without state: the other direction may pass another gateway.
@@ -85,7 +126,9 @@ export function bridgedRouteGuard(address: string, range: string, sets: RouteGua
   ];
   return {
     sets,
+    opened,
     chains: [
+      ...(sets.twoWay.length > 0 ? [forgeryChain("twoWay", range)] : []),
       { name: "arriving", hook: filter("input"), rules: arriving },
       { name: "forwarding", hook: filter("forward"), rules: forwarding },
       { name: "leaving", hook: filter("output"), rules: leaving },
@@ -94,15 +137,16 @@ export function bridgedRouteGuard(address: string, range: string, sets: RouteGua
   };
 }
 
-/** A routed mesh has its own guard (routed-rules.ts). This one only closes the `ports` of hosts in announced networks. */
-export function routedRouteGuard(forwarded: readonly Interval[], ports: readonly number[]): RouteGuard {
+/** A routed mesh has its own guard (routed-rules.ts). This one adds the `ports` of hosts in announced networks, and forgeries. */
+export function routedRouteGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): RouteGuard {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
   const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop]];
-  return { sets: { forwarded }, chains: [{ name: "forwarding", hook: filter("forward"), rules }] };
+  const chains = [forgeryChain("forwarded", range), { name: "forwarding", hook: filter("forward"), rules }];
+  return { sets: { forwarded }, opened: [], chains };
 }
 
 /** Replaces the table in one transaction. @throws HOST_NFTABLES_REFUSED */
-export async function setRouteGuard({ sets, chains }: RouteGuard): Promise<void> {
+export async function setRouteGuard({ sets, opened, chains }: RouteGuard): Promise<void> {
   const to = new Transaction(table.family, table.name);
   to.replaceTable();
   for (const [name, intervals] of Object.entries(sets)) {
@@ -113,11 +157,21 @@ export async function setRouteGuard({ sets, chains }: RouteGuard): Promise<void>
       intervals.map((key) => ({ key })),
     );
   }
+  to.addSet(openedSet);
+  to.addElements(
+    openedSet,
+    opened.map((name) => ({ key: name })),
+  );
   for (const { name, hook, rules } of chains) {
     to.addChain(name, hook);
     to.replaceRules(name, rules);
   }
   await commit(to);
+}
+
+/** `opened` of the guard that the kernel has. */
+export async function guardedInterfaces(): Promise<readonly string[]> {
+  return ((await listElements(table, openedSet)) ?? []).map(({ key }) => String(key[0]));
 }
 
 export function hasRouteGuard(): Promise<boolean> {

@@ -86,6 +86,11 @@ export async function restoreSysctls(
   return found;
 }
 
+/** Whether this process has set it, and not released it. */
+export function isSysctlKept(name: string): boolean {
+  return kept.has(name);
+}
+
 /** From now on these settings are the host's owner's again. */
 export function releaseSysctls(names: readonly string[]): void {
   for (const name of names) kept.delete(name);

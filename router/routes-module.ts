@@ -49,6 +49,7 @@ export function routesModule(parts: RoutesModuleParts): { routes: MeshRoutes; ha
   const handlers = routesHandlers({
     ...common,
     routes,
+    canBeApproved: () => core.status().members.joinsByKey !== true,
     ownership: () => core.ownership(),
     peerKeyOf: (peer) => peerKeyOf(core.status(), peer),
     nameOf: (peer) => peerNameOf(realCrypto, fromHex(peer) as Uint8Array),

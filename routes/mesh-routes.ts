@@ -9,6 +9,7 @@ import type { RequestIpam } from "../containers/address-requests.ts";
 import { type AddressOwner, hostsPrefix } from "../containers/owners.ts";
 import type { Attachment } from "../host/attachment.ts";
 import { overlayBridge } from "../host/bridge.ts";
+import { forwardsEverywhere } from "../host/forwarding-interfaces.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "../host/gateway-routes.ts";
 import type { Task } from "../host/periodic.ts";
 import { ownNetworks } from "../host/route.ts";
@@ -181,7 +182,8 @@ export class MeshRoutes {
       exposed: this.#exposedSubnets(),
       containers: [...this.#containers.values()].flat(),
     });
-    await this.#change(plan, () => setGatewayRoutes(plan));
+    // The kernel does not report a change of this setting.
+    await this.#change([plan, await forwardsEverywhere()], () => setGatewayRoutes(plan));
     await this.#useAddress(address);
     this.#reportGateways(elections);
     if (own.routes.length > 0 && own.address !== address) await this.announcements.setAddress(address);
@@ -208,7 +210,7 @@ export class MeshRoutes {
     this.#isUsed = true;
     const forwarded = forwardedBy(routes, { range, ...(await this.#surroundings()) });
     await this.#change(forwarded, async () => {
-      if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, this.#ports.hostPorts));
+      if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, formatCidr(range), this.#ports.hostPorts));
       await setOutsideNetworks(forwarded);
       if (routes.length === 0) await removeRouteGuard();
     });

@@ -8,8 +8,11 @@ import type { Millis } from "../base/time.ts";
 import { probePort } from "../host/route-guard.ts";
 
 export const probeEveryMs: Millis = 500;
-/** Three seconds: the datapath needs about two to replace a dead path. A count, so that a stalled router blames no gateway. */
-const unansweredMax = 6;
+/**
+ * A gateway is down 2.5 to 3 s after it failed. The datapath needs about 2 s to replace a dead path. It is a count, so that
+ * a stalled router blames no gateway.
+ */
+const unansweredMax = 5;
 const probeTimeoutMs: Millis = unansweredMax * probeEveryMs;
 
 export class Probes {

@@ -19,6 +19,8 @@ export interface RoutesParts extends Pick<MeshRoutesPorts, "self" | "request" | 
   readonly routes: MeshRoutes;
   /** Undefined in a bridged mesh. */
   ownership(): Ownership | undefined;
+  /** False in Kubernetes, where the only admin is the controller. */
+  canBeApproved(): boolean;
   /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
   peerKeyOf(peer: string): PeerKey;
   /** The name that a key stands for. */
@@ -58,6 +60,8 @@ function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): voi
     });
   if (range !== undefined && !isDefault(network) && overlap(network, range))
     throw refuse(`it overlaps the mesh's range ${formatCidr(range)}. Announce smaller networks`);
+  if (mode !== "routed" && !parts.canBeApproved())
+    throw refuse("an admin must approve it, and the admin of a Kubernetes cluster is its controller, which cannot");
   if (mode === "routed" && !twoWay)
     throw refuse(
       "a host of a routed mesh forwards only for its own containers, and does not masquerade. Use --two-way",

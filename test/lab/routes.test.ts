@@ -119,6 +119,22 @@ test("opens nothing else: no other network, no host, no control port, and no con
   await Promise.all(servers.map((server) => server.stop()));
 });
 
+test("does not make a gateway a router between its other networks, unless its owner does", async () => {
+  // The site sends to h1 through h2.
+  await ipBatch([`route add ${addressOf(lab, "h1")} via ${second}`], site.netns());
+  await lab.ok("h1", "ip", "route", "add", `${machine}/32`, "via", addressOf(lab, "h2"));
+  await lab.ok("h2", "iptables", "-P", "FORWARD", "ACCEPT");
+  const isRouted = async () => (await site.ping(addressOf(lab, "h1"))) === 0;
+  expect(await isRouted()).toBe(false);
+  expect(await lab.ok("h2", "sysctl", "-n", "net.ipv4.ip_forward")).toMatch(/^0/);
+
+  await lab.ok("h2", "sysctl", "-w", "net.ipv4.ip_forward=1");
+  await until(isRouted, { what: "h2 to forward for its owner" });
+  await lab.ok("h2", "iptables", "-P", "FORWARD", "DROP");
+  await lab.ok("h1", "ip", "route", "del", `${machine}/32`);
+  await site.becomes("h1", machine, second);
+});
+
 test("applies egress policies", async () => {
   await attach("h1c1", "--label", "app=web");
   const egress = [{ to: [{ ipBlock: { cidr: siteNetwork } }] }];
@@ -140,25 +156,29 @@ test("keeps the gateway while routers restart", async () => {
   }
   await labKill(lab.name, "h2", "router");
   // For longer than a gateway may be silent.
-  await lab.ok("h1c1", "ping", "-c", "9", "-i", "0.5", "-w", "60", internet);
+  await lab.ok("h1c1", "ping", "-c", "8", "-i", "0.5", "-w", "60", internet);
   await site.becomes("h1c1", internet, second);
-  await labStart(lab.name, "h2");
 
   await labKill(lab.name, "h1", "router");
   await site.becomes("h1c1", internet, second);
-  await labStart(lab.name, "h1", { connected: true });
+  await Promise.all(["h1", "h2"].map((host) => labStart(lab.name, host)));
   await statesBecome("h1", "default", "h2 active, h3 standby");
   await site.becomes("h1c1", internet, second);
 });
 
 test("continues through the second gateway when the first one dies, and stays there when it returns", async () => {
-  const began = performance.now();
+  const ping = lab.start("h1c1", "ping", "-D", "-n", "-i", "0.1", internet);
+  const replies = () => Array.from(ping.stdout().matchAll(/^\[([\d.]+)\] \d+ bytes/gm), ([, time]) => Number(time));
+  await ping.printed("bytes from");
   await labKill(lab.name, "h2", "host");
   await site.becomes("h1c1", internet, third);
-  console.log(`the second gateway answered ${Math.round(performance.now() - began)} ms after the first one died`);
+  const count = replies().length;
+  await until(async () => replies().length > count, { what: "a reply through h3" });
+  await ping.stop();
+  const gap = Math.max(...replies().map((time, at, all) => time - (all[at - 1] ?? time)));
+  console.log(`the container got no reply for ${gap.toFixed(2)} s`);
   for (const from of ["h1c1", "h1"]) await site.becomes(from, machine, third);
   for (const network of [siteNetwork, "default"]) await statesBecome("h1", network, "h3 active, h2 down");
-  console.log(`it raised its term after ${Math.round(performance.now() - began)} ms`);
 
   await labStart(lab.name, "h2");
   await connectGateway("h2");
@@ -176,7 +196,10 @@ test("leaves nothing in the kernel after the last route, or after a reset", asyn
     return shown.split("\n").filter((line) => /\b679[01]\b|weave[_:]routes/.test(line));
   };
   expect(await traces("h3")).not.toEqual([]);
+  const forwarding = () => lab.ok("h3", "sysctl", "-n", "net.ipv4.conf.site.forwarding");
+  expect(await forwarding()).toMatch(/^1/);
   await lab.ok("h3", "weave", "reset", "--force");
+  expect(await forwarding()).toMatch(/^0/);
   expect(await traces("h3")).toEqual([]);
 
   await lab.ok("h1", "weave", "route", "revoke", siteNetwork, "h3");

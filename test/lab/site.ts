@@ -25,6 +25,8 @@ export interface Site {
   connect(host: string): Promise<void>;
   /** The address that the server at `target` sees. Undefined: no answer. `from`: a member of the lab, or `site`. */
   seenAs(from: string, target: string): Promise<string | undefined>;
+  /** The exit status of one ping from the machine. */
+  ping(target: string): Promise<number | null>;
   /** Waits until the server at `target` sees this address. */
   becomes(from: string, target: string, address: string): Promise<void>;
 }
@@ -64,6 +66,7 @@ export function siteOf(lab: MeshLab, more: readonly string[] = []): Site {
   return {
     netns: () => namespace.path,
     seenAs,
+    ping: async (target) => (await namespace.run("ping", "-c", "1", "-W", "0.5", target)).status,
     async becomes(from, target, address) {
       await until(async () => (await seenAs(from, target)) === address, {
         what: `${target} to see ${from} as ${address}`,
