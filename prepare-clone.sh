@@ -58,10 +58,6 @@ bind9-dnsutils dig
 dnsmasq-base dnsmasq
 dbus-daemon dbus-daemon
 cyclonedds-tools ddsperf
-libavahi-core7 /usr/share/doc/libavahi-core7
-libavahi-client3 /usr/share/doc/libavahi-client3
-libdaemon0 /usr/share/doc/libdaemon0
-libgdbm6 /usr/share/doc/libgdbm6
 musl-tools musl-gcc
 groff-base groff
 strace strace
@@ -75,7 +71,6 @@ docker.io dockerd
 docker-compose /usr/bin/docker-compose
 containernetworking-plugins /usr/lib/cni/bridge
 busybox-static /bin/busybox
-bird2 bird
 chromium chromium
 python3 python3
 python3-pip pip3'
@@ -94,9 +89,29 @@ install_debian() {
   say "installing Debian packages: $missing"
   quietly env DEBIAN_FRONTEND=noninteractive apt-get update
   # No word splitting of anything but our own list above.
-  # SYSTEMD_OFFLINE: packages such as bird2 must not start their daemons.
   # shellcheck disable=SC2086
-  quietly env DEBIAN_FRONTEND=noninteractive SYSTEMD_OFFLINE=1 apt-get install -y --no-install-recommends $missing
+  quietly env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $missing
+}
+
+# An installation would start and enable the daemons of these packages.
+unpacked_packages='avahi-daemon avahi-utils bird2'
+
+# Unpacks them into build/debian, and installs only their libraries.
+unpack_debian() {
+  grep -qsx "$unpacked_packages" build/debian/ready && return 0
+  if ! command -v apt-get >/dev/null 2>&1 || [ "$(id -u)" != 0 ]; then
+    say "skipping $unpacked_packages, which some lab tests need: they require root and apt-get"
+    return 0
+  fi
+  say "unpacking Debian packages: $unpacked_packages"
+  rm -rf build/debian
+  mkdir build/debian
+  download="cd build/debian && apt-get download $unpacked_packages"
+  quietly sh -c "($download) || (apt-get update && $download)"
+  libraries=$(for package in build/debian/*.deb; do dpkg-deb -f "$package" Depends; done | tr , '\n' | grep '^ *lib' | paste -sd,)
+  quietly env DEBIAN_FRONTEND=noninteractive apt-get satisfy -y --no-install-recommends -o DPkg::Lock::Timeout=300 "$libraries"
+  for package in build/debian/*.deb; do quietly dpkg-deb -x "$package" build/debian; done
+  echo "$unpacked_packages" >build/debian/ready
 }
 
 install_npm() {
@@ -172,6 +187,7 @@ if [ "$kind" = map ]; then
   exit
 fi
 install_debian
+[ "$kind" != dev ] || unpack_debian
 install_npm
 build_native
 prepare_router

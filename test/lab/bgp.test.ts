@@ -12,10 +12,13 @@ import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { labKill } from "../../lab/power.ts";
-import { netnsOf } from "./fast-path-lab.ts";
+import { addressOf, netnsOf } from "./fast-path-lab.ts";
 import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteOf } from "./site.ts";
+import { unpacked } from "./unpacked.ts";
 
+const bird = join(unpacked, "usr/sbin/bird");
+const birdc = join(unpacked, "usr/sbin/birdc");
 const guide = readFileSync(new URL("../../docs/bgp.md", import.meta.url), "utf8");
 const network = "192.168.9.0/24";
 const client = "192.168.9.7";
@@ -36,14 +39,14 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
 
   const socketOf = (name: string) => join(folder, name, "socket");
   const moved = (text: string, name: string) =>
-    text.replaceAll("/etc/bird", join(folder, name)).replace("birdc", `birdc -s ${socketOf(name)}`);
+    text.replaceAll("/etc/bird", join(folder, name)).replace("birdc", `${birdc} -s ${socketOf(name)}`);
   const runScript = (host: string) => lab.exec(host, "sh", "-c", moved(block("#!/bin/sh"), host));
 
   async function startBird(name: string, netns: string, configuration: string): Promise<void> {
     const file = join(folder, name, "bird.conf");
     await writeFile(file, moved(configuration, name));
-    await run("bird", ["-p", "-c", file]);
-    birds.push(programOf(spawn("nsenter", [`--net=${netns}`, "bird", "-f", "-c", file, "-s", socketOf(name)]), "bird"));
+    await run(bird, ["-p", "-c", file]);
+    birds.push(programOf(spawn("nsenter", [`--net=${netns}`, bird, "-f", "-c", file, "-s", socketOf(name)]), "bird"));
     await until(async () => existsSync(socketOf(name)), { what: `bird on ${name}` });
   }
 
@@ -71,7 +74,7 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
     }
   });
   afterAll(async () => {
-    await Promise.all(birds.map((bird) => bird.stop("SIGKILL")));
+    await Promise.all(birds.map((one) => one.stop("SIGKILL")));
     await behind[Symbol.asyncDispose]();
     await rm(folder, { recursive: true, force: true });
   });
@@ -84,7 +87,7 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
     site,
     runScript,
     seenAs,
-    birdc: (host: string, ...words: string[]) => run("birdc", ["-s", socketOf(host), ...words]),
+    birdc: (host: string, ...words: string[]) => run(birdc, ["-s", socketOf(host), ...words]),
     /** Without a goodbye to its neighbour. */
     killBird: (host: string) => birds[1 + hosts.indexOf(host)]?.stop("SIGKILL"),
     /** Waits until the container answers the client, and sees its own address. */
@@ -102,6 +105,24 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
         { what: `a route to ${target} via ${wanted.join(" and ")}` },
       ),
   };
+}
+
+/** `sender` pings the container through the gateway's underlay interface, with an address of the two-way network. */
+async function expectForgeryDropped(lab: MeshLab, sender: string, gateway: string, container: string): Promise<void> {
+  const forged = "192.168.9.66";
+  const target = lab.address(container);
+  const received = async () =>
+    Number(/IcmpInEchos +(\d+)/.exec(await lab.ok(container, "nstat", "-asz", "IcmpInEchos"))?.[1]);
+  const before = await received();
+  await lab.ok(gateway, "sysctl", "-w", "net.ipv4.conf.all.rp_filter=2");
+  await lab.ok(
+    sender,
+    "sh",
+    "-c",
+    `ip address add ${forged}/32 dev lo && ip rule add pref 1 from ${forged} lookup 9 && ip route add ${target} via ${addressOf(lab, gateway)} table 9`,
+  );
+  await lab.exec(sender, "ping", "-c", "2", "-i", "0.1", "-W", "0.5", "-I", forged, target);
+  expect(await received()).toBe(before);
 }
 
 /** Attaches the host's container as the guide says, and starts a server in it. */
@@ -125,6 +146,7 @@ describe("a bridged mesh behind two hosts", () => {
     await serve(lab, "h1");
     await upstream.routesVia(container, "h2", "h3");
     await upstream.reaches(container);
+    await expectForgeryDropped(lab, "h3", "h2", "h1c1");
 
     // Requests arrive through the standby, and replies leave through the gateway.
     const [gateway = "", standby = ""] = await until(
@@ -140,16 +162,12 @@ describe("a bridged mesh behind two hosts", () => {
     await upstream.birdc(gateway, "enable", "upstream");
     await upstream.routesVia(container, "h2", "h3");
 
+    const died = performance.now();
     await lab.ok(gateway, "ip", "link", "set", "dev", "site", "down");
     await Promise.all([upstream.killBird(gateway), labKill(lab.name, gateway, "host")]);
-    const died = performance.now();
     await upstream.routesVia(container, standby);
-    const withdrawnMs = Math.round(performance.now() - died);
     await upstream.reaches(container);
-    const answeredMs = Math.round(performance.now() - died);
-    console.log(
-      `after the host died, bird withdrew it in ${withdrawnMs} ms, and the container answered in ${answeredMs} ms`,
-    );
+    console.log(`the container answered ${Math.round(performance.now() - died)} ms after the host was cut off`);
   });
 });
 
@@ -164,6 +182,8 @@ describe("each host of a routed mesh with its own blocks", () => {
       await upstream.routesVia(lab.address(`${host}c1`), host);
       await upstream.reaches(lab.address(`${host}c1`));
     }
+
+    await expectForgeryDropped(lab, "h2", "h1", "h1c1");
 
     const moved = formatIpv4((parseIpv4(lab.address("h1c1")) ?? 0) + 1_000);
     await upstream.routesVia(moved, "h1");

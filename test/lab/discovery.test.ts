@@ -2,13 +2,13 @@
  * Real programs find each other between three hosts behind NATs: avahi (mDNS) and Cyclone DDS, which ROS 2 uses. The same
  * programs run in a second network, and neither network hears the other.
  */
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { run } from "../../host/run.ts";
 import { labNetns } from "../../lab/exec.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
+import { unpacked } from "./unpacked.ts";
 
 // h1 is public and runs no program. It relays between h3 and h4, which have no direct path.
 const lab = meshLab({
@@ -25,29 +25,22 @@ const neighboursOf = (container: string) =>
   Object.values(networks).flatMap((all) => (all.includes(container) ? all.filter((one) => one !== container) : []));
 let folder = "";
 
-/** Only unpacked: installed, the daemon would run on the machine. */
-const unpacking = `set -e
-cd "$1"
-apt-get download avahi-daemon avahi-utils || { apt-get update && apt-get download avahi-daemon avahi-utils; }
-for package in *.deb; do dpkg-deb -x "$package" .; done
-printf 'root:x:0:0::/:\\navahi:x:0:0::/:\\n' >passwd
-printf 'root:x:0:\\navahi:x:0:\\n' >group`;
-
 /** A message bus, the daemon, a service with the container's name, and a browser. All end with the first process. */
 const avahi = `set -e
-PATH="$1/usr/sbin:$1/usr/bin:$PATH"
+PATH="$3/usr/sbin:$3/usr/bin:$PATH"
 mount --bind "$1/passwd" /etc/passwd
 mount --bind "$1/group" /etc/group
 mount -t tmpfs tmpfs /run
 export DBUS_SYSTEM_BUS_ADDRESS=unix:path=/run/bus
 dbus-daemon --session --fork --address="$DBUS_SYSTEM_BUS_ADDRESS"
-avahi-daemon --no-drop-root --no-chroot --no-rlimits --file="$1/etc/avahi/avahi-daemon.conf" &
+avahi-daemon --no-drop-root --no-chroot --no-rlimits --file="$3/etc/avahi/avahi-daemon.conf" &
 avahi-publish --no-fail --service "$2" _robot._tcp 9 >&2 &
 exec stdbuf -oL avahi-browse --no-fail --parsable --resolve _robot._tcp`;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "weave-avahi-"));
-  await run("sh", ["-c", unpacking, "sh", folder], { timeoutMs: 240_000 });
+  await writeFile(join(folder, "passwd"), "root:x:0:0::/:\navahi:x:0:0::/:\n");
+  await writeFile(join(folder, "group"), "root:x:0:\navahi:x:0:\n");
   for (const host of hosts) {
     const path = await labNetns(lab.name, `${host}c2`);
     await lab.ok(host, "weave", "detach", path);
@@ -103,7 +96,7 @@ const matchesOf = (pattern: RegExp) => (output: string) =>
 
 test("avahi resolves the services of its own network", async () => {
   await expectDiscovery(
-    (container) => ["sh", "-c", avahi, "sh", folder, container],
+    (container) => ["sh", "-c", avahi, "sh", folder, container, unpacked],
     matchesOf(/^=;[^;]*;IPv4;(\w+);/gm),
   );
 });
