@@ -125,16 +125,19 @@ export function lanLab(lab: MeshLab) {
   };
 }
 
-/** The frames of a stream that `watch` has printed so far. */
-export function arrivals(watch: LabProgram, stream: string): readonly { number: number; at: number }[] {
-  const lines = watch.stdout().matchAll(new RegExp(`^${stream} (\\d+) (\\d+)\\n`, "gm"));
+/** The frames of a stream that `watch` has printed so far, after its first `skipped` characters. */
+export function arrivals(watch: LabProgram, stream: string, skipped = 0): readonly { number: number; at: number }[] {
+  const lines = watch
+    .stdout()
+    .slice(skipped)
+    .matchAll(new RegExp(`^${stream} (\\d+) (\\d+)\\n`, "gm"));
   return Array.from(lines, ([, number, at]) => ({ number: Number(number), at: Number(at) }));
 }
 
 /** Waits until frames of the stream have arrived after now. */
 export async function flows(watch: LabProgram, stream: string): Promise<void> {
-  const since = Date.now();
-  await until(async () => arrivals(watch, stream).filter(({ at }) => at > since).length >= 10, {
+  const [since, skipped] = [Date.now(), watch.stdout().length];
+  await until(async () => arrivals(watch, stream, skipped).filter(({ at }) => at > since).length >= 10, {
     what: `the stream ${stream} to arrive`,
   });
 }
