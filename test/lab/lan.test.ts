@@ -92,7 +92,7 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
   const seen = await far.frames("record", "0003");
   // An ARP request of the container reaches the LAN.
   const asked = await near.frames("record", "0806");
-  await lab.exec("h2c1", "ping", "-c1", "-W0.1", "10.47.255.250");
+  await lab.ok("h2c1", "bash", "-c", "echo >/dev/udp/10.47.255.250/9");
   await asked.printed(hex(mac));
 
   const from = (source: string, rest: string, to = "ffffffffffff") => `${to}${hex(source)}${rest}`.padEnd(120, "0");
