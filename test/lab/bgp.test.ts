@@ -63,6 +63,7 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
     await startBird("upstream", site.netns(), block("protocol bgp hosts"));
     for (const host of hosts) {
       await site.connect(host);
+      await site.addDockersFirewall(host);
       await lab.ok(host, "ip", "route", "add", network, "via", machine);
       await lab.ok(host, "sh", "-c", block("weave route add"));
       await runScript(host);

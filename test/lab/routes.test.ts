@@ -47,7 +47,10 @@ async function routeAddressOf(host: string): Promise<string> {
 beforeAll(async () => {
   for (const host of ["h1", "h2", "h3"])
     await lab.ok(host, "sysctl", "-w", "net.ipv4.ip_forward=0", "net.ipv4.conf.all.rp_filter=2");
-  for (const host of ["h2", "h3"]) await connectGateway(host);
+  for (const host of ["h2", "h3"]) {
+    await connectGateway(host);
+    await site.addDockersFirewall(host);
+  }
   // As on a host with firewalld: connections of which it sees only one direction fail.
   await lab.ok("h1", "sysctl", "-e", "-w", "net.bridge.bridge-nf-call-iptables=0");
   await lab.ok("h1", "iptables", "-A", "FORWARD", "-m", "conntrack", "--ctstate", "INVALID", "-j", "DROP");

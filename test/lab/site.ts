@@ -21,8 +21,10 @@ export const siteAddressOf = (host: string) => `192.168.5.${host.slice(1)}`;
 
 export interface Site {
   netns(): string;
-  /** Connects a host by its interface `site`. The host has a strict reverse-path filter, and Docker's firewall. */
+  /** Connects a host by its interface `site`. The host has a strict reverse-path filter. */
   connect(host: string): Promise<void>;
+  /** A router that forwards already needs up to 20 s to add its exceptions. */
+  addDockersFirewall(host: string): Promise<void>;
   /** The address that the server at `target` sees. Undefined: no answer. `from`: a member of the lab, or `site`. */
   seenAs(from: string, target: string): Promise<string | undefined>;
   /** The exit status of one ping from the machine. */
@@ -79,7 +81,9 @@ export function siteOf(lab: MeshLab, more: readonly string[] = []): Site {
       await ipBatch([`link set dev ${port} master switch up`], namespace.path);
       await ipBatch([`address add ${siteAddressOf(host)}/24 dev site`, "link set dev site up"], netns);
       await run("sysctl", ["-q", "-w", "net.ipv4.conf.site.rp_filter=1"], { netns });
-      await run("iptables-restore", [], { netns, input: dockersFirewall });
+    },
+    async addDockersFirewall(host) {
+      await run("iptables-restore", [], { netns: netnsOf(lab, host), input: dockersFirewall });
     },
   };
 }
