@@ -61,9 +61,10 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
     const settings = ["net.ipv4.ip_forward=1", "net.ipv4.conf.all.rp_filter=2"];
     await run("sysctl", ["-q", "-w", ...settings], { netns: site.netns() });
     await startBird("upstream", site.netns(), block("protocol bgp hosts"));
+    // Before the first route. A router would add its exceptions to a later firewall only within 20 seconds.
+    for (const host of hosts) await site.addDockersFirewall(host);
     for (const host of hosts) {
       await site.connect(host);
-      await site.addDockersFirewall(host);
       await lab.ok(host, "ip", "route", "add", network, "via", machine);
       await lab.ok(host, "sh", "-c", block("weave route add"));
       await runScript(host);
@@ -166,9 +167,12 @@ describe("a bridged mesh behind two hosts", () => {
     const died = performance.now();
     await lab.ok(gateway, "ip", "link", "set", "dev", "site", "down");
     await Promise.all([upstream.killBird(gateway), labKill(lab.name, gateway, "host")]);
+    const since = () => Math.round(performance.now() - died);
+    const killed = since();
     await upstream.routesVia(container, standby);
+    const rerouted = since();
     await upstream.reaches(container);
-    console.log(`the container answered ${Math.round(performance.now() - died)} ms after the host was cut off`);
+    console.log(`host dead after ${killed} ms, BGP route changed after ${rerouted} ms, answer after ${since()} ms`);
   });
 });
 
