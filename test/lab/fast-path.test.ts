@@ -173,7 +173,8 @@ describe("a mesh without encryption", () => {
       await moved("-n", movedName(lab), "link", "set", "ethwe", "up");
       const before = await sentTo(lab, "h3", addressOf(lab, "h2"));
       const movedAt = performance.now();
-      await moved("netns", "exec", movedName(lab), "ping", "-n", "-c1", "-W5", lab.address("h3c1"));
+      // ARP succeeds at once by the sleeve. Replies still go to h1 until h3's router has changed its kernel's map.
+      await moved("netns", "exec", movedName(lab), "ping", "-n", "-c1", "-i0.05", "-w5", lab.address("h3c1"));
       await awaitCarried(lab, ["h3", "h2"], true);
       expect(performance.now() - movedAt).toBeLessThan(backMsMax);
       expect(await sentTo(lab, "h3", addressOf(lab, "h2"))).toBeGreaterThan(before);
