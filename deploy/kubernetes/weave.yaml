@@ -417,4 +417,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum f2f7fcb510fec9666561bc9d4e7db5293fca1b0de1e569a2e40701196b5ff9d2
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 4882142e998a483c5279adf46914accf41b451846817aa3370142d7d0375cb39
