@@ -9,7 +9,7 @@ interface Json {
 export function addNetworkCommands(program: Command): void {
   const network = command(program, {
     usage: "network",
-    summary: "Create, list and remove separate networks",
+    summary: "Manage separate networks",
     details: "Containers of different networks do not hear or reach each other. The default network is weave.",
     examples: [
       ["network create db", ""],
