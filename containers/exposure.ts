@@ -249,7 +249,10 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     name: "exposure",
     tasks: [{ everyMs: sweepEveryMs, run: sweep }],
 
-    update: () => void releaseOrphanedGateways().catch(() => {}),
+    update: () =>
+      void releaseOrphanedGateways().catch(({ message }: Error) =>
+        ports.event(event("warn", "gateway-not-released", { reason: message })),
+      ),
 
     async expose(texts, name, signal) {
       const network = ports.networks.get(name ?? defaultNetworkName);
