@@ -1,6 +1,6 @@
 /** Routes to networks behind hosts in the API: `weave route`. */
 import * as v from "valibot";
-import { about, type Json, word } from "./schema.ts";
+import { about, done, type Json, word } from "./schema.ts";
 
 const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
 
@@ -33,8 +33,6 @@ export const RoutesView = v.object({
     "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed mesh the host's blocks.",
   ),
 });
-
-const done = v.object({ done: v.literal(true) });
 
 /** Part of the table in `routes.ts`. */
 export const announcedRoutes = {

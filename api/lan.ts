@@ -1,6 +1,6 @@
 /** LAN ports in the API. */
 import * as v from "valibot";
-import { about, type Json, word } from "./schema.ts";
+import { about, done, type Json, word } from "./schema.ts";
 
 export type LanPortView = Json<typeof LanPortView>;
 export const LanPortView = v.object({
@@ -35,7 +35,7 @@ export const lanRoutes = {
   "DELETE /v1/lan-ports/{port}": {
     summary: "Disconnect a LAN and restore its port",
     request: v.object({ port: word }),
-    answer: v.object({ done: v.literal(true) }),
+    answer: done,
     errors: ["LAN_PORT_UNKNOWN"],
   },
 } as const;

@@ -1,6 +1,6 @@
 /** Networks in the API. */
 import * as v from "valibot";
-import { about, integer, type Json, subnet, word } from "./schema.ts";
+import { about, done, integer, type Json, subnet, word } from "./schema.ts";
 
 const NetworkRequest = v.object({ name: word });
 
@@ -30,7 +30,7 @@ export const networkRoutes = {
   "DELETE /v1/networks/{name}": {
     summary: "Remove a network from the whole mesh",
     request: NetworkRequest,
-    answer: v.object({ done: v.literal(true) }),
+    answer: done,
     errors: ["NETWORK_UNKNOWN", "NETWORK_IN_USE", "NETWORK_REFUSED"],
   },
 } as const;

@@ -49,7 +49,7 @@ import {
   PolicyVerdictView,
 } from "./policy.ts";
 import { ReportView } from "./report.ts";
-import { about, integer, type Json, listOf, type Parsed, word } from "./schema.ts";
+import { about, done, integer, type Json, listOf, type Parsed, word } from "./schema.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
 
 export interface Route {
@@ -102,8 +102,6 @@ type Handler<R extends Route> = (
 
 /** A handler for each route. A module that serves some of them returns `Pick<Handlers, ...>`. */
 export type Handlers = { readonly [Name in RouteName]: Handler<(typeof routes)[Name]> };
-
-const done = v.object({ done: v.literal(true) });
 
 const kib = 1_024;
 const mib = 1_024 * kib;

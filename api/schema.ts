@@ -17,6 +17,9 @@ export function about<const S extends v.GenericSchema>(schema: S, description: s
   return v.pipe(schema, v.description(description));
 }
 
+/** The answer of a request that returns nothing. */
+export const done = v.object({ done: v.literal(true) });
+
 export const integer = v.pipe(v.number(), v.integer());
 
 const listLengthMax = 1_000;

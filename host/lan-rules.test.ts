@@ -1,11 +1,11 @@
 /** Which frames pass the rules of an open LAN port, and which reach its host. Real namespaces and frames, without a router. Needs root. */
 import { expect, test } from "vitest";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
-import { frameMaker } from "./frame-maker.ts";
 import { lanRules } from "./lan-rules.ts";
 import { ipBatch } from "./link.ts";
 import { commit } from "./nftables/kernel.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
+import { frameMaker } from "./testing/frame-maker.ts";
 
 /** A host with the LAN port `lan0`. Its interface `ethwe` is a device of the LAN, and `mesh` is on the other side of the bridge. */
 async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {

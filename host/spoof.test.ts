@@ -9,11 +9,11 @@ import { linkLocalOfMac } from "../base/ipv6.ts";
 import { type AttachRequest, attachContainer, reconcileAttachments } from "./attach.ts";
 import type { Attachment } from "./attachment.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
-import { frameMaker } from "./frame-maker.ts";
 import { addBridgeAddresses, removeBridgeAddresses } from "./gateway.ts";
 import { showLink } from "./link.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { assureAntiSpoofing, readPortDrops, restorePorts } from "./spoof.ts";
+import { frameMaker } from "./testing/frame-maker.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
   const host = await scratchNamespace("h");

@@ -90,7 +90,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     identity: config.identity,
   });
   const store = SqliteStore.open(state.store);
-  const { key, name } = identityOf(realCrypto, state.identitySeed);
+  const identity = identityOf(realCrypto, state.identitySeed);
+  const { key, name } = identity;
   const targets = hostsIn(config.targets);
   const devices = await underlayDevices(targets);
   const mtu = overlayMtuFor(config.mtu, devices);
@@ -235,14 +236,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     kernelPath,
     allowForwarding: () => hostNetwork.allowForwarding(),
   });
-  const lan = lanOf({
-    config,
-    core,
-    driver,
-    identity: identityOf(realCrypto, state.identitySeed),
-    networks,
-    event: report,
-  });
+  const lan = lanOf({ config, core, driver, identity, networks, event: report });
 
   const modules: readonly RouterModule[] = [
     // Tells the datapath which kernel path there is, before the first peer connects.

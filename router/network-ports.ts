@@ -46,7 +46,7 @@ export class NetworkPorts {
   /** Once only: in Kubernetes the next process has the same image. */
   #hasReplacedProcess = false;
   #isClosed = false;
-  readonly #events = new EventEmitter<{ change: []; process: [] }>();
+  readonly #events = new EventEmitter<{ process: [] }>();
   readonly #inTurn = oneAtATime();
   /** A new process has no TAP devices, and a process loses one that another program deletes. */
   readonly #reconnect = sharedTurns(() =>
@@ -74,11 +74,6 @@ export class NetworkPorts {
     return [...this.#present].toSorted((a, b) => a - b);
   }
 
-  /** Calls `listener` after `present` changed. */
-  onChange(listener: () => void): void {
-    this.#events.on("change", listener);
-  }
-
   /**
    * Resolves when the network's frames pass between its bridge and other hosts. A failure leaves no new device.
    * @throws NETWORK_LIMIT_REACHED, NETWORK_NOT_CARRIED, HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED
@@ -94,7 +89,6 @@ export class NetworkPorts {
       if (!this.#present.has(network)) return;
       await this.#removeDevices(network);
       this.#present.delete(network);
-      this.#events.emit("change");
     });
   }
 
@@ -137,7 +131,6 @@ export class NetworkPorts {
       throw error;
     }
     this.#present.add(network);
-    this.#events.emit("change");
   }
 
   /** VXLAN before the first frame leaves: a peer that learns a MAC of this host may answer by VXLAN at once. */

@@ -33,7 +33,10 @@ export function elect(all: readonly Candidate[], answers: (candidate: Candidate)
   });
 }
 
-function compareCandidates(a: Candidate, b: Candidate): number {
+type Ranked = Pick<Candidate, "network" | "term" | "host">;
+
+/** By network, and then the best first. */
+export function compareCandidates(a: Ranked, b: Ranked): number {
   return compareNetworks(a.network, b.network) || b.term - a.term || (a.host < b.host ? -1 : 1);
 }
 

@@ -9,7 +9,7 @@ import type { Ownership } from "../ipam-crdt/ipam-types.ts";
 import { alignedBlocks, joined } from "../ipam-crdt/range.ts";
 import type { HostRoute } from "./announcements.ts";
 import { destinationText, isDefault, overlap, parseDestination } from "./destinations.ts";
-import { compareNetworks, type Election } from "./election.ts";
+import { compareCandidates, compareNetworks, type Election } from "./election.ts";
 import type { MeshRoutes, MeshRoutesPorts } from "./mesh-routes.ts";
 import { conflictOf } from "./plan.ts";
 
@@ -75,9 +75,7 @@ function announced(parts: RoutesParts): readonly HostRoute[] {
 
 function routesView(parts: RoutesParts): RoutesView {
   const elections = parts.routes.elections();
-  const routes = announced(parts).toSorted(
-    (a, b) => compareNetworks(a.network, b.network) || b.term - a.term || (a.host < b.host ? -1 : 1),
-  );
+  const routes = announced(parts).toSorted(compareCandidates);
   return {
     mode: parts.ipam().mode ?? null,
     routes: routes.map((route) => routeView(parts, route, elections)),
