@@ -3,6 +3,7 @@ import { LongestFirst } from "./test/longest-first.ts";
 
 const exclude = ["node_modules/**", "build/**"];
 const cluster = "test/cluster/**/*.test.ts";
+const conformance = "test/conformance/**/*.test.ts";
 const packages = "test/package/**/*.test.ts";
 const allLabs = "test/lab/**/*.test.ts";
 const labFiles = (names: string) =>
@@ -27,7 +28,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["**/*.test.ts"],
-          exclude: [...exclude, allLabs, cluster, packages],
+          exclude: [...exclude, allLabs, cluster, conformance, packages],
           setupFiles: ["test/fast-check.ts"],
           // Ends what hangs; a busy machine may take ten times as long as one at rest.
           testTimeout: 120_000,
@@ -51,6 +52,8 @@ export default defineConfig({
       { test: { ...labTimes, name: "package", include: [packages], exclude, fileParallelism: false } },
       // A whole Kubernetes: `./test/run --kubernetes`.
       { test: { ...labTimes, name: "kubernetes", include: [cluster], exclude, fileParallelism: false } },
+      // Upstream's tests on such clusters: `./test/run --conformance`.
+      { test: { ...labTimes, name: "conformance", include: [conformance], exclude, fileParallelism: false } },
     ],
   },
 });

@@ -2,74 +2,24 @@
  * A real Kubernetes whose pods are on the mesh by nothing but the manifests: `./test/run --kubernetes`. kube-proxy runs beside
  * it, on one node in its iptables mode and on the others in its nftables mode.
  */
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import type { IpamView } from "../../api/status.ts";
 import { until } from "../lab/mesh-lab.ts";
-import { cluster, nodes, outside } from "./cluster.ts";
-import { hostPort, nodePorts, servicePort, singleObjects, webObjects } from "./web.ts";
+import { cluster, manifests, nodes, outside, type Pod } from "./cluster.ts";
+import { root } from "./images.ts";
+import { hostPort, nodePorts, servicePort, singleObjects, webClient, webObjects } from "./web.ts";
 
-const root = fileURLToPath(new URL("../../", import.meta.url));
-const manifests = `${root}deploy/kubernetes/weave.yaml`;
 /** Where the API server answers on its own host without a password, meanwhile. */
 const proxyPort = 8_001;
-const { lab, kubectl, startKubectl, get, node, apply, restartApiServer } = cluster();
-
-interface List<Item> {
-  readonly items: readonly Item[];
-}
-interface Condition {
-  readonly type: string;
-  readonly status: string;
-}
-interface Pod {
-  readonly metadata: { readonly name: string };
-  readonly spec: { readonly nodeName: string };
-  readonly status: { readonly podIP: string };
-}
-
-const conditionOf = async (type: string) => {
-  const { items } = await get<List<{ readonly status: { readonly conditions: readonly Condition[] } }>>("nodes");
-  return items.map(({ status }) => status.conditions.find((condition) => condition.type === type)?.status);
-};
-const webPods = async () => (await get<List<Pod>>("pods", "--selector=app=web")).items;
-const addressOf = (host: string) => lab.view().hosts.find(({ name }) => name === host)?.address ?? "";
-/** The page's text: the node of the pod that answered, and the client's address as the pod saw it. */
-const ask = async (url: string, pod?: string) => {
-  const command = ["timeout", "5", "wget", "-q", "-O", "-", `http://${url}/cgi-bin/who`];
-  const answer =
-    pod === undefined ? await lab.ok(outside, "busybox", ...command) : await kubectl("exec", pod, "--", ...command);
-  const [answerer = "", asker = ""] = answer.trim().split(" ");
-  return { node: answerer, asker: asker.replace(/^\[::ffff:(.*)\]$/, "$1") };
-};
-/** Asks until every node's pod has answered. Before kube-proxy knows the Service no pod does; then all must. */
-const askAll = async (url: string, pod?: string) => {
-  const isThere = () => ask(url, pod).then(Boolean, () => false);
-  await until(isThere, { what: `an answer by ${url}`, timeoutMs: 60_000, everyMs: 300 });
-  const answered = new Set<string>();
-  const all = async () => {
-    answered.add((await ask(url, pod)).node);
-    return answered.size === nodes.length;
-  };
-  await until(all, { what: `an answer of every node by ${url}`, timeoutMs: 60_000, everyMs: 0 });
-};
-
-const routerPodOf = async (name: string) => {
-  const selectors = ["--selector=app.kubernetes.io/name=weave", `--field-selector=spec.nodeName=${name}`];
-  return (await get<List<Pod>>("--namespace=weave", "pods", ...selectors)).items[0]?.metadata.name ?? "";
-};
-/** As the router of h1 reports it. */
-const statusOf = async <View>(topic: string) => {
-  const router = ["--namespace=weave", "exec", await routerPodOf("h1"), "--container=router"];
-  return JSON.parse(await kubectl(...router, "--", "weave", "status", topic, "--json")) as View;
-};
+const running = cluster();
+const { lab, kubectl, startKubectl, get, node, apply, restartApiServer } = running;
+const { install, addressOf, conditionOf, routerPodOf, statusOf } = running;
+const { webPods, ask, askAll } = webClient(running);
 
 test("nodes become ready by the manifests and the Secret, and no router runs without it", {
   timeout: 600_000,
 }, async () => {
-  const here = async () => (await conditionOf("Ready")).length === nodes.length;
-  await until(here, { what: "the nodes", timeoutMs: 60_000, everyMs: 300 });
   expect(await conditionOf("Ready")).toEqual(nodes.map(() => "False"));
   await kubectl("apply", `--filename=${manifests}`);
   const waiting = "--output=jsonpath={.items[*].status.containerStatuses[?(@.name=='router')].state.waiting.reason}";
@@ -77,16 +27,7 @@ test("nodes become ready by the manifests and the Secret, and no router runs wit
     (await kubectl("--namespace=weave", "get", "pods", waiting)).match(/CreateContainerConfigError/g)?.length ===
     nodes.length;
   await until(areStopped, { what: "all routers to wait", timeoutMs: 120_000, everyMs: 1_000 });
-  await kubectl(
-    "--namespace=weave",
-    "create",
-    "secret",
-    "generic",
-    "weave-admin",
-    `--from-literal=secret=${"x".repeat(32)}`,
-  );
-  await kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=300s");
-  await kubectl("wait", "--for=condition=NetworkUnavailable=False", "nodes", "--all", "--timeout=60s");
+  await install();
 });
 
 test("an agent's token changes only weave's part of its own Node", { timeout: 180_000 }, async () => {

@@ -2,32 +2,58 @@
  * A cluster of three nodes for one test file, with its kubectl, and a fourth host outside of it, where the control plane runs.
  * Its programs are there once `programs.sh` has made them. Up before the file's tests, down after them whatever happened.
  */
-import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll } from "vitest";
 import { run } from "../../host/run.ts";
-import { archiveImages } from "../lab/image-archive.ts";
-import { type LabProgram, type MeshLab, meshLab } from "../lab/mesh-lab.ts";
+import { type Hooks, type LabProgram, type MeshLab, meshLab, until } from "../lab/mesh-lab.ts";
 import { makeBusyboxImage } from "../lab/podman-host.ts";
 import { type ControlPlane, startControlPlane } from "./control-plane.ts";
+import { longBuild, root, weaveImage } from "./images.ts";
 import { type Node, startNode } from "./node.ts";
 
-const root = fileURLToPath(new URL("../../", import.meta.url));
-const startMsMax = 1_800_000;
 /** Removes thousands of files. */
 const endMsMax = 300_000;
 
 export const nodes = ["h1", "h2", "h3"] as const;
 export const outside = "h4";
+export const manifests = join(root, "deploy/kubernetes/weave.yaml");
 
 /** A host's on the lab's underlay. */
 export const ipv6Of = (host: string): string => `fd99::${host.slice(1)}`;
 
+export interface List<Item> {
+  readonly items: readonly Item[];
+}
+export interface Pod {
+  readonly metadata: { readonly name: string };
+  readonly spec: { readonly nodeName: string };
+  readonly status: { readonly podIP: string };
+}
+interface Conditions {
+  readonly status: { readonly conditions: readonly { readonly type: string; readonly status: string }[] };
+}
+
+export type Families = "ipv4" | "ipv6" | "dual";
+
+export interface ClusterOptions {
+  /** Of nodes and Services; "dual" when absent, with IPv4 as the primary family. */
+  readonly families?: Families;
+  /** Makes docker archives in the cluster's folder. Each node has them, beside busybox and weave. */
+  readonly images?: (folder: string) => Promise<readonly string[]>;
+  /** Fields of a KubeletConfiguration, such as `maxPods`. */
+  readonly kubelet?: object;
+}
+
 export interface Cluster {
   readonly lab: MeshLab;
+  /** Has the logs of the cluster's programs, and is removed with the cluster. */
+  readonly folder: () => string;
+  /** The file. Its server is reachable from the lab's hosts. */
+  readonly kubeconfig: () => string;
+  /** A host's IPv4 address on the lab's underlay. */
+  readonly addressOf: (host: string) => string;
   /** Standard output; throws when it fails. */
   readonly kubectl: (...words: string[]) => Promise<string>;
   /** The same in the background. */
@@ -37,43 +63,53 @@ export interface Cluster {
   readonly get: <Answer>(...words: string[]) => Promise<Answer>;
   readonly node: (name: string) => Node;
   readonly restartApiServer: () => Promise<void>;
+  /** Applies the manifests (ours when absent), creates the admin's Secret, and waits until the nodes are ready. */
+  readonly install: (file?: string) => Promise<void>;
+  /** Each node's status of this condition. */
+  readonly conditionOf: (type: string) => Promise<(string | undefined)[]>;
+  readonly routerPodOf: (node: string) => Promise<string>;
+  /** `weave status TOPIC` of a node's router (h1 when absent), parsed. */
+  readonly statusOf: <View>(topic: string, node?: string) => Promise<View>;
 }
 
-export function cluster(): Cluster {
-  const lab = meshLab({ hosts: nodes.length + 1, containers: 0 });
+export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll, afterAll }): Cluster {
+  const lab = meshLab({ hosts: nodes.length + 1, containers: 0 }, hooks);
   const running = new Map<string, Node>();
   let folder: string;
   let controlPlane: ControlPlane;
+  const addressOf = (host: string) => lab.view().hosts.find(({ name }) => name === host)?.address ?? "";
+  const addressesOf = (host: string) => {
+    const [ipv4, ipv6] = [addressOf(host), ipv6Of(host)];
+    return { ipv4: [ipv4], ipv6: [ipv6], dual: [ipv4, ipv6] }[options.families ?? "dual"];
+  };
 
-  beforeAll(async () => {
+  hooks.beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "weave-cluster-"));
     const programs = join(root, "build/kubernetes");
-    await run("sh", [join(root, "deploy/helm/clients.sh")], { timeoutMs: startMsMax });
+    await run("sh", [join(root, "deploy/helm/clients.sh")], longBuild);
     await makeBusyboxImage(folder);
-    const images = [join(folder, "busybox.tar"), await makeWeaveImage(folder)];
+    const images = [join(folder, "busybox.tar"), await weaveImage(folder), ...((await options.images?.(folder)) ?? [])];
     // The lab's own mesh ends; what follows is what pods do.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
     // As on any machine: what pods dial by kube-proxy's addresses needs a route before it is led elsewhere.
-    const { address: gateway = "" } = lab.view().hosts.find(({ name }) => name === outside) ?? {};
     for (const host of nodes) {
-      await lab.ok(host, "ip", "route", "add", "default", "via", gateway);
+      await lab.ok(host, "ip", "route", "add", "default", "via", addressOf(outside));
       await lab.ok(host, "ip", "-6", "route", "add", "default", "via", ipv6Of(outside));
     }
-    controlPlane = await startControlPlane(lab, outside, { folder, programs });
-    const { kubeconfig } = controlPlane;
+    controlPlane = await startControlPlane(lab, outside, { folder, programs, addresses: addressesOf(outside) });
+    const common = { folder, programs, images, kubeconfig: controlPlane.kubeconfig, kubelet: options.kubelet };
     await Promise.all(
       nodes.map(async (host) => {
         const proxyMode = host === "h1" ? "iptables" : "nftables";
         await mkdir(join(folder, host));
-        running.set(
-          host,
-          await startNode(lab, host, { folder, programs, kubeconfig, ipv6: ipv6Of(host), images, proxyMode }),
-        );
+        running.set(host, await startNode(lab, host, { ...common, addresses: addressesOf(host), proxyMode }));
       }),
     );
-  }, startMsMax);
+    const areThere = async () => (await conditionOf("Ready")).length === nodes.length;
+    await until(areThere, { what: "the nodes", timeoutMs: 180_000, everyMs: 1_000 });
+  }, longBuild.timeoutMs);
 
-  afterAll(async () => {
+  hooks.afterAll(async () => {
     await Promise.allSettled([...running.values()].map((one) => one.end()));
     await lab.lab("down");
     await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
@@ -91,8 +127,20 @@ export function cluster(): Cluster {
     if (status !== 0) throw new Error(`kubectl ${words.join(" ")} ended with status ${status}: ${program.stderr()}`);
     return program.stdout();
   };
+  const get: Cluster["get"] = async (...words) => JSON.parse(await kubectl("get", "--output=json", ...words));
+  const conditionOf = async (type: string) => {
+    const { items } = await get<List<Conditions>>("nodes");
+    return items.map(({ status }) => status.conditions.find((condition) => condition.type === type)?.status);
+  };
+  const routerPodOf = async (node: string) => {
+    const selectors = ["--selector=app.kubernetes.io/name=weave", `--field-selector=spec.nodeName=${node}`];
+    return (await get<List<Pod>>("--namespace=weave", "pods", ...selectors)).items[0]?.metadata.name ?? "";
+  };
   return {
     lab,
+    folder: () => folder,
+    kubeconfig: () => controlPlane.kubeconfig,
+    addressOf,
     kubectl,
     startKubectl,
     async apply(items) {
@@ -100,16 +148,21 @@ export function cluster(): Cluster {
       await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
       await kubectl("apply", `--filename=${file}`);
     },
-    get: async (...words) => JSON.parse(await kubectl("get", "--output=json", ...words)),
+    get,
     node: (name) => running.get(name) as Node,
     restartApiServer: () => controlPlane.restartApiServer(),
+    async install(file = manifests) {
+      await kubectl("apply", `--filename=${file}`);
+      const secret = `--from-literal=secret=${"x".repeat(32)}`;
+      await kubectl("--namespace=weave", "create", "secret", "generic", "weave-admin", secret);
+      await kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=600s");
+      await kubectl("wait", "--for=condition=NetworkUnavailable=False", "nodes", "--all", "--timeout=120s");
+    },
+    conditionOf,
+    routerPodOf,
+    async statusOf(topic, node = "h1") {
+      const router = ["--namespace=weave", "exec", await routerPodOf(node), "--container=router"];
+      return JSON.parse(await kubectl(...router, "--", "weave", "status", topic, "--json"));
+    },
   };
-}
-
-/** As the manifests name it. */
-async function makeWeaveImage(folder: string): Promise<string> {
-  const tree = process.env["WEAVE_TEST_ROOTFS"] ?? join(folder, "image");
-  if (!existsSync(tree)) await run("sh", [join(root, "deploy/image/rootfs.sh"), tree], { timeoutMs: startMsMax });
-  const path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-  return await archiveImages(folder, "weave", tree, path, { "docker.io/library/weave:latest": ["weave"] });
 }

@@ -3,14 +3,14 @@
  * The holder of the one token may do everything; pods have their own tokens.
  */
 import { mkdir, writeFile } from "node:fs/promises";
+import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { makeCertificate } from "../kube/certificate.ts";
 import type { MeshLab } from "../lab/mesh-lab.ts";
 import { startDaemon } from "./daemon.ts";
 
-/** What pods dial; kube-proxy leads it to the API server. */
-const serviceAddress = "10.96.0.1";
-const serviceRange = "10.96.0.0/16,fd96::/112";
+/** By IP version. The first address of the first range leads pods to the API server. */
+const serviceRanges = { 4: "10.96.0.0/16", 6: "fd96::/112" };
 const port = 6443;
 const token = "of-the-cluster-s-own-programs";
 
@@ -21,19 +21,27 @@ export interface ControlPlane {
   restartApiServer(): Promise<void>;
 }
 
+export interface ControlPlaneOptions {
+  readonly folder: string;
+  readonly programs: string;
+  /** The host's, one of each IP family of the cluster, the primary family first. */
+  readonly addresses: readonly string[];
+}
+
 export async function startControlPlane(
   lab: MeshLab,
   host: string,
-  { folder, programs }: { readonly folder: string; readonly programs: string },
+  { folder, programs, addresses }: ControlPlaneOptions,
 ): Promise<ControlPlane> {
-  const { address = "" } = lab.view().hosts.find(({ name }) => name === host) ?? {};
+  const [address = ""] = addresses;
+  const server = `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
   const own = join(folder, "control-plane");
   await mkdir(own);
-  const { key, cert } = await makeCertificate(own, address, serviceAddress);
+  const { key, cert } = await makeCertificate(own, address, "10.96.0.1", "fd96::1");
   const tokens = join(own, "tokens.csv");
   await writeFile(tokens, `${token},operator,operator,system:masters\n`);
   const kubeconfig = join(own, "kubeconfig");
-  await writeFile(kubeconfig, JSON.stringify(kubeconfigOf(`https://${address}:${port}`, cert)));
+  await writeFile(kubeconfig, JSON.stringify(kubeconfigOf(server, cert)));
   const start = (program: string, ...flags: string[]) =>
     startDaemon(lab, host, join(own, `${program}.log`), join(programs, program), ...flags);
 
@@ -42,7 +50,7 @@ export async function startControlPlane(
     "--etcd-servers=http://127.0.0.1:2379",
     `--advertise-address=${address}`,
     `--secure-port=${port}`,
-    `--service-cluster-ip-range=${serviceRange}`,
+    `--service-cluster-ip-range=${addresses.map((one) => serviceRanges[isIPv6(one) ? 6 : 4]).join()}`,
     `--tls-cert-file=${cert}`,
     `--tls-private-key-file=${key}`,
     `--token-auth-file=${tokens}`,
@@ -57,7 +65,7 @@ export async function startControlPlane(
   const startApiServer = async () => {
     const apiServer = start("kube-apiserver", ...apiServerFlags);
     await apiServer.brings("API server", async () => {
-      const { stdout } = await lab.exec(host, ...ready, `https://${address}:${port}/readyz`);
+      const { stdout } = await lab.exec(host, ...ready, `${server}/readyz`);
       return stdout === "ok";
     });
     return apiServer;

@@ -15,11 +15,13 @@ export interface NodeOptions {
   readonly folder: string;
   readonly programs: string;
   readonly kubeconfig: string;
-  /** The node's second address. */
-  readonly ipv6: string;
+  /** The node's, one of each IP family of the cluster, the primary family first. */
+  readonly addresses: readonly string[];
   /** Docker archives. */
   readonly images: readonly string[];
   readonly proxyMode: "iptables" | "nftables";
+  /** Fields of a KubeletConfiguration, which replace ours. */
+  readonly kubelet?: object | undefined;
 }
 
 export interface Node {
@@ -72,12 +74,11 @@ export async function startNode(lab: MeshLab, host: string, options: NodeOptions
 
   const proxy = await file("kube-proxy.json", proxyConfiguration(host, kubeconfig, options.proxyMode));
   start("kube-proxy", join(programs, "kube-proxy"), `--config=${proxy}`);
-  const kubelet = await file("kubelet.json", kubeletConfiguration(own, socket));
-  const { address } = lab.view().hosts.find(({ name }) => name === host) ?? {};
+  const kubelet = await file("kubelet.json", { ...kubeletConfiguration(own, socket), ...options.kubelet });
   const places = [`--config=${kubelet}`, `--kubeconfig=${kubeconfig}`, `--root-dir=${join(own, "kubelet")}`];
   // Pods get a way out by IPv6 where the host forwards it.
   await lab.ok(host, "sysctl", "-qw", "net.ipv6.conf.all.forwarding=1");
-  const flags = [...places, `--hostname-override=${host}`, `--node-ip=${address},${options.ipv6}`];
+  const flags = [...places, `--hostname-override=${host}`, `--node-ip=${options.addresses.join()}`];
   const startKubelet = () => start("kubelet", join(programs, "kubelet"), ...flags);
   let running: Daemon = startKubelet();
   return {

@@ -2,7 +2,9 @@
  * A page on every node with the answering pod's node and the client's address as the pod saw it, and the Services in
  * front of it.
  */
+import { until } from "../lab/mesh-lab.ts";
 import { busyboxImage } from "../lab/podman-host.ts";
+import { type Cluster, type List, nodes, outside, type Pod } from "./cluster.ts";
 
 export const servicePort = 80;
 export const hostPort = 8_080;
@@ -62,3 +64,28 @@ export const singleObjects = (nodeName: string): readonly object[] => [
   },
   service("single", { ...ports(nodePorts.single), selector: { app: "single" } }),
 ];
+
+/** Asks for the page from a pod, or without one from the host outside. */
+export function webClient({ lab, kubectl, get }: Cluster) {
+  const webPods = async () => (await get<List<Pod>>("pods", "--selector=app=web")).items;
+  /** The page's text: the node of the pod that answered, and the client's address as the pod saw it. */
+  const ask = async (url: string, pod?: string) => {
+    const command = ["timeout", "5", "wget", "-q", "-O", "-", `http://${url}/cgi-bin/who`];
+    const answer =
+      pod === undefined ? await lab.ok(outside, "busybox", ...command) : await kubectl("exec", pod, "--", ...command);
+    const [answerer = "", asker = ""] = answer.trim().split(" ");
+    return { node: answerer, asker: asker.replace(/^\[::ffff:(.*)\]$/, "$1") };
+  };
+  /** Asks until every node's pod has answered. Before kube-proxy knows the Service no pod does; then all must. */
+  const askAll = async (url: string, pod?: string) => {
+    const isThere = () => ask(url, pod).then(Boolean, () => false);
+    await until(isThere, { what: `an answer by ${url}`, timeoutMs: 60_000, everyMs: 300 });
+    const answered = new Set<string>();
+    const all = async () => {
+      answered.add((await ask(url, pod)).node);
+      return answered.size === nodes.length;
+    };
+    await until(all, { what: `an answer of every node by ${url}`, timeoutMs: 60_000, everyMs: 0 });
+  };
+  return { webPods, ask, askAll };
+}

@@ -76,8 +76,11 @@ const commandMsMax = 110_000;
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 let labsMade = 0;
 
+/** Who runs the steps of start and end: vitest, or a program that is not a test. */
+export type Hooks = Record<"beforeAll" | "afterAll", (step: () => Promise<void>, timeoutMs: number) => void>;
+
 /** To be called at the top of a test file (or in a `describe`). */
-export function meshLab(options: MeshLabOptions = {}): MeshLab {
+export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll, afterAll }): MeshLab {
   const name = `t${process.pid}-${++labsMade}`;
   const programs: ChildProcess[] = [];
   let up: LabView | undefined;
@@ -110,7 +113,7 @@ export function meshLab(options: MeshLabOptions = {}): MeshLab {
     return stdout;
   };
 
-  beforeAll(async () => {
+  hooks.beforeAll(async () => {
     if (options.launchers !== undefined || options.password === true) {
       const { hosts = 3, containers = 1, topology = "full", launchFlags = [], password = false } = options;
       const encrypt = password || options.encrypt === true;
@@ -123,7 +126,7 @@ export function meshLab(options: MeshLabOptions = {}): MeshLab {
     up = JSON.parse(await lab("up", ...words, ...(options.words ?? []), "--json")) as LabView;
   }, commandMsMax);
 
-  afterAll(async () => {
+  hooks.afterAll(async () => {
     for (const program of programs) program.kill("SIGTERM");
     await run(weave, ["lab", "down", "--name", name], { timeoutMs: commandMsMax, acceptStatus: anyStatus });
   }, commandMsMax);

@@ -1,0 +1,52 @@
+#!/bin/sh
+# go-build.sh NAME...: builds static programs from Go modules into build/go/NAME, unless they are there. All get the same flags and
+# the libraries of one version of Kubernetes, so that Go compiles these only once. A name that ends in .test is a package's tests.
+set -eu
+cd "$(dirname "$0")/../.."
+version=$(cat test/cluster/version)
+kubernetes=k8s.io/kubernetes@v$version
+
+# Sets the module and the package of a program. `libraries=own` is for a module that needs other versions of Kubernetes' libraries.
+describe() {
+  module=$kubernetes libraries=shared
+  case $1 in
+    etcd) package=go.etcd.io/etcd/server/v3 ;;
+    kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy) package=k8s.io/kubernetes/cmd/$1 ;;
+    e2e.test) package=k8s.io/kubernetes/test/e2e ;;
+    ginkgo) package=github.com/onsi/ginkgo/v2/ginkgo ;;
+    agnhost | regression-issue-74839) package=k8s.io/kubernetes/test/images/$1 ;;
+    *) stop "it is not listed in this script" ;;
+  esac
+}
+
+stop() {
+  echo "go-build.sh: cannot build $name: $*" >&2
+  exit 69
+}
+
+write_go_mod() {
+  printf 'module programs\ngo 1.24.0\nrequire %s %s\n' "${module%@*}" "${module#*@}"
+  [ $libraries = shared ] || return 0
+  [ "$module" = "$kubernetes" ] || echo "require k8s.io/kubernetes v$version"
+  # In its repository the libraries are folders beside it; outside they are modules whose versions begin with 0.
+  sed -n "s|^\t*\(k8s.io/[a-z-]*\) => ./staging/.*|replace \1 => \1 v0.${version#*.}|p" \
+    "$(GOFLAGS='' go list -m -f '{{.GoMod}}' "$kubernetes")"
+}
+
+export GOFLAGS="-mod=mod -gcflags=all=-dwarf=false" CGO_ENABLED=0 GOGC=400
+stamped=k8s.io/component-base/version
+flags="-s -w -X $stamped.gitVersion=v$version -X $stamped.gitMajor=1 -X $stamped.gitMinor=$(echo "$version" | cut -d. -f2)"
+target=$PWD/build/go
+mkdir -p "$target"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+for name; do
+  describe "$name"
+  [ "$(cat "$target/$name.source" 2>/dev/null)" != "$module $package" ] || continue
+  command -v go >/dev/null || stop "Go is not installed"
+  echo "building $name from $module" >&2
+  write_go_mod >"$work/go.mod"
+  case $name in *.test) set -- test -c -vet=off ;; *) set -- build ;; esac
+  go -C "$work" "$@" -ldflags "$flags" -o "$target/$name" "$package" || stop "see above"
+  echo "$module $package" >"$target/$name.source"
+done
