@@ -88,7 +88,8 @@ async function add(
   const wantedSubnet = program === undefined ? configured.subnet : undefined;
   const name = meshNetworkOf(invocation);
   const subnet = name === undefined ? configured.subnet : await overlay.ensureNetwork(name, wantedSubnet, signal);
-  const network = { ...configured, name, subnet };
+  // Another IPAM plugin chooses the families itself.
+  const network = { ...configured, name, subnet, ipFamily: program === undefined ? configured.ipFamily : undefined };
   const done = async (source: Source): Promise<CniAnswer> => {
     const ours = await attach(invocation, { network, netns, source }, overlay, signal);
     return { kind: "done", result: renderResult(addedTo(previousResultOf(invocation), ours), invocation.version) };
@@ -147,13 +148,13 @@ async function attach(
   overlay: CniOverlay,
   signal: AbortSignal,
 ): Promise<CniResult> {
-  const gateways = await gatewaysFor(network, source, overlay);
+  const gateways = inFamily(await gatewaysFor(network, source, overlay), network);
   const routes = routesBy(gateways, network, source);
   const attachment = await overlay.join(joiningOf(invocation, network, netns, source, routes), signal);
   void takeMacOfChain(invocation, overlay).catch(() => {});
   return describe(
     invocation,
-    attachment,
+    network.ipFamily === "IPv6" ? { ...attachment, addresses: [] } : attachment,
     { gateways, routes, mtu: network.mtu ?? overlay.mtu, dns: network.dns ?? source.dns },
     overlay,
   );
@@ -178,6 +179,7 @@ function joiningOf(
     },
     masquerade: network.ipMasq,
     hairpin: network.hairpinMode,
+    withoutIpv4: network.ipFamily === "IPv6",
     routes: routes.map(({ dst, gw, mtu }) => ({ destination: dst, gateway: gw, mtu })),
   };
   return {
@@ -186,7 +188,7 @@ function joiningOf(
     interface: name,
     network: network.name,
     addressRequests,
-    ipv6,
+    ipv6: network.ipFamily === "IPv4" ? [] : ipv6,
     mtu: network.mtu,
     extras,
   };
@@ -235,6 +237,15 @@ async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay
   if (!isOwn && (network.isGateway || network.ipMasq) && address !== undefined)
     await overlay.gateway({ kind: "exact", address }, network.ipMasq, network.name);
   return known;
+}
+
+/** @throws CNI_CONFIG_INVALID when containers with only IPv6 need a gateway, and the host cannot be one */
+function inFamily({ ipv4, ipv6 }: Gateways, { ipFamily }: Network): Gateways {
+  if (ipFamily !== "IPv6") return { ipv4, ipv6: ipFamily === "IPv4" ? undefined : ipv6 };
+  if (ipv6 !== undefined || ipv4 === undefined) return { ipv4: undefined, ipv6 };
+  const text =
+    "ipFamily is IPv6, but this host does not forward IPv6. Set net.ipv6.conf.all.forwarding=1, and use an MTU of at least 1280";
+  throw cniError("CNI_CONFIG_INVALID", text, { key: "ipFamily" });
 }
 
 function gatewaySubnet({ addressRequests }: Source, { subnet }: Network, overlay: CniOverlay): Cidr {

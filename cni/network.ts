@@ -4,7 +4,7 @@
  */
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { Labels } from "../api/policy-types.ts";
-import { type Cidr, isAddress, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
+import { type Cidr, type IpFamily, isAddress, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
 import { type Fields, fieldsAt, flagAt, isFields, listAt, numberAt, textAt, wrong } from "../base/fields.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
 import { overlayBridge } from "../host/bridge.ts";
@@ -25,6 +25,8 @@ export interface Network {
   /** And is the container's way to everywhere. */
   readonly isDefaultGateway: boolean;
   readonly ipMasq: boolean;
+  /** Containers get addresses of the mesh in this family only; undefined: in both. */
+  readonly ipFamily: IpFamily | undefined;
   /** What containers may send from besides their own. Of the administrator's, never of what a pod's author can say. */
   readonly allowed: readonly string[];
   readonly routes: readonly CniRoute[];
@@ -76,6 +78,7 @@ export function networkOf(invocation: Invocation): Network {
     isGateway: isDefaultGateway || flagAt(config, "isGateway", false),
     isDefaultGateway,
     ipMasq: flagAt(config, "ipMasq", false),
+    ipFamily: ipFamilyOf(config),
     allowed: listAt(config, "allowAddresses").map(allowedAddress),
     routes: [...routesAt(config, "routes"), ...routesAt(ipam, "routes")],
     dns: config["dns"] === undefined ? undefined : fieldsAt(config, "dns"),
@@ -83,6 +86,12 @@ export function networkOf(invocation: Invocation): Network {
     gateway,
     wanted: wantedOf(invocation),
   };
+}
+
+function ipFamilyOf(config: Fields): IpFamily | undefined {
+  const text = textAt(config, "ipFamily");
+  if (text === undefined || text === "IPv4" || text === "IPv6") return text;
+  throw wrong("ipFamily", text, "IPv4 or IPv6");
 }
 
 function allowedAddress(text: unknown): string {

@@ -302,7 +302,9 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
     async gateway(requested, masquerade, name) {
       const network = ports.networks.get(name ?? defaultNetworkName);
-      const key = `${JSON.stringify(requested)} ${masquerade} ${network.number} ${formatCidr(network.subnet)}`;
+      // The kernel does not report that the host began to forward IPv6.
+      const hasIpv6 = await forwardsIpv6(options.mtu);
+      const key = JSON.stringify([requested, masquerade, hasIpv6, network.number, network.subnet]);
       const known = ready.get(key) ?? standing(requested, masquerade, network);
       ready.set(key, known);
       // The next caller tries again.

@@ -43,6 +43,8 @@ export interface AttachExtras {
   readonly masquerade?: boolean | undefined;
   /** A container reaches itself through an address that something on the host maps to it; yes when absent. */
   readonly hairpin?: boolean | undefined;
+  /** Its IPv4 addresses are reserved and recorded, because its IPv6 addresses follow from them, but not configured. */
+  readonly withoutIpv4?: boolean | undefined;
   /** What it may send from besides (`allowed-address.ts`). */
   readonly allowed?: readonly string[] | undefined;
   /** In the container, through this interface; they replace those that an earlier attach set, which stay when absent. */
@@ -228,7 +230,7 @@ async function carryOut(
     `hairpin ${request.hairpin === false ? 0 : 1}`,
     `alias ${encodeAlias(attachment)}`,
     ...Object.entries(insideSettings(name, mtu)).map(([path, value]) => `setting ${path}=${value}`),
-    ...attachment.addresses.map((cidr) => `address ${formatCidr(cidr)}`),
+    ...(request.withoutIpv4 ? [] : attachment.addresses).map((cidr) => `address ${formatCidr(cidr)}`),
     ...attachment.ipv6.map((address) => `address ${address}`),
     ...[...routesToMesh(request), ...(request.routes ?? [])].map(routeLine),
   ];
@@ -359,14 +361,13 @@ function hasOtherMacs({ allowed = [] }: Pick<Attachment, "allowed">): boolean {
 
 function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostInterface"> {
   const { containerId, interface: name, network, addresses, ipv6, allowed, tag, pod, masquerade, usesRoutes } = request;
-  const carried = carriesIpv6(request.mtu) ? ipv6 : [];
   return {
     containerId,
     interface: name,
     network,
     mac,
     addresses,
-    ipv6: carried,
+    ipv6: carriesIpv6(request.mtu) ? ipv6 : [],
     allowed,
     tag,
     pod,

@@ -17,6 +17,7 @@ import {
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
+import type { IpFamily } from "../base/address.ts";
 import { placeFile } from "./place-file.ts";
 import { run } from "./run.ts";
 
@@ -81,8 +82,8 @@ export interface PlacedNetwork {
   readonly missing: readonly string[];
 }
 
-/** Puts the network's configuration in its place: the one that was put aside, or a new one. */
-export async function placeNetwork(folders: CniFolders): Promise<PlacedNetwork> {
+/** Puts the network's configuration in its place: the one that was put aside, or a new one with `ipFamily`. */
+export async function placeNetwork(folders: CniFolders, ipFamily?: IpFamily): Promise<PlacedNetwork> {
   const file = networkFile(folders);
   const replaced = weaveNetsFiles(folders);
   const missing = behindUs.map(({ type }) => type).filter((type) => !existsSync(join(folders.binDir, type)));
@@ -95,8 +96,20 @@ export async function placeNetwork(folders: CniFolders): Promise<PlacedNetwork> 
   mkdirSync(folders.confDir, { recursive: true, mode: 0o755 });
   const chained = behindUs.filter(({ type }) => !missing.includes(type));
   const versions = await versionsOfAll(chained.map(({ type }) => join(folders.binDir, type)));
-  placeFile(file, 0o644, configurationText(chained, versions));
+  placeFile(file, 0o644, configurationText([{ ...ours, ipFamily }, ...chained], versions));
   return { kept: false, missing };
+}
+
+/** Sets or removes the key `ipFamily` in the configuration, if it is in place, and keeps all other keys. @returns whether it changed */
+export function setNetworkFamily(folders: CniFolders, ipFamily: IpFamily | undefined): boolean {
+  const file = networkFile(folders);
+  if (!existsSync(file) || isWeaveNets(file)) return false;
+  const network = JSON.parse(readFileSync(file, "utf8")) as { plugins?: { type?: unknown; ipFamily?: unknown }[] };
+  const plugin = network.plugins?.find(({ type }) => type === ours.type);
+  if (plugin === undefined || plugin.ipFamily === ipFamily) return false;
+  plugin.ipFamily = ipFamily;
+  placeFile(file, 0o644, `${JSON.stringify(network, null, 2)}\n`);
+  return true;
 }
 
 /** Takes the configuration from where runtimes look; it may have been edited, so it is kept for `placeNetwork`. */
@@ -120,9 +133,9 @@ const cniVersions = ["0.4.0", "1.0.0", "1.1.0"];
 /** Runtimes that know no list of versions take one, and the newest does not suit containerd 1.6. */
 const forAll = cniVersions.slice(0, 2);
 
-function configurationText(chained: readonly object[], versions: readonly string[]): string {
+function configurationText(plugins: readonly object[], versions: readonly string[]): string {
   const cniVersion = versions.findLast((version) => forAll.includes(version)) ?? forAll[0];
-  const network = { cniVersion, cniVersions: versions, name: "weave", plugins: [ours, ...chained] };
+  const network = { cniVersion, cniVersions: versions, name: "weave", plugins };
   return `${JSON.stringify(network, null, 2)}\n`;
 }
 

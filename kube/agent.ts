@@ -25,6 +25,7 @@ export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
 
 const networkEveryMs = 2_000;
 const nodesEveryMs = 5_000;
+const familyEveryMs = 60_000;
 const podsEveryMs = 300_000;
 
 /** Runs until `signal`; leaves everything as it is then. */
@@ -50,6 +51,7 @@ export async function runAgent(options: AgentOptions, signal: AbortSignal): Prom
   await Promise.all([
     follow(server, { path: "/api/v1/nodes", keep }, nodes, { sleep, random, failed }, signal),
     every("network", networkEveryMs, () => network.look()),
+    every("family", familyEveryMs, () => network.followFamily()),
     every("condition", nodesEveryMs, () => network.tell()),
     every("targets", nodesEveryMs, () => dialling.look()),
     every("enrolment", nodesEveryMs, () => enrol(parts)),

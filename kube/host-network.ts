@@ -8,6 +8,7 @@
  */
 import { existsSync } from "node:fs";
 import { whyNotReady } from "../api/readiness.ts";
+import type { IpFamily } from "../base/address.ts";
 import { hasAttachments } from "../host/attachment.ts";
 import {
   type CniFolders,
@@ -15,8 +16,10 @@ import {
   networkFile,
   placeNetwork,
   putNetworkAside,
+  setNetworkFamily,
   weaveNetsFiles,
 } from "../host/cni-files.ts";
+import { clusterFamily } from "./cluster-family.ts";
 import { meshAddresses, meshAddressesMax } from "./nodes.ts";
 import type { Parts } from "./surroundings.ts";
 import { Verdict } from "./verdict.ts";
@@ -28,6 +31,8 @@ export class HostNetwork {
   #works: boolean | undefined;
   /** The host's own on the mesh; undefined: it has none yet. */
   #addresses: readonly string[] | undefined;
+  /** Undefined: not read yet. */
+  #cluster: { readonly family: IpFamily | undefined } | undefined;
   #trouble = "";
   #earlier = "";
 
@@ -41,6 +46,9 @@ export class HostNetwork {
     // Whatever the router says: once it answers, pods come by what is there.
     if (weaveNetsFiles(this.#folders).length > 0) await this.#place(file);
     this.#trouble = await this.#troubleNow();
+    // The first pods would keep addresses of a family that the cluster does not have.
+    if (this.#cluster === undefined && !existsSync(file))
+      this.#trouble ||= "the cluster's ServiceCIDRs are not known yet";
     this.#works = this.#verdict.look(this.#parts.now(), this.#trouble === "");
     this.#tellEarlier(file);
     const isThere = existsSync(file);
@@ -49,6 +57,19 @@ export class HostNetwork {
       putNetworkAside(this.#folders);
       this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#trouble });
     }
+  }
+
+  /** Makes new pods get addresses in the cluster's IP families. A cluster can gain a family while it runs. */
+  async followFamily(): Promise<void> {
+    this.#cluster = { family: await clusterFamily(this.#parts.server) };
+    this.#writeFamily();
+  }
+
+  #writeFamily(): void {
+    if (this.#cluster === undefined) return;
+    const { family } = this.#cluster;
+    if (setNetworkFamily(this.#folders, family))
+      this.#parts.say("info", "ip-family-changed", { family: family ?? "both" });
   }
 
   /** Once for each set of files: pods that come by them are not on the mesh. */
@@ -60,7 +81,8 @@ export class HostNetwork {
   }
 
   async #place(file: string): Promise<void> {
-    await placeNetwork(this.#folders);
+    await placeNetwork(this.#folders, this.#cluster?.family);
+    this.#writeFamily();
     this.#parts.say("info", "cni-configuration-placed", { file });
   }
 

@@ -75,6 +75,10 @@ export interface NetworkPolicy extends NamespacedObject {
   readonly spec?: PolicySpec;
 }
 
+export interface ServiceCidr extends KubeObject {
+  readonly spec?: { readonly cidrs?: readonly string[] };
+}
+
 export interface ConfigMap extends KubeObject {
   readonly data?: Readonly<Record<string, string>>;
 }

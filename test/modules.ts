@@ -140,6 +140,7 @@ export const modules: Readonly<Record<string, Module>> = {
     shells: {
       "agent.ts": ["node:crypto", "node:timers/promises"],
       "api-server.ts": ["node:http", "node:https"],
+      "cluster-family.ts": [],
       "collection.ts": [],
       "dialling.ts": ["node:fs", "node:path"],
       "enrolment.ts": [],

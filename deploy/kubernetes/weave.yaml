@@ -69,6 +69,9 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [servicecidrs]
+    verbs: [list]
   # The policy weave-own-node narrows this.
   - apiGroups: [""]
     resources: [nodes/status]
@@ -417,4 +420,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 4882142e998a483c5279adf46914accf41b451846817aa3370142d7d0375cb39
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 984973291cc60f80b1cb8b59335544673418583d6fa7783f8d1ea627123a2902

@@ -41,6 +41,7 @@ describe("errors have the specification's numbers, and name what is wrong", () =
     ["GC before 1.1.0", { command: "GC", config: network({ cniVersion: "1.0.0" }) }, 1, /GC/],
     ["a network without name", { ...add, config: { cniVersion: "1.0.0" } }, 7, /name/],
     ["a value of the wrong type", { ...add, config: network({ mtu: "big" }) }, 7, /mtu.*"big"/],
+    ["an unknown family", { ...add, config: network({ ipFamily: "ipv6" }) }, 7, /ipFamily.*"ipv6"/],
     ["a subnet that is none", { ...add, config: network({ ipam: { subnet: "10.32.0.1/8" } }) }, 7, /ipam\.subnet/],
     ["an IPAM plugin that is not there", { ...add, netns: "", config: network() }, 4, /CNI_NETNS/],
     ["a key that means nothing here", { ...add, config: network({ vlan: 7 }) }, 2, /vlan.*7/],
@@ -227,15 +228,36 @@ test("the host's gateways are no containers to detach, and get an IPv6 address w
   await call({ command: "ADD", ...of });
   await call({ command: "DEL", ...of });
   await expect(lab.ok("h1", "weave", "detach", "weave:gateway")).rejects.toThrow(/weave hide/);
-  // It forgets which gateways stand.
-  await labKill(lab.name, "h1", "router");
-  await labStart(lab.name, "h1", { connected: true });
   await lab.ok("h1", "sysctl", "-w", "net.ipv6.conf.all.forwarding=1");
   const { output } = await call({ command: "ADD", ...of });
   const gateway = output?.routes?.find(({ dst }) => dst === "::/0")?.gw;
   expect(gateway).toBeDefined();
   expect(await lab.ok("h1", "ip", "-6", "address", "show", "dev", "weave")).toContain(`${gateway}/`);
   await call({ command: "DEL", ...of });
+});
+
+test("ipFamily gives a container addresses and a default route in that family only", async () => {
+  const forward = (value: number) => lab.ok("h1", "sysctl", "-qw", `net.ipv6.conf.all.forwarding=${value}`);
+  const configOf = (ipFamily: string) => network({ ipFamily, isDefaultGateway: true, ipMasq: true });
+  await forward(0);
+  const refused = { container: "refused", netns: (await newPod()).path, config: configOf("IPv6") };
+  expect((await call({ command: "ADD", ...refused })).output?.msg).toContain("net.ipv6.conf.all.forwarding=1");
+  await forward(1);
+  for (const [family, dst, reached] of [
+    ["IPv4", "0.0.0.0/0", ["10.99.0.2", lab.address("h2c1")]],
+    ["IPv6", "::/0", ["fd99::2", lab.ipv6("h2c1")]],
+  ] as const) {
+    const pod = await newPod();
+    const of = { container: family, netns: pod.path, config: configOf(family) };
+    const { output } = await call({ command: "ADD", ...of });
+    const inside = (await pod.run("ip", "-o", "address", "show", "eth0", "scope", "global")).stdout;
+    expect(output?.ips?.map(({ address }) => address)).toEqual(inside.match(/(?<=inet6? )\S+/g));
+    expect(output).toMatchObject({ ips: [{ gateway: output?.routes?.[0]?.gw }], routes: [{ dst }] });
+    for (const address of reached) expect((await pod.run("ping", "-c1", "-W5", address)).status, address).toBe(0);
+    expect((await call({ command: "CHECK", ...of, config: { ...of.config, prevResult: output } })).status).toBe(0);
+    await call({ command: "DEL", ...of });
+  }
+  expect(await ids()).toEqual([]);
 });
 
 describe("STATUS", () => {

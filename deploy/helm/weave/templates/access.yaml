@@ -15,6 +15,9 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [servicecidrs]
+    verbs: [list]
   # The policy weave-own-node narrows this.
   - apiGroups: [""]
     resources: [nodes/status]
