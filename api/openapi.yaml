@@ -2135,8 +2135,10 @@ components:
             namespaces: {type: array, items: {type: string}}
             pods: {type: array, items: {type: string}}
             policies: {type: array, items: {type: string}}
+            clusterPolicies: {type: array, items: {type: string}}
+            nodes: {type: array, items: {type: string}}
           required: [namespaces, pods, policies]
-          description: Namespaces by name, the others as `namespace/name`.
+          description: Pods and policies as `namespace/name`, the others by name.
       required: [revision, set, removed]
     PolicyObjectsRequest:
       type: object
@@ -2147,6 +2149,11 @@ components:
           items: {}
           description: "`namespace`, `name`, `uid`, `labels`, `addresses`; `ports` with `name`, `protocol` and `port`."
         policies: {type: array, items: {}, description: "`metadata` and `spec`, as in networking.k8s.io/v1."}
+        clusterPolicies:
+          type: array
+          items: {}
+          description: "`metadata` and `spec`, as in policy.networking.k8s.io/v1alpha2."
+        nodes: {type: array, items: {}, description: "`name`, `labels`, `addresses` and `meshAddresses`."}
       required: [namespaces, pods, policies]
     PolicyOpeningsRequest:
       type: object
@@ -2226,7 +2233,7 @@ components:
           items:
             type: object
             properties:
-              kind: {enum: [namespaces, pods, policies], type: string}
+              kind: {enum: [namespaces, pods, policies, clusterPolicies, nodes], type: string}
               name: {type: string}
               reason: {type: string}
             required: [kind, name, reason]

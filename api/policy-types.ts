@@ -1,6 +1,6 @@
 /**
- * The objects that NetworkPolicy depends on: policies as Kubernetes has them (networking.k8s.io/v1), and the fields of pods and namespaces
- * that policies need.
+ * The objects that verdicts depend on: NetworkPolicy (networking.k8s.io/v1) and ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2) as
+ * Kubernetes has them, and the fields of pods, namespaces and nodes that policies need.
  */
 
 export type Labels = Readonly<Record<string, string>>;
@@ -80,10 +80,66 @@ export interface PortObject {
   readonly endPort?: number;
 }
 
+export interface ClusterPolicyObject {
+  readonly metadata: { readonly name: string };
+  readonly spec: ClusterPolicySpec;
+}
+
+export interface ClusterPolicySpec {
+  readonly tier: "Admin" | "Baseline";
+  /** 0 to 1000; the lowest decides first. */
+  readonly priority: number;
+  readonly subject: ClusterPodsObject;
+  readonly ingress?: readonly (ClusterRuleObject & { readonly from: readonly ClusterPodsObject[] })[];
+  readonly egress?: readonly (ClusterRuleObject & { readonly to: readonly ClusterPeerObject[] })[];
+}
+
+export interface ClusterRuleObject {
+  readonly name?: string;
+  readonly action: "Accept" | "Deny" | "Pass";
+  readonly protocols?: readonly ClusterProtocolObject[];
+}
+
+/** Has exactly one field. */
+export interface ClusterPodsObject {
+  readonly namespaces?: LabelSelector;
+  readonly pods?: { readonly namespaceSelector?: LabelSelector; readonly podSelector: LabelSelector };
+}
+
+/** Has exactly one field. */
+export interface ClusterPeerObject extends ClusterPodsObject {
+  readonly nodes?: LabelSelector;
+  readonly networks?: readonly string[];
+}
+
+/** Has exactly one field. */
+export type ClusterProtocolObject = { readonly destinationNamedPort?: string } & {
+  readonly [protocol in Lowercase<Protocol>]?: {
+    readonly destinationPort: {
+      readonly number?: number;
+      readonly range?: { readonly start: number; readonly end: number };
+    };
+  };
+};
+
+export interface NodeObject {
+  readonly name: string;
+  readonly labels: Labels;
+  /** The IP addresses in the Node's status. */
+  readonly addresses: readonly string[];
+  /** Its addresses on the mesh. A rule that matches the node matches these, too. */
+  readonly meshAddresses: readonly string[];
+}
+
+export const objectKinds = ["namespaces", "pods", "policies", "clusterPolicies", "nodes"] as const;
+
 export interface PolicyObjects {
   readonly namespaces: readonly NamespaceObject[];
   readonly pods: readonly PodObject[];
   readonly policies: readonly PolicyObject[];
+  /** Absent: none. */
+  readonly clusterPolicies?: readonly ClusterPolicyObject[];
+  readonly nodes?: readonly NodeObject[];
 }
 
 /** `PATCH /v1/policy/kubernetes`. */
@@ -95,11 +151,13 @@ export interface PolicyChanges {
   readonly revision: string;
   /** New or changed. */
   readonly set: PolicyObjects;
-  /** Namespaces by name, the others as `namespace/name`. */
+  /** Pods and policies as `namespace/name`, the others by name. */
   readonly removed: {
     readonly namespaces: readonly string[];
     readonly pods: readonly string[];
     readonly policies: readonly string[];
+    readonly clusterPolicies?: readonly string[] | undefined;
+    readonly nodes?: readonly string[] | undefined;
   };
 }
 

@@ -1,5 +1,6 @@
 /** NetworkPolicy in the API. The objects that policies consist of are in `policy-types.ts`. */
 import * as v from "valibot";
+import { objectKinds } from "./policy-types.ts";
 import { about, integer, type Json, wholeNumber, word } from "./schema.ts";
 
 const protocol = v.picklist(["TCP", "UDP", "SCTP"]);
@@ -115,6 +116,10 @@ export const PolicyObjectsRequest = v.object({
     "`namespace`, `name`, `uid`, `labels`, `addresses`; `ports` with `name`, `protocol` and `port`.",
   ),
   policies: about(v.array(v.unknown()), "`metadata` and `spec`, as in networking.k8s.io/v1."),
+  clusterPolicies: v.optional(
+    about(v.array(v.unknown()), "`metadata` and `spec`, as in policy.networking.k8s.io/v1alpha2."),
+  ),
+  nodes: v.optional(about(v.array(v.unknown()), "`name`, `labels`, `addresses` and `meshAddresses`.")),
 });
 
 const names = v.array(v.string());
@@ -122,8 +127,14 @@ export const PolicyChangesRequest = v.object({
   revision: about(v.string(), "The revision in the router's last answer."),
   set: PolicyObjectsRequest,
   removed: about(
-    v.object({ namespaces: names, pods: names, policies: names }),
-    "Namespaces by name, the others as `namespace/name`.",
+    v.object({
+      namespaces: names,
+      pods: names,
+      policies: names,
+      clusterPolicies: v.optional(names),
+      nodes: v.optional(names),
+    }),
+    "Pods and policies as `namespace/name`, the others by name.",
   ),
 });
 
@@ -132,7 +143,7 @@ export const PolicyRevisionView = v.object({
   revision: v.string(),
   refused: v.optional(
     about(
-      v.array(v.object({ kind: v.picklist(["namespaces", "pods", "policies"]), name: v.string(), reason: v.string() })),
+      v.array(v.object({ kind: v.picklist(objectKinds), name: v.string(), reason: v.string() })),
       "Objects that the router cannot enforce.",
     ),
   ),

@@ -12,6 +12,7 @@ import type {
   PolicySpec,
   RefusedObject,
 } from "../../api/policy-types.ts";
+import { objectKinds } from "../../api/policy-types.ts";
 import { dnsLabelOf, fieldsOf, labelsOf, listOf, oneOf, textOf, wrong } from "./fields.ts";
 import { readIp } from "./ip.ts";
 import { portMax, protocols } from "./policy.ts";
@@ -28,7 +29,7 @@ const portsMax = 1_000;
 
 /** @throws FieldError when it does not have lists of objects */
 export function readObjects(value: unknown): ObjectsRead {
-  const lists = fieldsOf(value, "the objects", ["namespaces", "pods", "policies"]);
+  const lists = fieldsOf(value, "the objects", objectKinds);
   const refused: RefusedObject[] = [];
   const each = <T>(kind: keyof PolicyObjects, read: (one: unknown) => T) => {
     if (lists[kind] === undefined) throw wrong(kind, undefined, "a list");
