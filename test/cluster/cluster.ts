@@ -52,7 +52,7 @@ export interface Cluster {
   readonly folder: () => string;
   /** The file. Its server is reachable from the lab's hosts. */
   readonly kubeconfig: () => string;
-  /** A host's IPv4 address on the lab's underlay. */
+  /** A host's address on the lab's underlay, in the primary family. */
   readonly addressOf: (host: string) => string;
   /** Standard output; throws when it fails. */
   readonly kubectl: (...words: string[]) => Promise<string>;
@@ -73,14 +73,23 @@ export interface Cluster {
 }
 
 export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll, afterAll }): Cluster {
-  const lab = meshLab({ hosts: nodes.length + 1, containers: 0 }, hooks);
+  const { families = "dual" } = options;
+  const words = families === "ipv6" ? ["--underlay=ipv6"] : [];
+  const lab = meshLab({ hosts: nodes.length + 1, containers: 0, words }, hooks);
   const running = new Map<string, Node>();
   let folder: string;
   let controlPlane: ControlPlane;
   const addressOf = (host: string) => lab.view().hosts.find(({ name }) => name === host)?.address ?? "";
   const addressesOf = (host: string) => {
     const [ipv4, ipv6] = [addressOf(host), ipv6Of(host)];
-    return { ipv4: [ipv4], ipv6: [ipv6], dual: [ipv4, ipv6] }[options.families ?? "dual"];
+    return { ipv4: [ipv4], ipv6: [ipv6], dual: [ipv4, ipv6] }[families];
+  };
+  /** What a machine's network configuration does at each boot. */
+  const configureNetwork = async (host: string) => {
+    const settings = families === "ipv4" ? ["all.disable_ipv6", "default.disable_ipv6"] : ["all.forwarding"];
+    await lab.ok(host, "sysctl", "-qw", ...settings.map((name) => `net.ipv6.conf.${name}=1`));
+    // What pods dial by kube-proxy's addresses needs a route before it is led elsewhere.
+    for (const gateway of addressesOf(outside)) await lab.ok(host, "ip", "route", "add", "default", "via", gateway);
   };
 
   hooks.beforeAll(async () => {
@@ -91,18 +100,16 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     const images = [join(folder, "busybox.tar"), await weaveImage(folder), ...((await options.images?.(folder)) ?? [])];
     // The lab's own mesh ends; what follows is what pods do.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
-    // As on any machine: what pods dial by kube-proxy's addresses needs a route before it is led elsewhere.
-    for (const host of nodes) {
-      await lab.ok(host, "ip", "route", "add", "default", "via", addressOf(outside));
-      await lab.ok(host, "ip", "-6", "route", "add", "default", "via", ipv6Of(outside));
-    }
     controlPlane = await startControlPlane(lab, outside, { folder, programs, addresses: addressesOf(outside) });
     const common = { folder, programs, images, kubeconfig: controlPlane.kubeconfig, kubelet: options.kubelet };
     await Promise.all(
       nodes.map(async (host) => {
         const proxyMode = host === "h1" ? "iptables" : "nftables";
         await mkdir(join(folder, host));
-        running.set(host, await startNode(lab, host, { ...common, addresses: addressesOf(host), proxyMode }));
+        running.set(
+          host,
+          await startNode(lab, host, { ...common, addresses: addressesOf(host), proxyMode, configureNetwork }),
+        );
       }),
     );
     const areThere = async () => (await conditionOf("Ready")).length === nodes.length;

@@ -1,7 +1,7 @@
 /**
  * A node: a lab's host with containerd, kubelet and kube-proxy, as a machine has them. What these and the pods write to the
- * places that manifests name is the node's own: /run and /etc/cni are empty when it starts, /opt and /var are layers over
- * the machine's.
+ * places that manifests name is the node's own: /run is empty at each boot, /etc/cni at the first, and /opt and /var are
+ * layers over the machine's.
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,6 +10,7 @@ import { containerdConfiguration } from "../lab/containerd-host.ts";
 import { CriClient } from "../lab/cri.ts";
 import type { MeshLab } from "../lab/mesh-lab.ts";
 import { type Daemon, startDaemon } from "./daemon.ts";
+import { cutPower, restorePower } from "./power.ts";
 
 export interface NodeOptions {
   readonly folder: string;
@@ -20,6 +21,8 @@ export interface NodeOptions {
   /** Docker archives. */
   readonly images: readonly string[];
   readonly proxyMode: "iptables" | "nftables";
+  /** Runs first at each boot. */
+  readonly configureNetwork: (host: string) => Promise<void>;
   /** Fields of a KubeletConfiguration, which replace ours. */
   readonly kubelet?: object | undefined;
 }
@@ -27,6 +30,8 @@ export interface NodeOptions {
 export interface Node {
   /** Ends it, if it runs, and starts it anew, as the machine's init would. */
   restartKubelet(): Promise<void>;
+  /** Cuts its power, calls `meanwhile`, and starts it again with what its disk holds. */
+  reboot(meanwhile: () => Promise<void>): Promise<void>;
   /** Ends its pods, whose processes would outlive it. */
   end(): Promise<void>;
 }
@@ -37,7 +42,7 @@ const kernelSettings = { "vm/overcommit_memory": 1, "kernel/panic": 10, "kernel/
 const mounts = `set -e; own=$1; plugins=$2
 mount --make-rprivate /
 mount -t tmpfs tmpfs /run
-mkdir -p /etc/cni && mount -t tmpfs tmpfs /etc/cni
+mkdir -p /etc/cni "$own/cni" && mount --bind "$own/cni" /etc/cni
 for place in /opt /var; do
   mkdir -p "$own/upper$place" "$own/work$place"
   mount -t overlay -o "lowerdir=$place,upperdir=$own/upper$place,workdir=$own/work$place" overlay "$place"
@@ -46,12 +51,29 @@ mkdir -p /opt/cni/bin && cp "$plugins"/* /opt/cni/bin/
 cd "$own/sys" && find . -type f | while read -r file; do mount --bind "$file" "/proc/sys/$file"; done`;
 
 export async function startNode(lab: MeshLab, host: string, options: NodeOptions): Promise<Node> {
+  const node: Node = {
+    ...(await boot(lab, host, options)),
+    async reboot(meanwhile) {
+      await cutPower(lab.name, host);
+      try {
+        await meanwhile();
+      } finally {
+        await restorePower(lab.name, host);
+        Object.assign(node, await boot(lab, host, { ...options, images: [] }));
+      }
+    },
+  };
+  return node;
+}
+
+async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<Omit<Node, "reboot">> {
   const { programs, kubeconfig, images } = options;
   const own = join(options.folder, host);
   for (const [file, value] of Object.entries(kernelSettings)) {
     await mkdir(join(own, "sys", file, ".."), { recursive: true });
     await writeFile(join(own, "sys", file), `${value}\n`);
   }
+  await options.configureNetwork(host);
   await lab.ok(host, "sh", "-c", mounts, "sh", own, standardPlugins);
   const file = async (name: string, content: object | string) => {
     const path = join(own, name);
@@ -76,8 +98,6 @@ export async function startNode(lab: MeshLab, host: string, options: NodeOptions
   start("kube-proxy", join(programs, "kube-proxy"), `--config=${proxy}`);
   const kubelet = await file("kubelet.json", { ...kubeletConfiguration(own, socket), ...options.kubelet });
   const places = [`--config=${kubelet}`, `--kubeconfig=${kubeconfig}`, `--root-dir=${join(own, "kubelet")}`];
-  // Pods get a way out by IPv6 where the host forwards it.
-  await lab.ok(host, "sysctl", "-qw", "net.ipv6.conf.all.forwarding=1");
   const flags = [...places, `--hostname-override=${host}`, `--node-ip=${options.addresses.join()}`];
   const startKubelet = () => start("kubelet", join(programs, "kubelet"), ...flags);
   let running: Daemon = startKubelet();

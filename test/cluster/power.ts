@@ -1,0 +1,60 @@
+/** A power cut for a node. The lab's own does not know pods: they have namespaces and control groups of their own. */
+import { readdir, readFile, rmdir, stat } from "node:fs/promises";
+import { netnsOfName } from "../../host/netns.ts";
+import { killAndWait, processesIn, recordOf } from "../../lab/process.ts";
+import { hostNamed, readLab } from "../../lab/state.ts";
+import { unplug } from "../../lab/underlay.ts";
+import { powerOff, powerOn } from "../../lab/virtual-host.ts";
+
+/** Kills the node's programs and pods, and removes its namespaces with all their interfaces, rules and mounts. */
+export async function cutPower(labName: string, hostName: string): Promise<void> {
+  const lab = await readLab(labName);
+  const host = hostNamed(lab, hostName);
+  // First, so that no peer gets a reset from a closing socket.
+  await unplug(lab, host);
+  const { ino } = await stat(netnsOfName(host.netns));
+  const own = await processesIn(new Set([ino]), []);
+  // Otherwise the runtime could start a container between the listing and the kill.
+  for (const { pid } of own) pause(pid);
+  const all = await withDescendants(own.map(({ pid }) => pid));
+  const groups = new Set((await Promise.all(all.map(controlGroupsOf))).flat());
+  await killAndWait((await Promise.all(all.map(recordOf))).filter((record) => record !== undefined));
+  await powerOff(lab, host);
+  for (const group of groups) await rmdir(group).catch(() => {});
+}
+
+/** Gives the node new namespaces and its cable. No program runs in it. */
+export async function restorePower(labName: string, hostName: string): Promise<void> {
+  const lab = await readLab(labName);
+  await powerOn(lab, hostNamed(lab, hostName));
+}
+
+/** A process may have ended by now, as in the next two functions. */
+function pause(pid: number): void {
+  try {
+    process.kill(pid, "SIGSTOP");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}
+
+async function withDescendants(pids: readonly number[]): Promise<readonly number[]> {
+  const parents = new Map<number, number>();
+  for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
+    const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
+    parents.set(pid, Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]));
+  }
+  const found = new Set(pids);
+  // The loop also visits what it adds.
+  for (const pid of found) for (const [child, parent] of parents) if (parent === pid) found.add(child);
+  return [...found];
+}
+
+/** The folders that the runtime made for a container. They belong to the machine, and would outlive the node. */
+async function controlGroupsOf(pid: number): Promise<readonly string[]> {
+  const text = await readFile(`/proc/${pid}/cgroup`, "utf8").catch(() => "");
+  const path = /\/k8s\.io\/[0-9a-f]{64}$/m.exec(text)?.[0];
+  if (path === undefined) return [];
+  // Version 1 has a tree for each controller.
+  return ["", ...(await readdir("/sys/fs/cgroup"))].map((tree) => `/sys/fs/cgroup/${tree}${path}`);
+}
