@@ -21,6 +21,11 @@ import type { Parts } from "./surroundings.ts";
 
 export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
   readonly folders: CniFolders;
+  /**
+   * Another plugin is the pod network, and the mesh gives pods further interfaces. The runtime's configuration, the node's
+   * condition and NetworkPolicy then belong to that plugin.
+   */
+  readonly isSecondary: boolean;
 }
 
 const networkEveryMs = 2_000;
@@ -42,20 +47,25 @@ export async function runAgent(options: AgentOptions, signal: AbortSignal): Prom
   };
 
   placePlugins(folders);
-  const network = new HostNetwork(parts, folders);
   const dialling = new Dialling(parts);
   const pods = new Pods(parts);
   const failed = ({ code, message }: { readonly code: string; readonly message: string }) =>
     say("warn", "nodes-unknown", { code, reason: message });
   const keep = (node: Node) => node;
+  const podNetwork = () => {
+    const network = new HostNetwork(parts, folders);
+    return [
+      every("network", networkEveryMs, () => network.look()),
+      every("family", familyEveryMs, () => network.followFamily()),
+      every("condition", nodesEveryMs, () => network.tell()),
+      new Policies(parts, surroundings).run(signal),
+    ];
+  };
   await Promise.all([
     follow(server, { path: "/api/v1/nodes", keep }, nodes, { sleep, random, failed }, signal),
-    every("network", networkEveryMs, () => network.look()),
-    every("family", familyEveryMs, () => network.followFamily()),
-    every("condition", nodesEveryMs, () => network.tell()),
     every("targets", nodesEveryMs, () => dialling.look()),
     every("enrolment", nodesEveryMs, () => enrol(parts)),
     every("pods", podsEveryMs, () => pods.look()),
-    new Policies(parts, surroundings).run(signal),
+    ...(options.isSecondary ? [] : podNetwork()),
   ]);
 }

@@ -16,6 +16,7 @@ export interface KubeAgentOptions {
   readonly binDir: string;
   readonly confDir: string;
   readonly stateDir?: string;
+  readonly secondary?: boolean;
 }
 
 /** @throws NOT_ROOT, KUBE_CONFIG_INVALID */
@@ -30,7 +31,7 @@ export async function kubeAgent(options: KubeAgentOptions): Promise<void> {
   };
   const ending = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => ending.abort());
-  await runAgent({ ...parts, folders: options }, ending.signal);
+  await runAgent({ ...parts, folders: options, isSecondary: options.secondary === true }, ending.signal);
 }
 
 /** Writes log lines like the router's to standard error, for the pod's log. */

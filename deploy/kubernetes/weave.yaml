@@ -420,4 +420,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 984973291cc60f80b1cb8b59335544673418583d6fa7783f8d1ea627123a2902
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 4c98b44b6354204191041a3ab44acee08d6aef15907b10a4f2dc1cfe22326d30

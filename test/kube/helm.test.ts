@@ -50,6 +50,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real programs",
       options: { port: 7000, relay: "off", "ipalloc-range": "10.128.0.0/10" },
       controller: { tolerations: [{ key: "a", operator: "Exists" }] },
     },
+    { secondary: true },
     { podMonitor: { enabled: true, labels: { release: "prometheus" } }, cni: { binDir: "/var/lib/cni/bin" } },
   ])("Kubernetes takes what it makes of %j", async (values) => {
     const made = manifestsIn(await rendered(values)).filter(({ kind }) => kind !== "PodMonitor");

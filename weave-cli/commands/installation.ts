@@ -46,13 +46,17 @@ export function addInstallationCommands(program: Command): void {
     summary: "Run the Kubernetes agent",
     details:
       "The agent connects the router to the cluster's other nodes, passes network policies to it, and writes the router's public key on the Node object. The manifests in deploy/kubernetes run it in a pod beside the router.",
-    examples: [["kube-agent", ""]],
+    examples: [
+      ["kube-agent", ""],
+      ["kube-agent --secondary", "beside another pod network, for Multus"],
+    ],
   })
     .option("--server <URL>", "the API server (default: the pod's)")
     .option("--node <NAME>", "this host's Node object (default: NODE_NAME, or the host's name)")
     .option("--bin-dir <DIR>", "the runtime's folder for plugins", "/opt/cni/bin")
     .option("--conf-dir <DIR>", "the runtime's folder for networks", "/etc/cni/net.d")
     .option("--state-dir <DIR>", "the router's state directory (default: /var/lib/weave)")
+    .option("--secondary", "leave the pod network and NetworkPolicy to another plugin")
     .action(async (options: KubeAgentOptions) => (await import("../kube-agent.ts")).kubeAgent(options));
 
   command(program, {

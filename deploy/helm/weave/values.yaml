@@ -8,6 +8,10 @@ options:
   # The range of pod addresses. It must not overlap nodes or Services.
   ipalloc-range: 10.32.0.0/12
 
+# true: the cluster keeps its pod network, and weave gives pods further interfaces through Multus. NetworkPolicy does not apply
+# to them. Do not change this after the installation.
+secondary: false
+
 # The mesh's admin, which admits and ejects the nodes' routers.
 controller:
   # A Secret in the release's namespace, with at least 32 random characters under the key `secret`.

@@ -38,7 +38,7 @@ spec:
         - name: router
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, launch, --foreground, --log-file=-, --expect-policy, --no-dns, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, {{ if not .Values.secondary }}--expect-policy, {{ end }}--no-dns, --join=$(MESH)]
           env:
             # Empty: the other DaemonSet starts the datapath process.
             - { name: WEAVE_DATAPATH_UNIT, value: "" }
@@ -71,7 +71,7 @@ spec:
         - name: agent
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, kube-agent]
+          command: [weave, kube-agent{{ if .Values.secondary }}, --secondary{{ end }}]
           env:
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName }}
