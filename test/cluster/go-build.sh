@@ -15,6 +15,7 @@ describe() {
     e2e.test) package=k8s.io/kubernetes/test/e2e ;;
     ginkgo) package=github.com/onsi/ginkgo/v2/ginkgo ;;
     agnhost | regression-issue-74839) package=k8s.io/kubernetes/test/images/$1 ;;
+    metallb-controller | metallb-speaker) module=go.universe.tf/metallb@v0.15.2 package=go.universe.tf/metallb/${1#*-} ;;
     *) stop "it is not listed in this script" ;;
   esac
 }
@@ -29,7 +30,9 @@ write_go_mod() {
   [ $libraries = shared ] || return 0
   [ "$module" = "$kubernetes" ] || echo "require k8s.io/kubernetes v$version"
   # In its repository the libraries are folders beside it; outside they are modules whose versions begin with 0.
-  sed -n "s|^\t*\(k8s.io/[a-z-]*\) => ./staging/.*|replace \1 => \1 v0.${version#*.}|p" \
+  # Its other requirements are fixed too: one newer golang.org/x/sys, and Go compiles all the libraries again.
+  sed -n -e "s|^\t*\(k8s.io/[a-z-]*\) => ./staging/.*|replace \1 => \1 v0.${version#*.}|p" \
+    -e '/ v0\.0\.0$/!s|^\t\([a-z][^ ]*\) \(v[^ ]*\).*|replace \1 => \1 \2|p' \
     "$(GOFLAGS='' go list -m -f '{{.GoMod}}' "$kubernetes")"
 }
 

@@ -28,6 +28,8 @@ export interface NodeOptions {
 }
 
 export interface Node {
+  /** Takes the path of a docker archive. */
+  importImage(archive: string): Promise<void>;
   /** Ends it, if it runs, and starts it anew, as the machine's init would. */
   restartKubelet(): Promise<void>;
   /** Cuts its power, calls `meanwhile`, and starts it again with what its disk holds. */
@@ -89,10 +91,11 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
   const ctr = ["ctr", "--address", socket, "--namespace", "k8s.io"];
   await containerd.brings("runtime", async () => (await lab.exec(host, ...ctr, "version")).status === 0);
   // Without a time limit: all nodes do it at once, and the disk may be slow.
-  for (const image of images) {
+  const importImage = async (image: string) => {
     const importing = lab.start(host, ...ctr, "images", "import", image);
     if ((await importing.ended) !== 0) throw new Error(`${host} cannot import ${image}: ${importing.stderr()}`);
-  }
+  };
+  for (const image of images) await importImage(image);
 
   const proxy = await file("kube-proxy.json", proxyConfiguration(host, kubeconfig, options.proxyMode));
   start("kube-proxy", join(programs, "kube-proxy"), `--config=${proxy}`);
@@ -102,6 +105,7 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
   const startKubelet = () => start("kubelet", join(programs, "kubelet"), ...flags);
   let running: Daemon = startKubelet();
   return {
+    importImage,
     async restartKubelet() {
       await running.stop();
       running = startKubelet();
