@@ -19,6 +19,15 @@ export interface Collection<T, Kept> {
   readonly keep: (object: T) => Kept;
 }
 
+/**
+ * A custom resource, whose definition (CRD) may be installed and removed at any time. While the API server answers 404 at
+ * all its paths it has no objects, and it is listed again after each back-off. No other failure means that.
+ */
+export interface CustomCollection<T, Kept> extends Omit<Collection<T, Kept>, "path"> {
+  /** One for each version; the first that is served counts. */
+  readonly paths: readonly string[];
+}
+
 export interface Listener<Kept> {
   /** These and no others. */
   replace(objects: readonly Kept[]): void;
@@ -68,31 +77,34 @@ export async function listAll<T extends KubeObject, Kept>(
   }
 }
 
+/** Where a watch goes on. */
+interface Position<T, Kept> {
+  readonly collection: Collection<T, Kept>;
+  version: string;
+}
+
 /** Goes on until `signal`. */
 export async function follow<T extends KubeObject, Kept>(
   server: ApiServer,
-  collection: Collection<T, Kept>,
+  wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
   listener: Listener<Kept>,
   { sleep, random, failed }: Surroundings,
   signal: AbortSignal,
 ): Promise<void> {
-  let version: string | undefined;
+  let position: Position<T, Kept> | undefined;
   let failures = 0;
   while (!signal.aborted) {
     try {
-      if (version === undefined) {
-        const list = await listAll(server, collection);
-        listener.replace(list.items);
-        version = list.metadata.resourceVersion ?? "";
-      }
-      for await (const seen of watch(server, collection, version, listener, { random, signal })) {
-        version = seen;
-        failures = 0;
-      }
+      position ??= await list(server, wanted, listener);
+      if (position !== undefined)
+        for await (const seen of watch(server, position, listener, { random, signal })) {
+          position.version = seen;
+          failures = 0;
+        }
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof WeaveError)) throw error;
-      if (error.code === "KUBE_VERSION_GONE") version = undefined;
+      if (error.code === "KUBE_VERSION_GONE" || isNotServed(wanted, error)) position = undefined;
       else failed(error);
     }
     // Also after a watch that ended as it should: a server that ends each at once is not asked without pause.
@@ -100,11 +112,35 @@ export async function follow<T extends KubeObject, Kept>(
   }
 }
 
+/** Gives the listener all objects. Undefined: a custom resource that is not served, so there is nothing to watch. */
+async function list<T extends KubeObject, Kept>(
+  server: ApiServer,
+  wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
+  listener: Listener<Kept>,
+): Promise<Position<T, Kept> | undefined> {
+  for (const path of "paths" in wanted ? wanted.paths : [wanted.path]) {
+    const collection = { ...wanted, path };
+    try {
+      const { items, metadata } = await listAll(server, collection);
+      listener.replace(items);
+      return { collection, version: metadata.resourceVersion ?? "" };
+    } catch (error) {
+      if (!isNotServed(wanted, error)) throw error;
+    }
+  }
+  listener.replace([]);
+  return undefined;
+}
+
+/** An API server that starts answers 503, not 404, until it has read the definitions. */
+function isNotServed(wanted: object, error: unknown): boolean {
+  return "paths" in wanted && error instanceof WeaveError && error.facts["status"] === 404;
+}
+
 /** Tells the listener, and yields each version from which a later watch can go on. */
 async function* watch<T extends KubeObject, Kept>(
   server: ApiServer,
-  collection: Collection<T, Kept>,
-  from: string,
+  { collection, version }: Position<T, Kept>,
   listener: Listener<Kept>,
   { random, signal }: { readonly random: Random; readonly signal: AbortSignal },
 ): AsyncGenerator<string> {
@@ -112,7 +148,7 @@ async function* watch<T extends KubeObject, Kept>(
   const path = pathOf(collection, {
     watch: "1",
     allowWatchBookmarks: "true",
-    resourceVersion: from,
+    resourceVersion: version,
     timeoutSeconds: `${seconds}`,
   });
   const limit = AbortSignal.any([signal, AbortSignal.timeout(seconds * 1_000 + watchGraceMs)]);

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
-import { ClusterPolicy } from "./cluster-policy.ts";
+import { ClusterState } from "./cluster-state.ts";
 import { withNodes } from "./node-blocks.ts";
 import { meshAddresses, Nodes } from "./nodes.ts";
 import { keepPolicy } from "./policy-objects.ts";
@@ -72,7 +72,7 @@ describe("a block", () => {
 
 it("a policy is news when a node that it names gets an address, and only then", () => {
   const nodes = new Nodes();
-  const cluster = new ClusterPolicy(nodes, () => {});
+  const cluster = new ClusterState(nodes, () => {});
   const node = (name: string, underlay: string, mesh?: string) => ({
     metadata: { name, ...(mesh !== undefined && { annotations: { [meshAddresses]: mesh } }) },
     status: { addresses: [{ type: "InternalIP", address: underlay }] },

@@ -3,6 +3,7 @@
  * dials. In a small cluster these are all other nodes. In a large one they are the next ones in a circle of all names,
  * so that the hosts stay connected when many are gone. The mesh finds the rest by itself.
  */
+import type { Labels } from "../api/policy-types.ts";
 import { isAddress } from "../base/address.ts";
 import { type PeerKey, parsePeerKey } from "../base/peer-name.ts";
 import type { Listener } from "./collection.ts";
@@ -18,6 +19,7 @@ export const meshIdAnnotation = "weave/mesh-id";
 
 export interface NodeFacts extends NodeAddresses {
   readonly name: string;
+  readonly labels: Labels;
   /** Of its router; undefined: its agent has written no valid one. */
   readonly key: PeerKey | undefined;
   readonly hasRing: boolean;
@@ -38,8 +40,8 @@ export class Nodes implements Listener<Node> {
   #byName: Map<string, NodeFacts> | undefined;
   #noted: () => void = () => {};
 
-  /** `noted` is called when nodes were listed, and when their addresses changed since. */
-  onAddresses(noted: () => void): void {
+  /** `noted` is called when nodes were listed, and when their addresses or labels changed since. */
+  onChange(noted: () => void): void {
     this.#noted = noted;
   }
 
@@ -80,8 +82,8 @@ export class Nodes implements Listener<Node> {
   }
 }
 
-function textOf({ underlay, mesh }: NodeAddresses): string {
-  return `${underlay.join()} ${mesh.join()}`;
+function textOf({ underlay, mesh, labels }: NodeFacts): string {
+  return JSON.stringify([underlay, mesh, labels]);
 }
 
 export function factsOf({ metadata, status }: Node): NodeFacts {
@@ -89,6 +91,7 @@ export function factsOf({ metadata, status }: Node): NodeFacts {
   const condition = (kind: string) => status?.conditions?.find(({ type }) => type === kind);
   return {
     name: metadata.name,
+    labels: metadata.labels ?? {},
     key: parsePeerKey(metadata.annotations?.[routerKeyAnnotation] ?? ""),
     hasRing: Boolean(metadata.annotations?.[meshIdAnnotation]),
     address: addressOf("InternalIP") ?? addressOf("ExternalIP"),

@@ -1,5 +1,5 @@
 /** The API server's objects, as far as the agent reads them. */
-import type { Labels, PolicySpec, Protocol } from "../api/policy-types.ts";
+import type { ClusterPolicySpec, Labels, PolicySpec, Protocol } from "../api/policy-types.ts";
 
 export interface KubeObject {
   readonly metadata: {
@@ -77,6 +77,10 @@ export interface NetworkPolicy extends NamespacedObject {
 
 export interface ServiceCidr extends KubeObject {
   readonly spec?: { readonly cidrs?: readonly string[] };
+}
+
+export interface ClusterNetworkPolicy extends KubeObject {
+  readonly spec: ClusterPolicySpec;
 }
 
 export interface ConfigMap extends KubeObject {

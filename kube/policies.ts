@@ -1,14 +1,14 @@
 /**
- * Hands over to this host's router what NetworkPolicy is made of, which the router enforces: the whole cluster once, then
+ * Hands over to this host's router what policies are made of, which the router enforces: the whole cluster once, then
  * what changes. A change is told at once; while more come they go together, so that a roll-out of a thousand pods costs
  * some dozen requests. Whenever it is not certain what the router has, it is told everything anew.
  */
 import type { PolicyRevisionView } from "../api/policy.ts";
 import type { WeaveError } from "../base/error.ts";
 import type { Millis } from "../base/time.ts";
-import { ClusterPolicy } from "./cluster-policy.ts";
+import { ClusterState } from "./cluster-state.ts";
 import { follow, type Pacing } from "./collection.ts";
-import { keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";
+import { keepClusterPolicy, keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";
 import { repeat } from "./repeat.ts";
 import type { Parts } from "./surroundings.ts";
 
@@ -19,11 +19,15 @@ const pauseMsMax: Millis = 500;
 const checkEveryMs: Millis = 5_000;
 /** Lines in the log for one request. */
 const refusalsSaidMax = 20;
+/** Both versions have the same fields. A cluster serves one or both, depending on the release of its CRD. */
+const clusterPolicyPaths = ["v1beta1", "v1alpha2"].map(
+  (version) => `/apis/policy.networking.k8s.io/${version}/clusternetworkpolicies`,
+);
 
 export class Policies {
   readonly #parts: Pick<Parts, "server" | "router" | "nodes" | "say">;
   readonly #pacing: Pacing;
-  readonly #cluster: ClusterPolicy;
+  readonly #cluster: ClusterState;
   #wake = () => {};
   /** The API server's, as it was said last; empty: it told something since. */
   #trouble = "";
@@ -34,7 +38,7 @@ export class Policies {
   constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
     this.#parts = parts;
     this.#pacing = pacing;
-    this.#cluster = new ClusterPolicy(parts.nodes, () => {
+    this.#cluster = new ClusterState(parts.nodes, () => {
       this.#trouble = "";
       this.#wake();
     });
@@ -44,7 +48,7 @@ export class Policies {
   async run(signal: AbortSignal): Promise<void> {
     const { server, say } = this.#parts;
     const { sleep, random } = this.#pacing;
-    const { namespaces, pods, policies } = this.#cluster;
+    const { namespaces, pods, policies, clusterPolicies } = this.#cluster;
     const failed = ({ code, message }: WeaveError) => {
       if (message !== this.#trouble) say("warn", "policy-unknown", { code, reason: message });
       this.#trouble = message;
@@ -58,6 +62,7 @@ export class Policies {
       follow(server, { path: "/api/v1/namespaces", keep: keepNamespace }, namespaces, watching, signal),
       follow(server, { path: "/api/v1/pods", keep: keepPod }, pods, watching, signal),
       follow(server, { path: policiesPath, keep: keepPolicy }, policies, watching, signal),
+      follow(server, { paths: clusterPolicyPaths, keep: keepClusterPolicy }, clusterPolicies, watching, signal),
       repeat(part, telling, signal),
     ]);
   }

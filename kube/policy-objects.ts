@@ -1,9 +1,17 @@
 /**
- * What NetworkPolicy is made of, taken from the API server's objects: of a pod's ten kilobytes some hundred bytes. Pods in
+ * What policies are made of, taken from the API server's objects: of a pod's ten kilobytes some hundred bytes. Pods in
  * the node's own network and pods that ended are no pods to policy.
  */
-import type { NamedPort, NamespaceObject, PodObject, PolicyObject } from "../api/policy-types.ts";
-import type { KubeObject, NetworkPolicy, Pod } from "./objects.ts";
+import type {
+  ClusterPolicyObject,
+  NamedPort,
+  NamespaceObject,
+  NodeObject,
+  PodObject,
+  PolicyObject,
+} from "../api/policy-types.ts";
+import type { NodeFacts } from "./nodes.ts";
+import type { ClusterNetworkPolicy, KubeObject, NetworkPolicy, Pod } from "./objects.ts";
 
 export interface Named<T> {
   /** Unique among its kind: `shop/web-1`, or a namespace's own. */
@@ -27,6 +35,14 @@ export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject> 
 
 export function keepPolicy({ metadata: { namespace, name }, spec = {} }: NetworkPolicy): Named<PolicyObject> {
   return { name: `${namespace}/${name}`, object: { metadata: { namespace, name }, spec } };
+}
+
+export function keepClusterPolicy({ metadata: { name }, spec }: ClusterNetworkPolicy): Named<ClusterPolicyObject> {
+  return { name, object: { metadata: { name }, spec } };
+}
+
+export function keepNode({ name, labels, underlay, mesh }: NodeFacts): Named<NodeObject> {
+  return { name, object: { name, labels, addresses: underlay, meshAddresses: mesh } };
 }
 
 /** Of the containers that run as long as the pod. */

@@ -72,6 +72,9 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [servicecidrs]
     verbs: [list]
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [clusternetworkpolicies]
+    verbs: [list, watch]
   # The policy weave-own-node narrows this.
   - apiGroups: [""]
     resources: [nodes/status]
@@ -420,4 +423,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 4c98b44b6354204191041a3ab44acee08d6aef15907b10a4f2dc1cfe22326d30
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum faac182a0f69441b5e336b6f9d7276f31a71746f1733db29ae709260b82779bc

@@ -18,6 +18,8 @@ export interface TestApiServer {
   onRequest(hook: (line: string, authorization: string | undefined) => void): void;
   /** Breaks off every connection. */
   drop(): void;
+  /** Ends every watch as if its time were up. */
+  endWatches(): void;
   /** Breaks off connections, and refuses new requests until told otherwise. */
   setAway(isAway: boolean): void;
   close(): Promise<void>;
@@ -35,6 +37,7 @@ const bookmarkEveryMs = 200;
 export async function startApiServer(options: ServerOptions = {}): Promise<TestApiServer> {
   const store = new ObjectStore();
   const requests: string[] = [];
+  const watches = new Set<ServerResponse>();
   let isAway = false;
   let hook: Parameters<TestApiServer["onRequest"]>[0] = () => {};
   const serve = (request: IncomingMessage, response: ServerResponse) => {
@@ -43,6 +46,9 @@ export async function startApiServer(options: ServerOptions = {}): Promise<TestA
     const answering = async () => {
       hook(requests.at(-1) as string, request.headers.authorization);
       await answer(store, request, response);
+      if (response.writableEnded) return;
+      watches.add(response);
+      response.on("close", () => watches.delete(response));
     };
     answering().catch((error: unknown) => {
       const status = error instanceof Refusal ? error.status : 500;
@@ -60,6 +66,9 @@ export async function startApiServer(options: ServerOptions = {}): Promise<TestA
       hook = next;
     },
     drop: () => server.closeAllConnections(),
+    endWatches() {
+      for (const response of watches) response.end();
+    },
     setAway(away) {
       isAway = away;
       if (away) server.closeAllConnections();
@@ -125,7 +134,8 @@ function isSelected(object: StoredObject, query: URLSearchParams): boolean {
 }
 
 function watch(store: ObjectStore, path: string, query: URLSearchParams, response: ServerResponse): void {
-  const tell = (type: string, object: object) => response.write(`${JSON.stringify({ type, object })}\n`);
+  const tell = (type: string, object: object) =>
+    response.writableEnded || response.write(`${JSON.stringify({ type, object })}\n`);
   const tellChange = (change: Change) => {
     if (isOf(path, change.path) && isSelected(change.object, query)) tell(change.type, change.object);
   };

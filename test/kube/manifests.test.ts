@@ -54,7 +54,7 @@ function needed(request: string): string {
   const [method = "", url = ""] = request.split(" ");
   const { pathname, searchParams } = new URL(url, "http://server");
   const [, group = "", namespace, resource = "", rest = ""] =
-    /^\/apis?\/(?:([^/]+\.[^/]+)\/)?v1\/(?:namespaces\/([^/]+)\/)?(\w+)(.*)$/.exec(pathname) ?? [];
+    /^\/apis?\/(?:([^/]+\.[^/]+)\/)?v1\w*\/(?:namespaces\/([^/]+)\/)?(\w+)(.*)$/.exec(pathname) ?? [];
   const kind = kindOf(resource, group);
   if (namespace !== undefined) return `${verbOfMethod[method]} ${namespace}/${kind}${rest}`;
   if (rest === "") return `${searchParams.has("watch") ? "watch" : "list"} ${kind}`;
@@ -107,7 +107,7 @@ test("the agent's token allows what the agent asks for, and no more", async () =
       follow(parts.server, nodes, parts.nodes, surroundings, ending.signal),
       new Policies(parts, surroundings).run(ending.signal),
     ];
-    while (server.requests.filter((request) => request.includes("watch=1")).length < 4) await sleep(5);
+    while (server.requests.filter((request) => request.includes("watch=1")).length < 5) await sleep(5);
     const network = new HostNetwork(parts, { binDir: join(folder, "bin"), confDir: join(folder, "net.d") });
     await network.followFamily();
     await network.look();

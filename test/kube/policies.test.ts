@@ -13,7 +13,9 @@ import type { Labels } from "../../api/policy-types.ts";
 import type { Facts } from "../../base/error.ts";
 import { type Random, randomBelow, seededRandom } from "../../base/random.ts";
 import { ApiServer } from "../../kube/api-server.ts";
-import { Nodes } from "../../kube/nodes.ts";
+import { follow } from "../../kube/collection.ts";
+import { meshAddresses, Nodes } from "../../kube/nodes.ts";
+import type { Node } from "../../kube/objects.ts";
 import { Policies } from "../../kube/policies.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { PolicyRouter } from "./policy-router.ts";
@@ -30,7 +32,7 @@ let folder: string;
 let server: TestApiServer;
 let router: PolicyRouter;
 let ending: AbortController;
-let running: Promise<void> | undefined;
+let running: Promise<unknown> | undefined;
 let said: Said[];
 /** By `pods shop/web`, as the router has to have it. */
 let there: Map<string, object>;
@@ -64,8 +66,11 @@ function startAgent(haste = 1, random: Random = seededRandom(1)): void {
     say: (_: string, event: string, facts: Facts = {}) => void said.push({ event, facts }),
   };
   const paused = (ms: number) => sleep(ms / haste, undefined, { signal: ending.signal }).catch(() => {});
-  running = new Policies(parts, { sleep: paused, random }).run(ending.signal);
-  parts.nodes.replace([]);
+  const pacing = { sleep: paused, random, failed: () => {} };
+  running = Promise.all([
+    new Policies(parts, pacing).run(ending.signal),
+    follow(parts.server, { path: "/api/v1/nodes", keep: (node: Node) => node }, parts.nodes, pacing, ending.signal),
+  ]);
 }
 
 async function eventually(what: string, holds: () => boolean): Promise<void> {
@@ -116,29 +121,121 @@ function putPolicy(namespace: string, name: string, spec: object = { podSelector
   put(collection, { metadata, spec }, `policies ${namespace}/${name}`, { metadata, spec });
 }
 
+const clusterPolicies = (version: string) => `/apis/policy.networking.k8s.io/${version}/clusternetworkpolicies`;
+
+function putClusterPolicy(name: string, priority = 1, version = "v1beta1"): void {
+  const object = { metadata: { name }, spec: { tier: "Admin", priority, subject: { namespaces: {} } } };
+  put(clusterPolicies(version), object, `clusterPolicies ${name}`, object);
+}
+
+function putNode(name: string, labels: Labels, mesh: string): void {
+  const metadata = { name, labels, annotations: { [meshAddresses]: `${mesh},not an address` } };
+  const addresses = [
+    { type: "InternalIP", address: "192.0.2.1" },
+    { type: "Hostname", address: name },
+    { type: "ExternalIP", address: "2001:db8::1" },
+  ];
+  const expected = { name, labels, addresses: ["192.0.2.1", "2001:db8::1"], meshAddresses: [mesh] };
+  put("/api/v1/nodes", { metadata, status: { addresses } }, `nodes ${name}`, expected);
+}
+
+/** The API server has a CRD with these versions, or none. Its watches end as at a change of the CRD. */
+function serveClusterPolicies(...versions: string[]): void {
+  server.onRequest((line) => {
+    const isServed = versions.some((version) => line.includes(clusterPolicies(version)));
+    if (line.includes("/clusternetworkpolicies") && !isServed) throw new Refusal(404, "not found");
+  });
+  server.endWatches();
+}
+
+async function untilAskedOften(resource: string): Promise<void> {
+  const asked = () => server.requests.filter((line) => line.includes(`/${resource}?`)).length;
+  const before = asked();
+  await eventually("some attempts", () => asked() >= before + 4);
+}
+
 function remove(path: string): void {
   server.store.delete(path);
   there.delete(keys.get(path) as string);
   keys.delete(path);
 }
 
-test("nothing is told before every kind was listed, and then all at once", async () => {
+test.each([
+  ["networkpolicies", 403],
+  ["networkpolicies", 404],
+  ["clusternetworkpolicies", 403],
+  ["clusternetworkpolicies", 503],
+])("nothing is told while the list of %s fails with %i, and then all at once", async (resource, status) => {
   let mayList = false;
   server.onRequest((line) => {
-    if (!mayList && line.includes("networkpolicies")) throw new Refusal(403, "forbidden");
+    if (!mayList && line.includes(`/${resource}?`)) throw new Refusal(status, "no");
   });
   for (const namespace of ["shop", "bank"]) putNamespace(namespace);
   putPod("shop", "web");
   putPolicy("shop", "deny");
-  startAgent(10);
-  const asked = () => server.requests.filter((line) => line.includes("networkpolicies")).length;
-  await eventually("some attempts", () => asked() >= 4);
+  putClusterPolicy("guard");
+  startAgent(50);
+  await untilAskedOften(resource);
   expect(said[0]?.event).toBe("policy-unknown");
-  expect(said[0]?.facts["reason"]).toMatch(/refuses .*networkpolicies.* with 403/);
+  expect(said[0]?.facts["reason"]).toMatch(new RegExp(`refuses .*/${resource}.* with ${status}`));
   expect(router.requests).toEqual([]);
   mayList = true;
   await untilSame();
-  expect(router.requests).toEqual(["PUT 4"]);
+  expect(router.requests).toEqual(["PUT 5"]);
+});
+
+test("the CRD of ClusterNetworkPolicy may be absent, come, change its version and go, without a warning", async () => {
+  serveClusterPolicies();
+  putNamespace("shop");
+  startAgent(500);
+  await untilSame();
+  await untilAskedOften("clusternetworkpolicies");
+  expect(router.requests.filter(isNews)).toEqual(["PUT 1"]);
+
+  serveClusterPolicies("v1alpha2");
+  putClusterPolicy("guard", 1, "v1alpha2");
+  await untilSame();
+  putClusterPolicy("guard", 2, "v1alpha2");
+  await untilSame();
+
+  putClusterPolicy("guard", 3, "v1beta1");
+  serveClusterPolicies("v1beta1");
+  await untilSame();
+
+  serveClusterPolicies();
+  there.delete("clusterPolicies guard");
+  await untilSame();
+  expect(said).toEqual([]);
+});
+
+test("cluster policies stay in force while the API server refuses to list them", async () => {
+  putClusterPolicy("guard");
+  startAgent(100);
+  await untilSame();
+  let status = 410;
+  server.onRequest((line) => {
+    if (!line.includes("/clusternetworkpolicies")) return;
+    // The watch fails first, so that the agent lists again.
+    if (!line.includes("watch=")) status = 403;
+    throw new Refusal(status, "no");
+  });
+  server.endWatches();
+  await untilAskedOften("clusternetworkpolicies");
+  putNamespace("shop");
+  await untilSame();
+  expect(said[0]?.event).toBe("policy-unknown");
+});
+
+test("a node is told when its labels or addresses change, and not for its conditions", async () => {
+  putNode("h1", { zone: "a" }, "10.32.0.1");
+  startAgent();
+  await untilSame();
+  putNode("h1", { zone: "b" }, "10.32.0.1");
+  await untilSame();
+  server.store.patch("/api/v1/nodes/h1", { status: { conditions: [{ type: "Ready", status: "True" }] } }, true);
+  putNode("h2", {}, "10.32.0.2");
+  await untilSame();
+  expect(router.requests.filter(isNews)).toEqual(["PUT 1", "PATCH 1", "PATCH 1"]);
 });
 
 test("a single change is told at once and alone, and after a list that is repeated only what differs", async () => {
@@ -227,6 +324,8 @@ function changeCluster(pick: Pick): void {
   pick([
     () => putNamespace(namespace, labels),
     () => putPolicy(namespace, name, { podSelector: { matchLabels: labels } }),
+    () => putClusterPolicy(name, pick([1, 2])),
+    () => putNode(name, labels, pick(["10.32.0.3", "10.32.0.4"])),
     () => gone && remove(gone),
     () => {
       const address = pick([undefined, "10.32.0.1", "10.32.0.2"]);

@@ -2,22 +2,13 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { problemOf } from "../../api/error.ts";
 import type { PolicyRevisionView } from "../../api/policy.ts";
-import type {
-  NamespaceObject,
-  PodObject,
-  PolicyChanges,
-  PolicyObject,
-  PolicyObjects,
-  RefusedObject,
-} from "../../api/policy-types.ts";
+import { objectKinds, type PolicyChanges, type PolicyObjects, type RefusedObject } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
 
 /** `away`: no answer; `refusing`: an error, and nothing is done; `cut`: all is done, but the answer is lost. */
 export type Mood = "well" | "away" | "refusing" | "cut";
 
-type AnyObject = NamespaceObject | PodObject | PolicyObject;
-
-const kinds = ["namespaces", "pods", "policies"] as const;
+type AnyObject = Required<PolicyObjects>[keyof PolicyObjects][number];
 
 export class PolicyRouter {
   /** `PUT 12`: the method, and how many objects were set. */
@@ -70,15 +61,15 @@ export class PolicyRouter {
 
   #change({ set, removed }: PolicyChanges): PolicyRevisionView {
     const known = new Map(this.known);
-    for (const kind of kinds) for (const name of removed[kind]) known.delete(`${kind} ${name}`);
+    for (const kind of objectKinds) for (const name of removed[kind] ?? []) known.delete(`${kind} ${name}`);
     return this.#set("PATCH", known, set);
   }
 
   #set(method: string, known: Map<string, AnyObject>, objects: PolicyObjects): PolicyRevisionView {
     const refused: RefusedObject[] = [];
     let count = 0;
-    for (const kind of kinds)
-      for (const object of objects[kind]) {
+    for (const kind of objectKinds)
+      for (const object of objects[kind] ?? []) {
         count++;
         const name = nameOf(object);
         const reason = this.objection(name);
@@ -93,6 +84,6 @@ export class PolicyRouter {
 }
 
 function nameOf(object: AnyObject): string {
-  const { namespace, name } = "metadata" in object ? object.metadata : { namespace: undefined, ...object };
+  const { namespace, name } = { namespace: undefined, ...("metadata" in object ? object.metadata : object) };
   return namespace === undefined ? name : `${namespace}/${name}`;
 }

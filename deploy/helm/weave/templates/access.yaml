@@ -18,6 +18,9 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [servicecidrs]
     verbs: [list]
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [clusternetworkpolicies]
+    verbs: [list, watch]
   # The policy weave-own-node narrows this.
   - apiGroups: [""]
     resources: [nodes/status]

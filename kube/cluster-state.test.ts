@@ -1,7 +1,7 @@
 /** The cluster as policy sees it: the changes that it reports add up to the whole state. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ClusterPolicy } from "./cluster-policy.ts";
+import { ClusterState } from "./cluster-state.ts";
 import { Nodes } from "./nodes.ts";
 import { keepNamespace, keepPod } from "./policy-objects.ts";
 
@@ -18,11 +18,11 @@ const someStep = fc.oneof(
 );
 
 /** Each kind was listed; there is nothing. */
-function emptyCluster(noted = () => {}): ClusterPolicy {
+function emptyCluster(noted = () => {}): ClusterState {
   const nodes = new Nodes();
-  const cluster = new ClusterPolicy(nodes, noted);
+  const cluster = new ClusterState(nodes, noted);
   nodes.replace([]);
-  for (const kind of [cluster.namespaces, cluster.pods, cluster.policies]) kind.replace([]);
+  for (const kind of [cluster.namespaces, cluster.pods, cluster.policies, cluster.clusterPolicies]) kind.replace([]);
   return cluster;
 }
 
@@ -75,13 +75,14 @@ describe("changes", () => {
   });
 });
 
-it("a cluster is known when nodes and all three kinds were listed", () => {
+it("a cluster is known when nodes and all four kinds were listed", () => {
   const nodes = new Nodes();
-  const cluster = new ClusterPolicy(nodes, () => {});
+  const cluster = new ClusterState(nodes, () => {});
   cluster.namespaces.replace([keepNamespace({ metadata: { name: "a" } })]);
   cluster.pods.replace([]);
   expect([cluster.isKnown, cluster.hasNews]).toEqual([false, false]);
   cluster.policies.replace([]);
+  cluster.clusterPolicies.replace([]);
   expect([cluster.isKnown, cluster.hasNews]).toEqual([false, false]);
   nodes.replace([]);
   expect([cluster.isKnown, cluster.hasNews]).toEqual([true, true]);

@@ -1,20 +1,31 @@
 /**
- * The cluster as NetworkPolicy sees it, and what of it the router has not been told: all of it, or what came, changed and
+ * The cluster as policies see it, and what of it the router has not been told: all of it, or what came, changed and
  * went since it was last told. Most of what the API server tells changes nothing here, and is no news.
  */
-import type { NamespaceObject, PodObject, PolicyChanges, PolicyObject, PolicyObjects } from "../api/policy-types.ts";
+import type {
+  ClusterPolicyObject,
+  NamespaceObject,
+  NodeObject,
+  PodObject,
+  PolicyChanges,
+  PolicyObject,
+  PolicyObjects,
+} from "../api/policy-types.ts";
 import type { Listener } from "./collection.ts";
 import { NodeBlocks } from "./node-blocks.ts";
 import type { Nodes } from "./nodes.ts";
-import type { Named } from "./policy-objects.ts";
+import { keepNode, type Named } from "./policy-objects.ts";
 
-export class ClusterPolicy {
+export class ClusterState {
   readonly namespaces: Kind<NamespaceObject>;
   readonly pods: Kind<PodObject>;
   readonly policies: NodeBlocks;
+  readonly clusterPolicies: Kind<ClusterPolicyObject>;
   readonly #nodes: Nodes;
+  /** Filled from `#nodes` when changes are taken. */
+  readonly #nodeObjects = new Kind<NodeObject>(() => {});
   readonly #policies: Kind<PolicyObject>;
-  /** Nodes or their addresses changed since the policies' blocks were extended. */
+  /** Nodes, their addresses or their labels changed since changes were last taken. */
   #areNodesNew = false;
 
   /** `noted` is called at every change. */
@@ -22,9 +33,10 @@ export class ClusterPolicy {
     this.namespaces = new Kind(noted);
     this.pods = new Kind(noted);
     this.#policies = new Kind(noted);
+    this.clusterPolicies = new Kind(noted);
     this.#nodes = nodes;
     this.policies = new NodeBlocks(this.#policies, () => nodes.all());
-    nodes.onAddresses(() => {
+    nodes.onChange(() => {
       // Later for all together: while a cluster starts each node reports its addresses.
       this.#areNodesNew = true;
       noted();
@@ -36,31 +48,56 @@ export class ClusterPolicy {
    * allows too much.
    */
   get isKnown(): boolean {
-    const kinds = [this.namespaces, this.pods, this.#policies];
-    return this.#nodes.isKnown && kinds.every(({ isListed }) => isListed);
+    return this.#nodes.isKnown && this.#watched.every(({ isListed }) => isListed);
   }
 
   get hasNews(): boolean {
-    const kinds = [this.namespaces, this.pods, this.#policies];
-    return this.isKnown && (this.#areNodesNew || kinds.some(({ hasNews }) => hasNews));
+    return this.isKnown && (this.#areNodesNew || this.#watched.some(({ hasNews }) => hasNews));
+  }
+
+  get #watched(): readonly Pick<Kind<unknown>, "isListed" | "hasNews">[] {
+    return [this.namespaces, this.pods, this.#policies, this.clusterPolicies];
   }
 
   /** Counts as told from now on. */
   takeAll(): PolicyObjects {
     this.takeChanges();
-    return { namespaces: this.namespaces.all(), pods: this.pods.all(), policies: this.#policies.all() };
+    return {
+      namespaces: this.namespaces.all(),
+      pods: this.pods.all(),
+      policies: this.#policies.all(),
+      clusterPolicies: this.clusterPolicies.all(),
+      nodes: this.#nodeObjects.all(),
+    };
   }
 
   /** Counts as told from now on. What came and went meanwhile is among the removed. */
   takeChanges(): Omit<PolicyChanges, "revision"> {
-    if (this.#areNodesNew) this.policies.renew();
+    if (this.#areNodesNew) {
+      this.policies.renew();
+      this.#nodeObjects.replace(this.#nodes.all().map(keepNode));
+    }
     this.#areNodesNew = false;
     const namespaces = this.namespaces.takeChanges();
     const pods = this.pods.takeChanges();
     const policies = this.#policies.takeChanges();
+    const clusterPolicies = this.clusterPolicies.takeChanges();
+    const nodes = this.#nodeObjects.takeChanges();
     return {
-      set: { namespaces: namespaces.set, pods: pods.set, policies: policies.set },
-      removed: { namespaces: namespaces.removed, pods: pods.removed, policies: policies.removed },
+      set: {
+        namespaces: namespaces.set,
+        pods: pods.set,
+        policies: policies.set,
+        clusterPolicies: clusterPolicies.set,
+        nodes: nodes.set,
+      },
+      removed: {
+        namespaces: namespaces.removed,
+        pods: pods.removed,
+        policies: policies.removed,
+        clusterPolicies: clusterPolicies.removed,
+        nodes: nodes.removed,
+      },
     };
   }
 }
