@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly images?: (folder: string) => Promise<readonly string[]>;
   /** Fields of a KubeletConfiguration, such as `maxPods`. */
   readonly kubelet?: object;
+  /** Instead of runc. It needs less processor time for each `exec`. */
+  readonly runtime?: "crun";
 }
 
 export interface Cluster {
@@ -101,7 +103,14 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     // The lab's own mesh ends; what follows is what pods do.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
     controlPlane = await startControlPlane(lab, outside, { folder, programs, addresses: addressesOf(outside) });
-    const common = { folder, programs, images, kubeconfig: controlPlane.kubeconfig, kubelet: options.kubelet };
+    const common = {
+      folder,
+      programs,
+      images,
+      kubeconfig: controlPlane.kubeconfig,
+      kubelet: options.kubelet,
+      runtime: options.runtime,
+    };
     await Promise.all(
       nodes.map(async (host) => {
         const proxyMode = host === "h1" ? "iptables" : "nftables";

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { type MeshLab, until } from "../lab/mesh-lab.ts";
 
 export interface Daemon {
+  readonly ended: Promise<unknown>;
   stop(): Promise<void>;
   /** Waits for what its start brings about. @throws with the end of its log, at once when it ended */
   brings(what: string, holds: () => Promise<boolean>): Promise<void>;
@@ -12,6 +13,7 @@ export function startDaemon(lab: MeshLab, host: string, log: string, ...command:
   const script = 'log=$1; shift; exec "$@" >>"$log" 2>&1';
   const program = lab.start(host, "sh", "-c", script, "sh", log, ...command);
   return {
+    ended: program.ended,
     stop: () => program.stop(),
     async brings(what, holds) {
       const ended = program.ended.then((status) => Promise.reject(new Error(`it ended with status ${status}`)));

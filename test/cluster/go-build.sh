@@ -6,13 +6,14 @@ cd "$(dirname "$0")/../.."
 version=$(cat test/cluster/version)
 kubernetes=k8s.io/kubernetes@v$version
 
-# Sets the module and the package of a program. `libraries=own` is for a module that needs other versions of Kubernetes' libraries.
+# Sets the module and the package (or our own file) of a program. `libraries=own` is for a module that needs other versions of Kubernetes' libraries.
 describe() {
   module=$kubernetes libraries=shared
   case $1 in
     etcd) package=go.etcd.io/etcd/server/v3 ;;
     kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy) package=k8s.io/kubernetes/cmd/$1 ;;
-    e2e.test) package=k8s.io/kubernetes/test/e2e ;;
+    e2e.test) package=test/conformance/go/network_test.go ;;
+    agnhost-front) package=test/conformance/go/agnhost-front.go ;;
     ginkgo) package=github.com/onsi/ginkgo/v2/ginkgo ;;
     agnhost | regression-issue-74839) package=k8s.io/kubernetes/test/images/$1 ;;
     metallb-controller | metallb-speaker) module=go.universe.tf/metallb@v0.15.2 package=go.universe.tf/metallb/${1#*-} ;;
@@ -45,11 +46,13 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 for name; do
   describe "$name"
-  [ "$(cat "$target/$name.source" 2>/dev/null)" != "$module $package" ] || continue
+  source="$module $package"
+  case $package in *.go) source="$module $(cksum <"$package")" package=$PWD/$package ;; esac
+  [ "$(cat "$target/$name.source" 2>/dev/null)" != "$source" ] || continue
   command -v go >/dev/null || stop "Go is not installed"
   echo "building $name from $module" >&2
   write_go_mod >"$work/go.mod"
   case $name in *.test) set -- test -c -vet=off ;; *) set -- build ;; esac
   go -C "$work" "$@" -ldflags "$flags" -o "$target/$name" "$package" || stop "see above"
-  echo "$module $package" >"$target/$name.source"
+  echo "$source" >"$target/$name.source"
 done

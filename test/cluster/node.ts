@@ -25,6 +25,7 @@ export interface NodeOptions {
   readonly configureNetwork: (host: string) => Promise<void>;
   /** Fields of a KubeletConfiguration, which replace ours. */
   readonly kubelet?: object | undefined;
+  readonly runtime?: "crun" | undefined;
 }
 
 export interface Node {
@@ -51,6 +52,11 @@ for place in /opt /var; do
 done
 mkdir -p /opt/cni/bin && cp "$plugins"/* /opt/cni/bin/
 cd "$own/sys" && find . -type f | while read -r file; do mount --bind "$file" "/proc/sys/$file"; done`;
+
+const crunConfiguration = `[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+  runtime_type = "io.containerd.runc.v2"
+  options = { BinaryName = "crun" }
+`;
 
 export async function startNode(lab: MeshLab, host: string, options: NodeOptions): Promise<Node> {
   const node: Node = {
@@ -86,7 +92,12 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
     startDaemon(lab, host, join(own, `${program}.log`), ...command);
 
   const socket = join(own, "containerd.sock");
-  const configuration = containerdConfiguration(own, socket, "/opt/cni/bin", "/etc/cni/net.d");
+  let configuration = containerdConfiguration(own, socket, "/opt/cni/bin", "/etc/cni/net.d");
+  if (options.runtime === "crun") {
+    configuration += crunConfiguration;
+    // crun refuses a machine that has both versions of control groups. Elsewhere this is not mounted.
+    await lab.exec(host, "umount", "/sys/fs/cgroup/unified");
+  }
   const containerd = start("containerd", "containerd", "--config", await file("containerd.toml", configuration));
   const ctr = ["ctr", "--address", socket, "--namespace", "k8s.io"];
   await containerd.brings("runtime", async () => (await lab.exec(host, ...ctr, "version")).status === 0);
@@ -148,7 +159,7 @@ function proxyConfiguration(hostnameOverride: string, kubeconfig: string, mode: 
     hostnameOverride,
     mode,
     // The machine's limits stay.
-    conntrack: { maxPerCore: 0, min: 0, tcpEstablishedTimeout: "0s", tcpCloseWaitTimeout: "0s" },
+    conntrack: { maxPerCore: 0, min: 0, tcpEstablishedTimeout: "0s" },
     oomScoreAdj: 0,
   };
 }

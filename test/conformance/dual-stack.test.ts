@@ -1,0 +1,17 @@
+/** All of Kubernetes' tests of networking, on a cluster with both IP families. */
+import { test } from "vitest";
+import { conformanceCluster, upstreamTests } from "./suite.ts";
+
+const cluster = conformanceCluster("dual");
+const name = "dual stack";
+/** Longer than ginkgo's own limit, after which it still writes its report. */
+const timeout = 2_700_000;
+
+test("Kubernetes' tests of networking", { timeout }, async () => {
+  await upstreamTests(cluster, { name, focus: /^(?!.*Netpol)/ });
+});
+
+// These keep the processors busy with `exec`, and would make other tests miss their deadlines.
+test("Kubernetes' tests of NetworkPolicy", { timeout }, async () => {
+  await upstreamTests(cluster, { name, focus: /Netpol/, processes: 6 });
+});
