@@ -6,7 +6,6 @@ export const notRun: readonly (readonly [name: RegExp, reason: string])[] = [
   [/\[Feature:LoadBalancer\]|\[Provider:/, "needs a cloud provider"],
   [/Internet connection/, "needs the internet"],
   [/\[Disruptive\]/, "needs SSH to nodes, or Kubernetes' own programs in pods"],
-  [/Topology Hints|Traffic Distribution/, "needs nodes in three zones"],
   [/\[Alpha\]/, "needs an alpha feature of Kubernetes"],
   [/DNS configMap nameserver/, "tests the configuration of CoreDNS"],
   [/\[Feature:(PerformanceDNS|Networking-Performance)\]/, "measures speed"],

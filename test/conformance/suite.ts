@@ -35,6 +35,7 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
   beforeAll(async () => {
     console.log(`${families}: the cluster is up; installing weave and CoreDNS`);
     await running.install();
+    for (const node of nodes) await running.kubectl("label", "node", node, `topology.kubernetes.io/zone=${node}`);
     const agnhost = (await imageNames()).find((image) => shortName(image) === "agnhost") ?? "";
     await running.apply(dnsObjects(agnhost, dnsAddress));
     await running.kubectl("--namespace=kube-system", "rollout", "status", "deployment/coredns", "--timeout=300s");
