@@ -106,10 +106,10 @@ export class HostPolicy {
     this.#compiler = new Compiler(options.established, this.#log !== undefined);
   }
 
-  /** With what was kept, and with what hangs on the bridge. */
+  /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
   async begin(attached: readonly Attachment[]): Promise<void> {
     for (const one of attached) this.#here.set(nameOf(one), one);
-    this.#isHandedIn = this.#kubernetes.recall();
+    this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.#isOfKubernetes) this.#mesh.readAll();
     if (this.#isKnown) await this.#settle().catch(() => {});
     await this.#recall();

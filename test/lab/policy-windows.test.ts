@@ -164,7 +164,7 @@ test("flushed rules, and a host whose nftables ignores bridged frames, are repai
   await until(async () => (await logs()).includes(`setting=${setting}`), { what: "a word of it in the log" });
 });
 
-// The last one: the pods of the first host are gone then.
+// The last two: the pods of the first host are gone then.
 test("after a reboot pods have their policies before the agent sends them again", async () => {
   await ground.handIn(objects([pod("quiet", uidOf(120), { app: "quiet" })], quiet));
   await labKill(lab.name, "h1", "host");
@@ -179,4 +179,18 @@ test("after a reboot pods have their policies before the agent sends them again"
     timeoutMs: 20_000,
   });
   expect(await end()).toEqual({ sent: expect.any(Number), received: 0 });
+});
+
+test("with --expect-policy they wait for the agent, because policies may have changed while the host was off", async () => {
+  const known = [pod("quiet", uidOf(121), { app: "quiet" })];
+  await ground.handIn(objects(known));
+  await lab.ok("h1", "sh", "-c", "echo 'expect-policy = true' >>/etc/weave/weave.conf");
+  await labKill(lab.name, "h1", "host");
+  await labStart(lab.name, "h1", { connected: true });
+  expect((await status()).state).toBe("unused");
+  await using namespace = await scratchNamespace("reborn");
+  const adding = ground.add("h1", uidOf(121), namespace);
+  await expect(Promise.race([adding, sleep(1_000, "waits")])).resolves.toBe("waits");
+  await ground.handIn(objects(known, quiet));
+  expect((await adding).status).toBe(0);
 });
