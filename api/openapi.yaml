@@ -1065,7 +1065,7 @@ paths:
                 manifests:
                   type: array
                   items: {}
-                  description: NetworkPolicy of networking.k8s.io/v1, and Namespace of v1.
+                  description: NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.
               required: [manifests]
       responses:
         "200":
@@ -1082,6 +1082,22 @@ paths:
           in: path
           required: true
           schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: name
+          in: path
+          required: true
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, POLICY_UNKNOWN, POLICY_OF_KUBERNETES
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/policy/cluster-policies/{name}:
+    delete:
+      summary: Delete a ClusterNetworkPolicy on all hosts of the mesh
+      parameters:
         - name: name
           in: path
           required: true
@@ -2115,7 +2131,7 @@ components:
           items:
             type: object
             properties:
-              namespace: {type: string}
+              namespace: {type: string, description: Empty for a ClusterNetworkPolicy.}
               name: {type: string}
               selected: {type: integer, description: The number of the mesh's containers that the policy selects.}
               labels:
@@ -2192,7 +2208,19 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: "The policies that isolate it in this direction; none: everything is allowed."
+              description: The NetworkPolicies that isolate it in this direction.
+            clusterRules:
+              type: array
+              items:
+                type: object
+                properties:
+                  tier: {enum: [Admin, Baseline], type: string}
+                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  name: {type: string, description: The rule's name in the policy.}
+                  action: {enum: [Accept, Deny, Pass], type: string}
+                required: [tier, rule, action]
+              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
+                all that match the other end."
             here: {type: boolean, description: The pod is on this host.}
           required: [address, pod, isolatedBy, here]
         to:
@@ -2205,7 +2233,19 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: "The policies that isolate it in this direction; none: everything is allowed."
+              description: The NetworkPolicies that isolate it in this direction.
+            clusterRules:
+              type: array
+              items:
+                type: object
+                properties:
+                  tier: {enum: [Admin, Baseline], type: string}
+                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  name: {type: string, description: The rule's name in the policy.}
+                  action: {enum: [Accept, Deny, Pass], type: string}
+                required: [tier, rule, action]
+              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
+                all that match the other end."
             here: {type: boolean, description: The pod is on this host.}
           required: [address, pod, isolatedBy, here]
         openings:
@@ -2306,7 +2346,19 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: "The policies that isolate it in this direction; none: everything is allowed."
+              description: The NetworkPolicies that isolate it in this direction.
+            clusterRules:
+              type: array
+              items:
+                type: object
+                properties:
+                  tier: {enum: [Admin, Baseline], type: string}
+                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  name: {type: string, description: The rule's name in the policy.}
+                  action: {enum: [Accept, Deny, Pass], type: string}
+                required: [tier, rule, action]
+              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
+                all that match the other end."
             here: {type: boolean, description: The pod is on this host.}
           required: [address, pod, isolatedBy, here]
         to:
@@ -2319,7 +2371,19 @@ components:
             isolatedBy:
               type: array
               items: {type: string}
-              description: "The policies that isolate it in this direction; none: everything is allowed."
+              description: The NetworkPolicies that isolate it in this direction.
+            clusterRules:
+              type: array
+              items:
+                type: object
+                properties:
+                  tier: {enum: [Admin, Baseline], type: string}
+                  rule: {type: string, description: "`POLICY ingress 1`."}
+                  name: {type: string, description: The rule's name in the policy.}
+                  action: {enum: [Accept, Deny, Pass], type: string}
+                required: [tier, rule, action]
+              description: "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port:
+                all that match the other end."
             here: {type: boolean, description: The pod is on this host.}
           required: [address, pod, isolatedBy, here]
         egressRule:
@@ -2335,12 +2399,17 @@ components:
     PolicyView:
       type: object
       properties:
-        namespace: {type: string}
+        namespace: {type: string, description: Empty for a ClusterNetworkPolicy.}
         name: {type: string}
+        tier:
+          enum: [Admin, Baseline]
+          type: string
+          description: Only a ClusterNetworkPolicy has a tier and a priority.
+        priority: {type: integer}
         sides:
           type: array
           items: {enum: [ingress, egress], type: string}
-          description: The directions in which it isolates pods.
+          description: The directions in which it applies to pods.
         pods:
           type: array
           items: {type: string}
@@ -2351,9 +2420,14 @@ components:
             type: object
             properties:
               rule: {type: string, description: "`ingress 1`, numbered as in the policy."}
+              name: {type: string, description: The rule's name in the policy.}
+              action:
+                enum: [Accept, Deny, Pass]
+                type: string
+                description: Absent in a NetworkPolicy, whose rules all accept.
               connections:
                 anyOf: [{type: integer}, {type: "null"}]
-                description: "New connections that the rule allowed on this host; null: unknown."
+                description: "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule."
             required: [rule, connections]
       required: [namespace, name, sides, pods, rules]
     ReadyView:

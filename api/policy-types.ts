@@ -167,3 +167,14 @@ export interface RefusedObject {
   readonly name: string;
   readonly reason: string;
 }
+
+/** A ClusterNetworkPolicy has no namespace. */
+export interface PolicyName {
+  readonly namespace?: string;
+  readonly name: string;
+}
+
+/** `shop/db`; the name alone for a ClusterNetworkPolicy. */
+export function policyIdOf({ namespace = "", name }: PolicyName): string {
+  return namespace === "" ? name : `${namespace}/${name}`;
+}

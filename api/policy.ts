@@ -4,6 +4,10 @@ import { objectKinds } from "./policy-types.ts";
 import { about, integer, type Json, wholeNumber, word } from "./schema.ts";
 
 const protocol = v.picklist(["TCP", "UDP", "SCTP"]);
+const tier = v.picklist(["Admin", "Baseline"]);
+const action = v.picklist(["Accept", "Deny", "Pass"]);
+const ruleName = v.optional(about(v.string(), "The rule's name in the policy."));
+const policyNamespace = about(v.string(), "Empty for a ClusterNetworkPolicy.");
 
 export type PolicyStateView = Json<typeof PolicyStateView>;
 export const PolicyStateView = v.object({
@@ -16,14 +20,21 @@ export const PolicyStateView = v.object({
 
 export type PolicyView = Json<typeof PolicyView>;
 export const PolicyView = v.object({
-  namespace: v.string(),
+  namespace: policyNamespace,
   name: v.string(),
-  sides: about(v.array(v.picklist(["ingress", "egress"])), "The directions in which it isolates pods."),
+  tier: v.optional(about(tier, "Only a ClusterNetworkPolicy has a tier and a priority.")),
+  priority: v.optional(integer),
+  sides: about(v.array(v.picklist(["ingress", "egress"])), "The directions in which it applies to pods."),
   pods: about(v.array(v.string()), "The pods of this host that it selects, as `namespace/name`."),
   rules: v.array(
     v.object({
       rule: about(v.string(), "`ingress 1`, numbered as in the policy."),
-      connections: about(v.nullable(integer), "New connections that the rule allowed on this host; null: unknown."),
+      name: ruleName,
+      action: v.optional(about(action, "Absent in a NetworkPolicy, whose rules all accept.")),
+      connections: about(
+        v.nullable(integer),
+        "New connections that the rule accepted or denied on this host; null: unknown, or a Pass rule.",
+      ),
     }),
   ),
 });
@@ -42,9 +53,12 @@ export type PolicyEndView = Json<typeof PolicyEndView>;
 const PolicyEndView = v.object({
   address: v.string(),
   pod: about(v.nullable(v.string()), "`namespace/name`; null: the address is not a pod's."),
-  isolatedBy: about(
-    v.array(v.string()),
-    "The policies that isolate it in this direction; none: everything is allowed.",
+  isolatedBy: about(v.array(v.string()), "The NetworkPolicies that isolate it in this direction."),
+  clusterRules: v.optional(
+    about(
+      v.array(v.object({ tier, rule: about(v.string(), "`POLICY ingress 1`."), name: ruleName, action })),
+      "The rules of ClusterNetworkPolicies that apply at this end, in their order; absent: none. Without a port: all that match the other end.",
+    ),
   ),
   here: about(v.boolean(), "The pod is on this host."),
 });
@@ -97,7 +111,7 @@ export type PolicyAppliedView = Json<typeof PolicyAppliedView>;
 export const PolicyAppliedView = v.object({
   applied: v.array(
     v.object({
-      namespace: v.string(),
+      namespace: policyNamespace,
       name: v.string(),
       selected: about(integer, "The number of the mesh's containers that the policy selects."),
       labels: about(

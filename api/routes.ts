@@ -329,7 +329,10 @@ export const routes = {
   "POST /v1/policy/objects": {
     summary: "Apply policies and labels of namespaces on all hosts of the mesh, without Kubernetes",
     request: v.object({
-      manifests: about(v.array(v.unknown()), "NetworkPolicy of networking.k8s.io/v1, and Namespace of v1."),
+      manifests: about(
+        v.array(v.unknown()),
+        "NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.",
+      ),
     }),
     bodyBytesMax: policyBytesMax,
     answer: PolicyAppliedView,
@@ -338,6 +341,12 @@ export const routes = {
   "DELETE /v1/policy/objects/{namespace}/{name}": {
     summary: "Delete a policy on all hosts of the mesh",
     request: v.object({ namespace: word, name: word }),
+    answer: done,
+    errors: ["POLICY_UNKNOWN", "POLICY_OF_KUBERNETES"],
+  },
+  "DELETE /v1/policy/cluster-policies/{name}": {
+    summary: "Delete a ClusterNetworkPolicy on all hosts of the mesh",
+    request: v.object({ name: word }),
     answer: done,
     errors: ["POLICY_UNKNOWN", "POLICY_OF_KUBERNETES"],
   },

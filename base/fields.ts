@@ -59,3 +59,12 @@ export function shown(value: unknown): string {
   if (typeof value === "object" && value !== null) return Array.isArray(value) ? "a list" : "an object";
   return JSON.stringify(typeof value === "string" ? value.slice(0, shownLengthMax) : value);
 }
+
+/** The value of JSON in UTF-8; undefined without bytes, and for invalid JSON. */
+export function jsonIn(bytes: Uint8Array | undefined): unknown {
+  try {
+    return bytes && JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+}

@@ -3,7 +3,7 @@
  * Any member writes one, so the reader makes new objects with known fields and limits. A bad entry costs only that entry.
  */
 import { type Cidr, formatCidr, parseCidr } from "../base/address.ts";
-import { isFields } from "../base/fields.ts";
+import { isFields, jsonIn } from "../base/fields.ts";
 import { defaultNetworkName, isNetworkName, prefixLengthMax } from "./network.ts";
 
 export interface Declaration {
@@ -45,12 +45,8 @@ export function writeDeclarations({ networks, removed }: HostDeclarations): Uint
 }
 
 function fieldsOf(value: Uint8Array | undefined): { readonly networks?: unknown; readonly removed?: unknown } {
-  try {
-    const parsed: unknown = JSON.parse(Buffer.from(value ?? []).toString());
-    return isFields(parsed) ? parsed : {};
-  } catch {
-    return {};
-  }
+  const parsed = jsonIn(value);
+  return isFields(parsed) ? parsed : {};
 }
 
 function firstOf(list: unknown, count: number): readonly unknown[] {

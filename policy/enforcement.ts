@@ -7,12 +7,13 @@ import { listCounters } from "../host/nftables/listing.ts";
 import { goto } from "../host/nftables/rules.ts";
 import { Transaction } from "../host/nftables/transaction.ts";
 import { oneAtATime } from "../host/turns.ts";
-import { entry, entryHook, start } from "./compiler/frame.ts";
+import { entry, entryHook, hostEntry, hostEntryHook, start, toHost } from "./compiler/frame.ts";
 import { addChanges, type Elements, type RuleSet, type Whole, wholeOf } from "./compiler/rule-set.ts";
 import { type EntryState, ownName, policyTable, readEntry, readTable, type TableState } from "./listing.ts";
 
 const triesMax = 3;
 const nothing: RuleSet = new Map();
+const noEntry: EntryState = { entered: "b", entryRules: 0, hostEntryRules: 0 };
 
 type Part = "all" | "entry";
 
@@ -46,6 +47,11 @@ export class Enforcement {
     const next = entered === "a" ? "b" : "a";
     let update = newUpdate();
     if (before === null) update.addTable();
+    const hadHostEntry = (before?.hostEntryRules ?? 0) > 0;
+    if (hadHostEntry && !rules.has(toHost)) {
+      update.flushChain(hostEntry);
+      update.deleteChain(hostEntry);
+    }
     addChanges(update, next, copies[next], rules);
     const isInForce = copies.a === copies.b ? update.changes.length === 0 : isSame(copies[entered], rules);
     if (before !== null && isInForce) return this.#know(before);
@@ -56,9 +62,18 @@ export class Enforcement {
     }
     if (before === null || before.entryRules === 0) update.addChain(entry, entryHook);
     update.replaceRules(entry, [[goto(start)]], `${next}_`);
+    if (rules.has(toHost)) {
+      if (!hadHostEntry) update.addChain(hostEntry, hostEntryHook);
+      update.replaceRules(hostEntry, [[goto(toHost)]], `${next}_`);
+    }
     await this.#write(update);
     this.#left = packetsGone();
-    this.#know({ entered: next, entryRules: 1, copies: { ...copies, [next]: rules } });
+    this.#know({
+      entered: next,
+      entryRules: 1,
+      hostEntryRules: Number(rules.has(toHost)),
+      copies: { ...copies, [next]: rules },
+    });
   }
 
   /**
@@ -104,7 +119,7 @@ export class Enforcement {
   }
 
   async #finds(part: Part, wanted: TableState | null): Promise<boolean> {
-    if (part === "entry") return haveSameEntry(await readEntry(this.#netns), wanted ?? { entered: "b", entryRules: 0 });
+    if (part === "entry") return haveSameEntry(await readEntry(this.#netns), wanted ?? noEntry);
     const found = await readTable(this.#netns);
     return found === null || wanted === null ? found === wanted : isAlike(found, wanted);
   }
@@ -157,7 +172,11 @@ function isSame(before: RuleSet, after: RuleSet): boolean {
 }
 
 function haveSameEntry(found: EntryState, wanted: EntryState): boolean {
-  return found.entered === wanted.entered && found.entryRules === wanted.entryRules;
+  return (
+    found.entered === wanted.entered &&
+    found.entryRules === wanted.entryRules &&
+    found.hostEntryRules === wanted.hostEntryRules
+  );
 }
 
 function isAlike(found: TableState, wanted: TableState): boolean {

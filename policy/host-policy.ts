@@ -11,10 +11,9 @@ import type {
   PolicyStatusView,
   PolicyVerdictView,
 } from "../api/policy.ts";
-import type { Labelled, PolicyChanges, PolicyObject } from "../api/policy-types.ts";
+import { type Labelled, type PolicyChanges, type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import { formatIpv4 } from "../base/address.ts";
 import { ignoring } from "../base/error.ts";
-import { linkLocalOfMac } from "../base/ipv6.ts";
 import { event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import { type Attachment, hostInterfaceName, recordTag } from "../host/attachment.ts";
@@ -34,6 +33,7 @@ import { KubernetesObjects, type PolicyStore } from "./kubernetes-objects.ts";
 import { MeshObjects, type MeshPorts } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
+import { addressesOf, nameOf, type PodInterface } from "./pod-interface.ts";
 import {
   droppedFacts,
   endsMeant,
@@ -55,9 +55,6 @@ export interface PolicyOptions {
   /** Called after other programs removed the rules of policies, and maybe more. */
   readonly rulesWereLost: () => Promise<void>;
 }
-
-/** What hangs on the bridge for a pod. */
-type PodInterface = Pick<Attachment, "containerId" | "interface" | "mac" | "addresses" | "ipv6" | "pod">;
 
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
 const podPatienceMs: Millis = 10_000;
@@ -177,14 +174,12 @@ export class HostPolicy {
   }
 
   /** @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
-  async withdraw(policy: PolicyObject["metadata"]): Promise<void> {
+  async withdraw(policy: PolicyName): Promise<void> {
     this.#assertOfMesh();
     if (!(await this.#mesh.withdraw(policy)))
-      throw apiError(
-        "POLICY_UNKNOWN",
-        `unknown policy ${policy.namespace}/${policy.name}; weave policy list shows all`,
-        { ...policy },
-      );
+      throw apiError("POLICY_UNKNOWN", `unknown policy ${policyIdOf(policy)}; weave policy list shows all`, {
+        ...policy,
+      });
     await this.#settle();
   }
 
@@ -328,7 +323,7 @@ export class HostPolicy {
     return (this.#compiled?.rules.size ?? 0) > 0;
   }
 
-  /** Of containers that let in only whom a rule names, with their IPv4 addresses. */
+  /** Of containers that refuse some peers, with their IPv4 addresses. */
   #closedPorts({ closed }: Compiled): ReadonlyMap<string, readonly string[]> {
     const those = [...this.#here.values()].filter((one) => addressesOf(one).some((text) => closed.has(text)));
     return new Map(
@@ -383,17 +378,4 @@ function openLog(ports: MeshPorts): DropLog | undefined {
     ports.event(event("warn", "policy-drops-untold", { reason: (error as Error).message }));
     return undefined;
   }
-}
-
-function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {
-  return [
-    ...addresses.map(({ address }) => formatIpv4(address)),
-    ...ipv6.map((text) => text.split("/")[0] ?? ""),
-    // The whole mesh reaches it by this one, too. Of Kubernetes' pods on other hosts nobody tells it: they are strangers there.
-    linkLocalOfMac(mac),
-  ];
-}
-
-function nameOf({ containerId, interface: name }: Pick<PodInterface, "containerId" | "interface">): string {
-  return `${containerId} ${name}`;
 }

@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const none: PolicyObjects = { namespaces: [], pods: [], policies: [] };
+const none: PolicyObjects = { namespaces: [], pods: [], policies: [], clusterPolicies: [], nodes: [] };
 const removed = { namespaces: [], pods: [], policies: [] };
 const pod = (name: string) => ({ uid: `u-${name}`, namespace: "shop", name, labels: {}, addresses: [], ports: [] });
 const policy = (name: string, spec: object = {}) =>

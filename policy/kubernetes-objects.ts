@@ -6,7 +6,13 @@
 import { randomBytes } from "node:crypto";
 import { apiError } from "../api/error.ts";
 import type { PolicyRevisionView } from "../api/policy.ts";
-import type { PolicyChanges, PolicyObjects, RefusedObject } from "../api/policy-types.ts";
+import {
+  objectKinds as kinds,
+  type PolicyChanges,
+  type PolicyObjects,
+  type RefusedObject,
+} from "../api/policy-types.ts";
+import { jsonIn } from "../base/fields.ts";
 import { type DurableWrite, type EventOutput, event } from "../base/machine.ts";
 import type { SqliteStore } from "../base/store.ts";
 import type { Objects } from "./objects/objects.ts";
@@ -16,7 +22,6 @@ export type PolicyStore = Pick<SqliteStore, "get" | "keys" | "write">;
 
 /** Present once the agent sent objects, even if there were none. */
 const knownKey = "policy/known";
-const kinds = ["namespaces", "pods", "policies"] as const;
 const keyOf = (kind: keyof PolicyObjects, name: string) => `policy/${kind}/${name}`;
 
 export class KubernetesObjects {
@@ -37,7 +42,7 @@ export class KubernetesObjects {
   recall(): boolean {
     if (this.#store.get(knownKey) === undefined) return false;
     const stored = (kind: keyof PolicyObjects) =>
-      this.#store.keys(keyOf(kind, "")).map((key) => objectIn(this.#store.get(key)));
+      this.#store.keys(keyOf(kind, "")).map((key) => jsonIn(this.#store.get(key)));
     const { objects, refused } = readObjects(Object.fromEntries(kinds.map((kind) => [kind, stored(kind)])));
     for (const one of refused) this.#tell(refusalOf(one));
     this.#objects.replace(objects);
@@ -55,13 +60,13 @@ export class KubernetesObjects {
     const { revision, set, removed } = changes;
     if (revision !== this.#revision || this.#revision === "")
       throw apiError("POLICY_OUTDATED", "revision mismatch: send the complete set of objects", { revision });
-    const gone = kinds.flatMap((kind) => removed[kind].map((name) => keyOf(kind, name)));
-    const isEmpty = gone.length + refused.length === 0 && kinds.every((kind) => set[kind].length === 0);
+    const gone = kinds.flatMap((kind) => (removed[kind] ?? []).map((name) => keyOf(kind, name)));
+    const isEmpty = gone.length + refused.length === 0 && kinds.every((kind) => (set[kind] ?? []).length === 0);
     if (isEmpty) return { revision };
     const unenforced = this.#objects.change(changes);
     // An object that cannot be read at all leaves the one before in force, and in the store.
-    const policies = set.policies.flatMap(({ metadata }) => this.#objects.policyObject(metadata) ?? []);
-    return this.#took([...refused, ...unenforced], [...gone.map(deletionOf), ...rowsOf({ ...set, policies })]);
+    const rows = rowsOf(this.#objects.inForce(set));
+    return this.#took([...refused, ...unenforced], [...gone.map(deletionOf), ...rows]);
   }
 
   #everything(): readonly DurableWrite[] {
@@ -90,7 +95,13 @@ export function refusalOf({ kind, name, reason }: RefusedObject): EventOutput {
   return event("warn", "policy-object-refused", { kind, name, reason });
 }
 
-function rowsOf({ namespaces, pods, policies }: PolicyObjects): readonly DurableWrite[] {
+function rowsOf({
+  namespaces,
+  pods,
+  policies,
+  clusterPolicies = [],
+  nodes = [],
+}: PolicyObjects): readonly DurableWrite[] {
   const row = (kind: keyof PolicyObjects, name: string, object: object) => ({
     key: keyOf(kind, name),
     value: Buffer.from(JSON.stringify(object)),
@@ -99,18 +110,11 @@ function rowsOf({ namespaces, pods, policies }: PolicyObjects): readonly Durable
     ...namespaces.map((one) => row("namespaces", one.name, one)),
     ...pods.map((one) => row("pods", `${one.namespace}/${one.name}`, one)),
     ...policies.map((one) => row("policies", `${one.metadata.namespace}/${one.metadata.name}`, one)),
+    ...clusterPolicies.map((one) => row("clusterPolicies", one.metadata.name, one)),
+    ...nodes.map((one) => row("nodes", one.name, one)),
   ];
 }
 
 function deletionOf(key: string): DurableWrite {
   return { key, value: undefined };
-}
-
-/** Undefined, which `readObjects` refuses, for a damaged row. */
-function objectIn(value: Uint8Array | undefined): unknown {
-  try {
-    return JSON.parse(Buffer.from(value ?? []).toString());
-  } catch {
-    return undefined;
-  }
 }

@@ -11,16 +11,17 @@ import {
   listSets,
 } from "../host/nftables/listing.ts";
 import type { Rule } from "../host/nftables/rules.ts";
-import { entry } from "./compiler/frame.ts";
+import { entry, hostEntry } from "./compiler/frame.ts";
 import type { Copy, RuleSet, Table, Whole } from "./compiler/rule-set.ts";
 
 export const policyTable = { family: "inet", name: "weave_policy" } as const;
 
-/** Of the base chain. */
+/** Of the base chains. */
 export interface EntryState {
   /** The copy that packets enter. */
   readonly entered: Copy;
   readonly entryRules: number;
+  readonly hostEntryRules: number;
 }
 
 export interface TableState extends EntryState {
@@ -32,7 +33,8 @@ const unread: Rule = [];
 
 /** Also when there is no such chain. @throws HOST_NFTABLES_REFUSED */
 export async function readEntry(netns?: string): Promise<EntryState> {
-  return entryStateOf(await listRules({ ...policyTable, chain: entry }, netns));
+  const rulesOf = (chain: string) => listRules({ ...policyTable, chain }, netns);
+  return entryStateOf(await rulesOf(entry), await rulesOf(hostEntry));
 }
 
 /** Null: there is no table. @throws HOST_NFTABLES_REFUSED */
@@ -62,10 +64,13 @@ export async function readTable(netns?: string): Promise<TableState | null> {
     };
     return new Map([["all", whole]]);
   };
-  return { ...entryStateOf(rulesOf.get(entry) ?? []), copies: { a: copyOf("a"), b: copyOf("b") } };
+  return {
+    ...entryStateOf(rulesOf.get(entry) ?? [], rulesOf.get(hostEntry) ?? []),
+    copies: { a: copyOf("a"), b: copyOf("b") },
+  };
 }
 
-function entryStateOf(rules: readonly ListedRule[]): EntryState {
+function entryStateOf(rules: readonly ListedRule[], hostRules: readonly ListedRule[]): EntryState {
   const leadsToA = rules[0]?.expressions.some(
     (one) =>
       one.name === "immediate" &&
@@ -74,7 +79,7 @@ function entryStateOf(rules: readonly ListedRule[]): EntryState {
       one.data.chain?.startsWith("a_") === true,
   );
   // Of a base chain that was emptied: no packet is in either.
-  return { entered: leadsToA === true ? "a" : "b", entryRules: rules.length };
+  return { entered: leadsToA === true ? "a" : "b", entryRules: rules.length, hostEntryRules: hostRules.length };
 }
 
 /** Without the letter of its copy. */

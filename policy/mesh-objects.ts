@@ -4,7 +4,17 @@
  * with the containers of its host and not with the mesh.
  */
 import { apiError } from "../api/error.ts";
-import type { Labelled, NamespaceObject, PodObject, PolicyObject, RefusedObject } from "../api/policy-types.ts";
+import {
+  type ClusterPolicyObject,
+  type Labelled,
+  type NamespaceObject,
+  type PodObject,
+  type PolicyName,
+  type PolicyObject,
+  policyIdOf,
+  type RefusedObject,
+} from "../api/policy-types.ts";
+import { jsonIn } from "../base/fields.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { isShareable, type SharedValuesView } from "../gossip/shared-values.ts";
@@ -41,7 +51,7 @@ interface HostReport {
   isPresent: boolean;
 }
 
-const isOfPolicy = /^(?:policy|namespace)\/|^[0-9a-f]{64}\/containers$/;
+const isOfPolicy = /^(?:policy|cluster-policy|namespace)\/|^[0-9a-f]{64}\/containers$/;
 /** Lines in the log for the values of one reading. */
 const refusalsLoggedMax = 20;
 
@@ -55,6 +65,7 @@ export class MeshObjects {
   #heard: Uint8Array | undefined;
   readonly #reports = new Map<PeerKey, HostReport>();
   readonly #policies = new Map<string, PolicyObject>();
+  readonly #clusterPolicies = new Map<string, ClusterPolicyObject>();
   readonly #namespaces = new Map<string, NamespaceObject>();
   readonly #pods = new PodNames();
   /** As of the last `review`. */
@@ -80,7 +91,7 @@ export class MeshObjects {
     const value = this.#ports.values.get(this.#ownName);
     if (value === this.#heard) return;
     this.#heard = value;
-    const reported = value === undefined ? [] : containersIn(value, () => {});
+    const reported = containersIn(jsonIn(value), () => {});
     const text = JSON.stringify(reported);
     if (text === this.#shared) return;
     const here = new Set(containers);
@@ -106,12 +117,14 @@ export class MeshObjects {
       const [about = "", first = "", ...rest] = name.split("/");
       const read = objectsIn([name, value]);
       refused.push(...read.refused);
+      const id = [first, ...rest].join("/");
       if (about === "policy") {
-        const id = [first, ...rest].join("/");
         changes.policies.add(id);
         setOrDelete(this.#policies, id, read.objects.policies[0]);
+      } else if (about === "cluster-policy") {
+        changes.clusterPolicies.add(id);
+        setOrDelete(this.#clusterPolicies, id, read.objects.clusterPolicies?.[0]);
       } else if (about === "namespace") {
-        const id = [first, ...rest].join("/");
         changes.namespaces.add(id);
         setOrDelete(this.#namespaces, id, read.objects.namespaces[0]);
       } else {
@@ -138,7 +151,7 @@ export class MeshObjects {
   }
 
   /** For all hosts; returns the policies. @throws POLICY_INVALID: then none was applied */
-  async apply(manifests: readonly unknown[]): Promise<readonly PolicyObject["metadata"][]> {
+  async apply(manifests: readonly unknown[]): Promise<readonly PolicyName[]> {
     const read = manifests.map((manifest, at) => {
       try {
         return readManifest(manifest);
@@ -150,15 +163,15 @@ export class MeshObjects {
     const values = read.map((one) =>
       one.kind === "Namespace"
         ? sharedValueOf(`namespace/${one.namespace.name}`, one.namespace.labels)
-        : sharedValueOf(policyName(one.policy.metadata), one.policy.spec),
+        : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
     );
     for (const [name, value] of values) await this.#ports.share(name, value);
-    return read.flatMap((one) => (one.kind === "NetworkPolicy" ? [one.policy.metadata] : []));
+    return read.flatMap((one) => (one.kind === "Namespace" ? [] : [one.policy.metadata]));
   }
 
   /** False when there is none. */
-  async withdraw(policy: PolicyObject["metadata"]): Promise<boolean> {
-    const name = policyName(policy);
+  async withdraw(policy: PolicyName): Promise<boolean> {
+    const name = valueNameOf(policy);
     if (this.#ports.values.get(name) === undefined) return false;
     await this.#ports.share(name, undefined);
     return true;
@@ -251,25 +264,28 @@ export class MeshObjects {
         namespaces: namespaces.flatMap(({ object }) => object ?? []),
         pods: pods.set,
         policies: policies.flatMap(({ object }) => object ?? []),
+        clusterPolicies: [...changes.clusterPolicies].flatMap((name) => this.#clusterPolicies.get(name) ?? []),
       },
       removed: {
         namespaces: namespaces.flatMap(({ name, object }) => (object ? [] : [name])),
         pods: pods.removed,
         policies: policies.flatMap(({ id, object }) => (object ? [] : [id])),
+        clusterPolicies: [...changes.clusterPolicies].filter((name) => !this.#clusterPolicies.has(name)),
       },
     });
     for (const one of [...refused, ...unenforced].slice(0, refusalsLoggedMax)) this.#ports.event(refusalOf(one));
   }
 }
 
-/** What a reading touched: namespaces by name, the others as `namespace/name`. */
+/** What a reading touched: pods and policies as `namespace/name`, the others by name. */
 class Changes {
   readonly namespaces = new Set<string>();
   readonly pods = new Set<string>();
   readonly policies = new Set<string>();
+  readonly clusterPolicies = new Set<string>();
 
   get isEmpty(): boolean {
-    return this.namespaces.size + this.pods.size + this.policies.size === 0;
+    return this.namespaces.size + this.pods.size + this.policies.size + this.clusterPolicies.size === 0;
   }
 }
 
@@ -278,8 +294,8 @@ function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined):
   else map.set(key, value);
 }
 
-function policyName({ namespace, name }: PolicyObject["metadata"]): string {
-  return `policy/${namespace}/${name}`;
+function valueNameOf(policy: PolicyName): string {
+  return `${policy.namespace === undefined ? "cluster-policy" : "policy"}/${policyIdOf(policy)}`;
 }
 
 /** `what`: for people. @throws POLICY_INVALID: other hosts would refuse it */

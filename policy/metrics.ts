@@ -3,6 +3,7 @@
  * and one says how many more there are.
  */
 import type { PolicyStatusView } from "../api/policy.ts";
+import { policyIdOf } from "../api/policy-types.ts";
 import { counter, gauge, type Metric, type Sample } from "../base/metric.ts";
 
 export const rulesMax = 1_000;
@@ -52,7 +53,9 @@ function used(read: (policy: PolicyStatusView) => readonly Sample[]): (reading: 
 function rulesOf({ policies }: PolicyStatusView): readonly Sample[] {
   return policies
     .filter(({ pods }) => pods.length > 0)
-    .flatMap(({ namespace, name, rules }) =>
-      rules.map(({ rule, connections }) => [connections, { policy: `${namespace}/${name}`, rule }] as const),
+    .flatMap((policy) =>
+      policy.rules
+        .filter(({ action = "Accept" }) => action === "Accept")
+        .map(({ rule, connections }) => [connections, { policy: policyIdOf(policy), rule }] as const),
     );
 }

@@ -10,25 +10,27 @@ import type {
   PolicyVerdictView,
   PolicyView,
 } from "../api/policy.ts";
-import type { PolicyObject } from "../api/policy-types.ts";
+import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { LoggedPacket } from "../host/logged-packet.ts";
 import { counterOf } from "./compiler/classes.ts";
-import { policiesOn } from "./compiler/subjects.ts";
+import { byPrecedence, namespaceOf, policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type IpWithText, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
-import { type Direction, directions, type Policy, type Rule } from "./objects/policy.ts";
-import { requiredLabels, selects } from "./objects/selector.ts";
+import { type Direction, directions, type Policy, type Rule, selectsPod } from "./objects/policy.ts";
+import { requiredLabels } from "./objects/selector.ts";
 import {
   type DirectionRelation,
   type Ends,
+  isOfClusterPolicy,
   openingsOf,
   type Passes,
   podAt,
   type Relation,
   relationOf,
   type Service,
+  type Verdict,
   verdictOn,
 } from "./verdict.ts";
 
@@ -44,38 +46,47 @@ export function policyStatusView(
     ...state,
     dropped: { egress: countOf("denied_egress"), ingress: countOf("denied_ingress") },
     policies: [...cluster.policies.values()]
-      .sort((a, b) => (a.id < b.id ? -1 : 1))
-      .map((policy) => policyView(policy, here, (rule) => countOf(counterOf(rule)))),
+      .sort(byPrecedence)
+      .map((policy) => policyView(policy, selectedBy(policy, here, cluster), (rule) => countOf(counterOf(rule)))),
   };
 }
 
 /** `applied`: they are in the cluster. */
-export function policyAppliedView(cluster: Cluster, applied: readonly PolicyObject["metadata"][]): PolicyAppliedView {
+export function policyAppliedView(cluster: Cluster, applied: readonly PolicyName[]): PolicyAppliedView {
   const pods = [...cluster.pods.values()];
   return {
-    applied: applied.map(({ namespace, name }) => {
-      const policy = cluster.policies.get(`${namespace}/${name}`);
+    applied: applied.map(({ namespace = "", name }) => {
+      const policy = cluster.policies.get(policyIdOf({ namespace, name }));
       if (policy === undefined) return { namespace, name, selected: 0, labels: [] };
-      return { namespace, name, selected: selectedBy(policy, pods).length, labels: requiredLabels(policy.subjects) };
+      return {
+        namespace,
+        name,
+        selected: selectedBy(policy, pods, cluster).length,
+        labels: requiredLabels(policy.subjects.pods),
+      };
     }),
   };
 }
 
-function selectedBy({ namespace, subjects }: Policy, pods: readonly Pod[]): readonly Pod[] {
-  return pods.filter((pod) => pod.namespace === namespace && selects(subjects, pod.labels));
+function selectedBy({ subjects }: Policy, pods: readonly Pod[], { namespaces }: Cluster): readonly Pod[] {
+  return pods.filter((pod) => selectsPod(subjects, pod, namespaces));
 }
 
-function policyView(policy: Policy, here: readonly Pod[], countOf: (rule: Rule) => number | null): PolicyView {
-  const { id, namespace } = policy;
+function policyView(policy: Policy, selected: readonly Pod[], countOf: (rule: Rule) => number | null): PolicyView {
+  const { id, tier, priority } = policy;
   const rules = directions.flatMap((direction) => policy[direction] ?? []);
   return {
-    namespace,
-    name: id.slice(namespace.length + 1),
+    namespace: namespaceOf(policy) ?? "",
+    name: id.slice(id.indexOf("/") + 1),
+    ...(tier !== "NetworkPolicy" && { tier, priority }),
     sides: directions.filter((direction) => policy[direction] !== undefined),
-    pods: selectedBy(policy, here)
-      .map((pod) => pod.id)
-      .sort(),
-    rules: rules.map((rule) => ({ rule: rule.id.slice(id.length + 1), connections: countOf(rule) })),
+    pods: selected.map((pod) => pod.id).sort(),
+    rules: rules.map((rule) => ({
+      rule: rule.id.slice(id.length + 1),
+      ...(rule.name && { name: rule.name }),
+      ...(isOfClusterPolicy(rule) && { action: rule.action }),
+      connections: rule.action === "Pass" ? null : countOf(rule),
+    })),
   };
 }
 
@@ -88,7 +99,12 @@ export function policyVerdictView(
 ): Omit<PolicyVerdictView, keyof PolicyStateView> {
   const relation = relationOf(cluster, ends, own);
   const verdict = verdictOn(relation, service);
-  return { ...relationView(ends, relation), ...service, ...passView(verdict), allowed: verdict.isAllowed };
+  return {
+    ...relationView(ends, relation, verdict.applied),
+    ...service,
+    ...passView(verdict),
+    allowed: verdict.isAllowed,
+  };
 }
 
 export function policyOpeningsView(
@@ -103,41 +119,57 @@ export function policyOpeningsView(
     lastPort: last,
     ...passView(passes),
   }));
-  return { ...relationView(ends, relation), openings };
+  return {
+    ...relationView(ends, relation, { egress: relation.egress.rules, ingress: relation.ingress.rules }),
+    openings,
+  };
 }
 
-function relationView(ends: EndsMeant, { exempt, from, to, egress, ingress }: Relation) {
-  const end = ({ text }: IpWithText, pod: Pod | undefined, { isolatedBy }: DirectionRelation): PolicyEndView => ({
+function relationView(ends: EndsMeant, { exempt, from, to, egress, ingress }: Relation, rules: Verdict["applied"]) {
+  const end = (
+    { text }: IpWithText,
+    pod: Pod | undefined,
+    { isolatedBy }: DirectionRelation,
+    those: readonly Rule[],
+  ): PolicyEndView => ({
     address: text,
     pod: pod?.id ?? null,
     here: pod?.isHere ?? false,
     isolatedBy,
+    ...(exempt === undefined && clusterRulesView(those)),
   });
   return {
     source: ends.source,
     exempt: exempt ?? null,
-    from: end(ends.from, from, egress),
-    to: end(ends.to, to, ingress),
+    from: end(ends.from, from, egress, rules.egress),
+    to: end(ends.to, to, ingress, rules.ingress),
   };
+}
+
+function clusterRulesView(rules: readonly Rule[]): Pick<PolicyEndView, "clusterRules"> {
+  const clusterRules = rules
+    .filter(isOfClusterPolicy)
+    .map(({ tier, id, name, action }) => ({ tier, rule: id, ...(name && { name }), action }));
+  return clusterRules.length === 0 ? {} : { clusterRules };
 }
 
 function passView({ egress, ingress }: Passes): PolicyPassView {
   return { egressRule: egress?.id ?? null, ingressRule: ingress?.id ?? null };
 }
 
-/** Facts about a dropped packet: sender, receiver, and the policies that would have had to allow it. */
+/** Facts about a dropped packet: sender, receiver, and the policies that apply to it. */
 export function droppedFacts(cluster: Cluster, packet: LoggedPacket): EventOutput["facts"] {
   const direction: Direction = packet.prefix === "egress" ? "egress" : "ingress";
   const [from, to] = [podAt(cluster, packet.from), podAt(cluster, packet.to)];
   const subject = direction === "egress" ? from : to;
-  const isolating = subject === undefined ? [] : policiesOn(direction, subject, cluster);
+  const selecting = subject === undefined ? [] : policiesOn(direction, subject, cluster);
   return {
     from: from?.id ?? packet.from,
     to: to?.id ?? packet.to,
     protocol: packet.protocol,
     ...(packet.port !== undefined && { port: packet.port }),
     side: direction,
-    policies: isolating.map(({ id }) => id).join(" "),
+    policies: selecting.map(({ id }) => id).join(" "),
   };
 }
 

@@ -21,6 +21,10 @@ export function policyHandlers(policy: PolicyOperations): Pick<Handlers, PolicyR
       await policy.withdraw(id);
       return { done: true };
     },
+    "DELETE /v1/policy/cluster-policies/{name}": async ({ name }) => {
+      await policy.withdraw({ name });
+      return { done: true };
+    },
     "PUT /v1/policy/kubernetes": (objects) => policy.replace(objectsOf(objects)),
     "PATCH /v1/policy/kubernetes": ({ revision, set, removed }) => {
       const { objects, refused } = objectsOf(set);

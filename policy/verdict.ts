@@ -1,13 +1,13 @@
 /** Whether one container may connect to another, and which policies decide. For people; the compiler answers it for all containers. */
 import type { Protocol } from "../api/policy-types.ts";
 import { isOf } from "./compiler/blocks.ts";
-import { everyPort, openPorts } from "./compiler/ports.ts";
-import { policiesOn, rulesOf } from "./compiler/subjects.ts";
+import { decidedPorts, spansOf } from "./compiler/ports.ts";
+import { isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
+import { appliedOf, byDefault, decidingWithoutPort } from "./compiler/tiers.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type IpWithText, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
-import { type Direction, type Peer, protocols, type Rule } from "./objects/policy.ts";
-import { selects } from "./objects/selector.ts";
+import { type Direction, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 
 export interface Ends {
   readonly from: IpWithText;
@@ -21,7 +21,7 @@ export interface Service {
 
 /** What holds between two ends on whatever port. */
 export interface Relation {
-  /** Whatever policies say, a pod may speak with itself, and a host with a pod of its own. */
+  /** Whatever policies say, a pod may speak with itself, and a host with a pod of its own unless a ClusterNetworkPolicy has a rule for that. */
   readonly exempt: "itself" | "own-host" | undefined;
   readonly from: Pod | undefined;
   readonly to: Pod | undefined;
@@ -30,13 +30,13 @@ export interface Relation {
 }
 
 export interface DirectionRelation {
-  /** Policies that isolate the pod at this end; none: it may do everything. */
+  /** NetworkPolicies that isolate the pod at this end. */
   readonly isolatedBy: readonly string[];
-  /** Rules that let the other end through, on some port. */
+  /** Rules that match the other end, on some port, in the order in which they decide. */
   readonly rules: readonly Rule[];
 }
 
-/** Rules by which a connection passes each end; undefined where nothing isolates a pod, and where nothing lets it through. */
+/** Rules by which a connection passes each end; undefined where it needs none, and where nothing lets it through. */
 export interface Passes {
   readonly egress: Rule | undefined;
   readonly ingress: Rule | undefined;
@@ -44,6 +44,8 @@ export interface Passes {
 
 export interface Verdict extends Passes {
   readonly isAllowed: boolean;
+  /** At each end the rules that pass the connection on, then the one that decides. */
+  readonly applied: Readonly<Record<Direction, readonly Rule[]>>;
 }
 
 /** Ports that are open by the same rules, both included. */
@@ -58,35 +60,50 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
   const [from, to] = [podAt(cluster, ends.from.text), podAt(cluster, ends.to.text)];
   const on = (direction: Direction): DirectionRelation => {
     const [subject, peer, address] = direction === "egress" ? [from, to, ends.to] : [to, from, ends.from];
-    if (subject === undefined) return { isolatedBy: [], rules: [] };
-    const isolating = policiesOn(direction, subject, cluster);
-    const rules = rulesOf(direction, isolating).rules.filter((rule) => letsPeer(cluster, rule, peer, address));
-    return { isolatedBy: isolating.map(({ id }) => id), rules };
+    const selecting = subject === undefined ? [] : policiesOn(direction, subject, cluster);
+    const rules = rulesOf(direction, selecting).rules.filter((rule) => matchesPeer(cluster, rule, peer, address));
+    return { isolatedBy: selecting.filter(isolates).map(({ id }) => id), rules };
   };
+  const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
   const isOwn = ({ text }: IpWithText) => own.some((address) => readIp(address)?.text === text);
-  const isWithHost = (isOwn(ends.from) && to?.isHere) || (isOwn(ends.to) && from?.isHere);
-  const exempt = from !== undefined && from === to ? "itself" : isWithHost ? "own-host" : undefined;
-  return { exempt, from, to, egress: on("egress"), ingress: on("ingress") };
+  if (from !== undefined && from === to) return { ...relation, exempt: "itself" };
+  if (isOwn(ends.from) && to?.isHere) return { ...relation, exempt: "own-host" };
+  if (!(isOwn(ends.to) && from?.isHere)) return relation;
+  // NetworkPolicy does not isolate a pod from its own host.
+  const rules = relation.egress.rules.filter(isOfClusterPolicy);
+  if (rules.length === 0) return { ...relation, exempt: "own-host" };
+  return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
+}
+
+export function isOfClusterPolicy(rule: Rule): rule is Rule & { readonly tier: "Admin" | "Baseline" } {
+  return rule.tier === "Admin" || rule.tier === "Baseline";
 }
 
 export function verdictOn(relation: Relation, { protocol, port }: Service): Verdict {
-  const at = (direction: Direction) =>
-    openOn(relation, direction, protocol).find(({ first, last }) => first <= port && port <= last);
+  const hasPort = ({ first, last }: Pick<Opening, "first" | "last">) => first <= port && port <= last;
+  const at = (direction: Direction) => openOn(relation, direction, protocol).find(hasPort);
   const [egress, ingress] = [at("egress"), at("ingress")];
-  return { isAllowed: egress !== undefined && ingress !== undefined, egress: egress?.rule, ingress: ingress?.rule };
+  const matches = (rule: Rule) => spansOf(rule, protocol, relation.to?.ports ?? []).some(hasPort);
+  const appliedOn = (direction: Direction) =>
+    relation.exempt === undefined ? appliedOf(relation[direction].rules.filter(matches)) : [];
+  return {
+    isAllowed: egress !== undefined && ingress !== undefined,
+    egress: egress?.rule,
+    ingress: ingress?.rule,
+    applied: { egress: appliedOn("egress"), ingress: appliedOn("ingress") },
+  };
 }
 
 /** Of what passes between two ends. */
 export type Judgement = "allowed" | "denied" | "unjudged";
 
-/** `service` undefined: a protocol without ports. There is no verdict when no policy selects either end. */
+/** `service` undefined: a protocol without ports. There is no verdict when no policy applies at either end. */
 export function judgementOn(relation: Relation, service: Service | undefined): Judgement {
   const { exempt, egress, ingress } = relation;
-  const isolated = [egress, ingress].filter(({ isolatedBy }) => isolatedBy.length > 0);
-  if (exempt !== undefined || isolated.length === 0) return "unjudged";
+  if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return "unjudged";
   const isAllowed =
     service === undefined
-      ? isolated.every(({ rules }) => rules.some(({ ports }) => ports === undefined))
+      ? [egress, ingress].every(({ rules }) => decidingWithoutPort(rules)?.action === "Accept")
       : verdictOn(relation, service).isAllowed;
   return isAllowed ? "allowed" : "denied";
 }
@@ -110,9 +127,9 @@ export function openingsOf(relation: Relation): readonly Opening[] {
 }
 
 function openOn({ exempt, to, ...relation }: Relation, direction: Direction, protocol: Protocol) {
-  const { isolatedBy, rules } = relation[direction];
-  if (exempt !== undefined || isolatedBy.length === 0) return [{ ...everyPort, rule: undefined }];
-  return openPorts(rules, protocol, to?.ports ?? []);
+  return decidedPorts(exempt === undefined ? relation[direction].rules : [byDefault], protocol, to?.ports ?? [])
+    .filter(({ rule }) => rule.action === "Accept")
+    .map(({ first, last, rule }) => ({ first, last, rule: rule === byDefault ? undefined : rule }));
 }
 
 export function podAt({ pods }: Cluster, address: string): Pod | undefined {
@@ -120,13 +137,8 @@ export function podAt({ pods }: Cluster, address: string): Pod | undefined {
   return [...pods.values()].find(({ addresses }) => addresses.some((ip) => ip.text === text));
 }
 
-function letsPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: IpWithText): boolean {
-  const names = (peer: Peer): boolean => {
-    if (peer.kind === "block") return isOf(peer, address);
-    if (pod === undefined || !selects(peer.pods, pod.labels)) return false;
-    if (typeof peer.namespaces === "string") return peer.namespaces === pod.namespace;
-    const labels = namespaces.get(pod.namespace);
-    return labels !== undefined && selects(peer.namespaces, labels);
-  };
+function matchesPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: IpWithText): boolean {
+  const names = (peer: Peer) =>
+    peer.kind === "block" ? isOf(peer, address) : pod !== undefined && selectsPod(peer, pod, namespaces);
   return peers === undefined || peers.some(names);
 }

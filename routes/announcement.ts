@@ -4,7 +4,7 @@
  */
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, parseCidr, parseIpv4 } from "../base/address.ts";
 import { utf8Encode } from "../base/bytes.ts";
-import { isFields } from "../base/fields.ts";
+import { isFields, jsonIn } from "../base/fields.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { whyNotRoutable } from "./destinations.ts";
 
@@ -49,7 +49,7 @@ export function encodeAnnouncement({ address, routes }: Announcement): Uint8Arra
 
 /** Never throws. Skips routes that are not valid, and repetitions of a network. */
 export function readAnnouncement(value: Uint8Array | undefined): Announcement {
-  const fields = parseJson(value);
+  const fields = jsonIn(value);
   if (!isFields(fields) || !Array.isArray(fields["routes"])) return { address: undefined, routes: [] };
   const routes = fields["routes"].slice(0, routesPerHostMax).flatMap((item: unknown) => readRoute(item) ?? []);
   return {
@@ -65,12 +65,4 @@ function readRoute(item: unknown): AnnouncedRoute | undefined {
   if (network === undefined || whyNotRoutable(network) !== undefined) return undefined;
   if (typeof term !== "number" || !Number.isInteger(term) || term < 0 || term > termMax) return undefined;
   return { network, twoWay: twoWay === true, term };
-}
-
-function parseJson(value: Uint8Array | undefined): unknown {
-  try {
-    return value && JSON.parse(new TextDecoder().decode(value));
-  } catch {
-    return undefined;
-  }
 }

@@ -3,6 +3,7 @@
  */
 import type { Command } from "commander";
 import { WeaveClient } from "../api/client.ts";
+import { policyIdOf } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
 import { printLines } from "./output.ts";
 
@@ -41,8 +42,7 @@ const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   words: containers,
   ends: async () => [...(await hosts()), ...(await client().call("GET /v1/names")).names.map(({ name }) => name)],
   view: async () => ["members", "peers", "connections", "targets", "dns", "ipam", "gossip", "datapath"],
-  policy: async () =>
-    (await client().call("GET /v1/policy")).policies.map(({ namespace, name }) => `${namespace}/${name}`),
+  policy: async () => (await client().call("GET /v1/policy")).policies.map(policyIdOf),
   shell: async () => shells,
 };
 

@@ -1,12 +1,12 @@
-/** `weave policy apply` and `delete`: NetworkPolicy without Kubernetes, from the same files. */
+/** `weave policy apply` and `delete`: policies without Kubernetes, from the same files. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyAppliedView } from "../api/policy.ts";
+import { policyIdOf } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
 import { print } from "./output.ts";
-import { idOf } from "./policy-text.ts";
 
 interface Manifest {
   readonly file: string;
@@ -42,24 +42,27 @@ export async function apply(paths: readonly string[], { json = false }: { readon
 export function appliedText({ applied }: PolicyAppliedView): string {
   return applied
     .flatMap((policy) => [
-      `applied ${idOf(policy)}`,
+      `applied ${policyIdOf(policy)}`,
       ...(policy.selected > 0
         ? []
         : [
             "  ! it selects no container yet, so it restricts nothing. Label one on its host:",
-            `    weave attach --namespace ${policy.namespace} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
+            `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
           ]),
     ])
     .join("\n");
 }
 
+/** A name without a namespace means a ClusterNetworkPolicy if there is one, and otherwise the namespace `default`. */
 export async function withdraw(policy: string, { json = false }: { readonly json?: boolean }): Promise<void> {
+  const client = new WeaveClient();
+  const { policies } = await client.call("GET /v1/policy");
+  const isOfCluster = policies.some(({ name, tier }) => name === policy && tier !== undefined);
   const [name = "", namespace = "default"] = policy.split("/").reverse();
-  print(
-    { json },
-    await new WeaveClient().call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name }),
-    () => `deleted ${namespace}/${name}`,
-  );
+  const answer = isOfCluster
+    ? await client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
+    : await client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+  print({ json }, answer, () => `deleted ${isOfCluster ? name : `${namespace}/${name}`}`);
 }
 
 function filesAt(path: string): readonly (readonly [file: string, text: string])[] {

@@ -17,16 +17,28 @@ import { table } from "./render.ts";
  */
 export function verdictText(verdict: PolicyVerdictView): string {
   const { allowed, exempt, from, to, protocol, port, egressRule, ingressRule } = verdict;
-  const outcome = ({ isolatedBy }: PolicyEndView, rule: string | null) => {
-    if (rule !== null) return `; the rule ${rule} allows it`;
-    if (exempt !== null || isolatedBy.length === 0) return "";
-    return isolatedBy.length === 1 ? ", which does not allow it" : "; none of them allows it";
+  const outcome = (end: PolicyEndView, rule: string | null) => {
+    const { isolatedBy, clusterRules = [] } = end;
+    const steps = clusterRules.map((one) => `${clusterRuleText(one)} ${effects[one.action]}`);
+    // The NetworkPolicies follow the Admin tier, unless that decided.
+    if (clusterRules.some(({ tier, action }) => tier === "Baseline" || action !== "Pass")) return steps.join("; ");
+    const refusal = isolatedBy.length === 1 ? ", which does not allow it" : "; none of them allows it";
+    const isFree = exempt !== null || isolatedBy.length === 0;
+    const decision = rule !== null ? `; the rule ${rule} allows it` : isFree ? "" : refusal;
+    return [...steps, isolationText(end) + decision].join("; ");
   };
   return [
     sentence(verdict, allowed, `${protocol} port ${port}`),
     endsText(verdict, outcome(from, egressRule), outcome(to, ingressRule)),
     ...notes(verdict, allowed),
   ].join("\n");
+}
+
+const effects = { Accept: "allows it", Deny: "denies it", Pass: "passes it on" };
+
+/** @example "the Admin rule guard ingress 1 (no-guests)" */
+function clusterRuleText({ tier, rule, name }: NonNullable<PolicyEndView["clusterRules"]>[number]): string {
+  return `the ${tier} rule ${rule}${name === undefined ? "" : ` (${name})`}`;
 }
 
 /**
@@ -38,9 +50,15 @@ export function verdictText(verdict: PolicyVerdictView): string {
  *   ingress of shop/db  isolated by shop/db
  */
 export function openingsText(view: PolicyOpeningsView): string {
-  const { openings, exempt } = view;
+  const { openings, exempt, from, to } = view;
   const isAny = openings.length > 0;
-  const isAll = exempt !== null || view.from.isolatedBy.length + view.to.isolatedBy.length === 0;
+  const isAll =
+    exempt !== null ||
+    [from, to].every(({ isolatedBy, clusterRules = [] }) => isolatedBy.length + clusterRules.length === 0);
+  const policiesText = (end: PolicyEndView) =>
+    [isolationText(end), ...(end.clusterRules ?? []).map((one) => `${one.action} by ${clusterRuleText(one)}`)].join(
+      "; ",
+    );
   const rows = isAll ? [] : openings.map((opening) => [portsText(opening), rulesText(opening)]);
   const ports = isAll
     ? "every port"
@@ -52,7 +70,7 @@ export function openingsText(view: PolicyOpeningsView): string {
   return [
     sentence(view, isAny, ports),
     ...(rows.length > 0 ? [table(rows, "  ")] : []),
-    endsText(view),
+    endsText(view, policiesText(from), policiesText(to)),
     ...notes(view, isAny),
   ].join("\n");
 }
@@ -83,13 +101,17 @@ function sentence({ exempt, from, to }: PolicyRelationView, isAllowed: boolean, 
   return `${place(from)} may ${isAllowed ? "" : "not "}connect to ${place(to)} on ${ports}${reason}`;
 }
 
-/** The policies that isolate each end, and their decision. */
-function endsText({ from, to }: PolicyRelationView, egress = "", ingress = ""): string {
-  const isolation = ({ pod, isolatedBy }: PolicyEndView) =>
-    pod === null ? "has no labels, so no policy isolates it" : `isolated by ${isolatedBy.join(", ") || "no policy"}`;
+function isolationText({ pod, isolatedBy }: PolicyEndView): string {
+  return pod === null
+    ? "has no labels, so no policy isolates it"
+    : `isolated by ${isolatedBy.join(", ") || "no policy"}`;
+}
+
+/** A line for each end. */
+function endsText({ from, to }: PolicyRelationView, egress: string, ingress: string): string {
   const rows = [
-    [`egress of ${from.pod ?? from.address}`, isolation(from) + egress],
-    [`ingress of ${to.pod ?? to.address}`, isolation(to) + ingress],
+    [`egress of ${from.pod ?? from.address}`, egress],
+    [`ingress of ${to.pod ?? to.address}`, ingress],
   ];
   return table(rows, "  ");
 }
@@ -101,7 +123,7 @@ function notes(view: PolicyRelationView, isAllowed: boolean): readonly string[] 
 /** Hints about addresses without labels, whose host or containers the router does not know. */
 function outsiderNotes({ source, from, to }: PolicyRelationView, isAllowed: boolean): readonly string[] {
   const [outsider, pod] = from.pod === null ? [from, to] : [to, from];
-  const mayBeHost = !isAllowed && outsider.pod === null && !pod.here;
+  const mayBeHost = !isAllowed && outsider.pod === null && !pod.here && from.clusterRules === undefined;
   return [
     ...(mayBeHost
       ? [

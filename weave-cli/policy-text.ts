@@ -1,10 +1,7 @@
 /** `weave policy list` and `show` as text. Pure functions of the API's answers. */
 import type { PolicyStateView, PolicyStatusView, PolicyView } from "../api/policy.ts";
+import { policyIdOf } from "../api/policy-types.ts";
 import { labelled, table } from "./render.ts";
-
-export function idOf({ namespace, name }: Pick<PolicyView, "namespace" | "name">): string {
-  return `${namespace}/${name}`;
-}
 
 /** For `weave status`. Undefined for a host without policies. */
 export function policyStateText(view: PolicyStateView | undefined): string | undefined {
@@ -21,23 +18,39 @@ export function policyStateText(view: PolicyStateView | undefined): string | und
  */
 export function policiesText(status: PolicyStatusView): string {
   const { policies, dropped } = status;
-  const rows = policies.map((policy) => [
-    idOf(policy),
-    policy.sides.join(", "),
-    String(policy.pods.length),
-    countText(totalOf(policy)),
-  ]);
+  const rows = policies
+    .filter(({ tier }) => tier === undefined)
+    .map((policy) => [
+      policyIdOf(policy),
+      policy.sides.join(", "),
+      String(policy.pods.length),
+      countText(totalOf(policy)),
+    ]);
+  const clusterRows = policies.flatMap((policy) =>
+    policy.tier === undefined
+      ? []
+      : [
+          [
+            policy.name,
+            policy.tier,
+            String(policy.priority),
+            String(policy.pods.length),
+            countText(totalOf(policy)),
+            countText(totalOf(policy, "Deny")),
+          ],
+        ],
+  );
+  const tables = [
+    [["CLUSTER POLICY", "TIER", "PRIORITY", "SELECTS HERE", "ALLOWED", "DENIED"], ...clusterRows],
+    [["POLICY", "ISOLATES", "SELECTS HERE", "ALLOWED"], ...rows],
+  ].flatMap((lines) => (lines.length > 1 ? [table(lines)] : []));
   const counts = `refused on this host: ${countText(dropped.egress)} connections from containers, ${countText(dropped.ingress)} to containers`;
-  return [
-    rows.length === 0 ? "no policies" : table([["POLICY", "ISOLATES", "SELECTS HERE", "ALLOWED"], ...rows]),
-    ...(rows.length === 0 ? [] : ["", counts]),
-    ...stateNotes(status),
-  ].join("\n");
+  return [tables.length === 0 ? "no policies" : [...tables, counts].join("\n\n"), ...stateNotes(status)].join("\n");
 }
 
-function totalOf({ rules }: PolicyView): number | null {
+function totalOf({ rules }: PolicyView, of = "Accept"): number | null {
   let total = 0;
-  for (const { connections } of rules) {
+  for (const { connections } of rules.filter(({ action = "Accept" }) => action === of)) {
     if (connections === null) return null;
     total += connections;
   }
@@ -49,21 +62,35 @@ function countText(count: number | null): string {
 }
 
 export function policyText(policy: PolicyView): string {
+  const { tier, priority } = policy;
   const head = labelled(
     [
-      ["Policy", idOf(policy)],
-      ["Isolates", policy.sides.join(" and ")],
+      ["Policy", policyIdOf(policy)],
+      tier === undefined ? ["Isolates", policy.sides.join(" and ")] : ["Tier", `${tier}, priority ${priority}`],
       ["Selects", policy.pods.length === 0 ? "none on this host" : policy.pods.join(", ")],
     ],
     width,
   );
+  return [head, ...(tier === undefined ? rulesText(policy) : clusterRulesText(policy))].join("\n\n");
+}
+
+function clusterRulesText({ rules }: PolicyView): readonly string[] {
+  const rows = rules.map(({ rule, name = "-", action = "Accept", connections }) => [
+    rule,
+    name,
+    action,
+    action === "Pass" ? "-" : countText(connections),
+  ]);
+  return rows.length === 0 ? [] : [table([["RULE", "NAME", "ACTION", "CONNECTIONS"], ...rows])];
+}
+
+function rulesText(policy: PolicyView): readonly string[] {
   const rules = policy.rules.map(({ rule, connections }) => [rule, countText(connections)]);
   const without = policy.sides.filter((side) => !policy.rules.some(({ rule }) => rule.startsWith(side)));
   return [
-    head,
     ...(rules.length === 0 ? [] : [table([["RULE", "ALLOWED"], ...rules])]),
     ...(without.length === 0 ? [] : [`no rule for ${without.join(" and ")}: all such connections are refused`]),
-  ].join("\n\n");
+  ];
 }
 
 const width = 8;

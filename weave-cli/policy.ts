@@ -1,14 +1,14 @@
 /** `weave policy list`, `show` and `explain`. */
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyView } from "../api/policy.ts";
-import type { Protocol } from "../api/policy-types.ts";
+import { type Protocol, policyIdOf } from "../api/policy-types.ts";
 import { isAddress } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { print } from "./output.ts";
 import { openingsText, verdictText } from "./policy-explain-text.ts";
-import { idOf, policiesText, policyText } from "./policy-text.ts";
+import { policiesText, policyText } from "./policy-text.ts";
 
 interface PolicyOptions {
   readonly json?: boolean;
@@ -46,14 +46,15 @@ export async function explain(
   if (!isAllowed) process.exitCode = exitStatuses.failed.status;
 }
 
-/** By `namespace/name`, or by a unique name. @throws POLICY_UNKNOWN, POLICY_AMBIGUOUS */
+/** By its full name, or by a name that only one namespace has. @throws POLICY_UNKNOWN, POLICY_AMBIGUOUS */
 export function policyNamed(policies: readonly PolicyView[], text: string): PolicyView {
-  const named = policies.filter((policy) => idOf(policy) === text || policy.name === text);
+  const exact = policies.filter((policy) => policyIdOf(policy) === text);
+  const named = exact.length > 0 ? exact : policies.filter(({ name }) => name === text);
   const [found] = named;
   if (found === undefined)
     throw cliError("POLICY_UNKNOWN", `unknown policy ${text}; weave policy list shows all`, { policy: text });
   if (named.length === 1) return found;
-  const ids = named.map(idOf);
+  const ids = named.map(policyIdOf);
   throw cliError("POLICY_AMBIGUOUS", `several policies have the name ${text}: ${ids.join(", ")}`, { policy: text });
 }
 

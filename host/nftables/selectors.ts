@@ -58,6 +58,7 @@ const table = {
   iifname: meta("ifname", "iifname"),
   oifname: meta("ifname", "oifname"),
   "meta iif": meta("ifindex", "iif"),
+  "meta oif": meta("ifindex", "oif"),
   "meta protocol": meta("ether_type", "protocol"),
   "meta nfproto": meta("nf_proto", "nfproto"),
   "meta l4proto": meta("inet_proto", "l4proto"),

@@ -1,15 +1,17 @@
 /**
  * Classes of peers for one direction. Peers that the same rules match, and that have the same named ports, form a class: every subject
- * of this host treats them alike. In nftables a class leads to its subjects, and each subject to the allowed ports.
+ * of this host treats them alike. In nftables a class leads to its subjects, and each subject to the ports.
  */
 import type { NamedPort } from "../../api/policy-types.ts";
 import { counterNamed, decide, goto, match, set } from "../../host/nftables/rules.ts";
 import { addressOf, addressType, type Family, families } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
+import { unmatched } from "./frame.ts";
 import { nameOf } from "./names.ts";
-import { allowingAll, portRules } from "./ports.ts";
+import { portRules } from "./ports.ts";
 import type { RuleGroup, Table } from "./rule-set.ts";
 import type { SubjectGroup, SubjectGroups } from "./subject-groups.ts";
+import { decidingWithoutPort } from "./tiers.ts";
 
 /** What the compiler needs to know of a peer. */
 export interface PeerIdentity {
@@ -62,7 +64,7 @@ export interface PortVerdict {
   readonly ruleGroups: RuleGroups;
 }
 
-/** The name of the counter of new connections that a rule allowed. */
+/** The name of the counter of new connections that a rule accepted or denied. */
 export function counterOf({ id }: Rule): string {
   return nameOf("rule", id);
 }
@@ -103,9 +105,9 @@ export class Classes {
     const broader = peer === anyone ? undefined : this.of(peer.broader ?? anyone);
     const before = this.#before.get(key);
     const come = (before === undefined ? [...this.#subjectGroups] : this.#come).flatMap((group) => {
-      const allowing = group.rules.filter((rule) => rule.peers === undefined || isNamedBy(rule));
-      if (allowing.length === 0) return [];
-      const ports = this.#ports(allowing, this.#direction === "ingress" ? group.named : named);
+      const matching = group.rules.filter((rule) => rule.peers === undefined || isNamedBy(rule));
+      if (matching.length === 0) return [];
+      const ports = this.#ports(matching, this.#direction === "ingress" ? group.named : named);
       return ports.verdict === portsOf(broader, group)?.verdict ? [] : [[group, this.#memberOf(group, ports)] as const];
     });
     const gone = this.#gone.filter((group) => before?.members.has(group));
@@ -117,7 +119,7 @@ export class Classes {
     for (const [group, member] of come) members.set(group, member);
     const ports = new Set<PortVerdict>();
     for (const member of members.values()) ports.add(member.ports);
-    const otherwise = broader?.verdict ?? `denied_${this.#direction}`;
+    const otherwise = broader?.verdict ?? unmatched[this.#direction];
     return { ...this.#leadingTo(members, key, spoken, otherwise), broader, members, ports };
   }
 
@@ -151,28 +153,28 @@ export class Classes {
     return member;
   }
 
-  #ports(allowing: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
-    const key = JSON.stringify([allowing.map(({ id }) => id), named]);
-    const known = this.#ofPorts.get(key) ?? this.#makePorts(allowing, named);
+  #ports(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
+    const key = JSON.stringify([matching.map(({ id }) => id), named]);
+    const known = this.#ofPorts.get(key) ?? this.#makePorts(matching, named);
     this.#ofPorts.set(key, known);
     return known;
   }
 
-  #makePorts(allowing: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
+  #makePorts(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
     const counting = new Map<string, RuleGroup>();
     const countedBy = (rule: Rule) => {
       const counter = counterOf(rule);
       // Where forbidden connections are cut their later packets come here, too.
-      const chain = [[match("ct state", "==", "new"), counterNamed(counter)]];
+      const count = [match("ct state", "==", "new"), counterNamed(counter)];
+      const chain = rule.action === "Deny" ? [count, [goto(`denied_${this.#direction}`)]] : [count];
       counting.set(counter, { counters: [counter], chains: [[counter, chain]] });
       return counter;
     };
-    const everything = allowingAll(allowing);
-    if (everything !== undefined) return { verdict: countedBy(everything), ruleGroups: [...counting] };
-    const denied = `denied_${this.#direction}`;
-    const rules = portRules(allowing, named, countedBy);
-    if (rules.length === 0) return { verdict: denied, ruleGroups: [] };
-    const chain = [...rules, [goto(denied)]];
+    const rules = portRules(matching, named, countedBy);
+    const last = decidingWithoutPort(matching);
+    const otherwise = last === undefined ? unmatched[this.#direction] : countedBy(last);
+    if (rules.length === 0) return { verdict: otherwise, ruleGroups: [...counting] };
+    const chain = [...rules, [goto(otherwise)]];
     const name = nameOf(`${this.#direction}_ports`, JSON.stringify(chain));
     return { verdict: name, ruleGroups: [...counting, [name, { chains: [[name, chain]] }]] };
   }

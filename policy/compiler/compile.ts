@@ -7,55 +7,63 @@
  * packets of a connection cost none.
  */
 import type { Cluster } from "../objects/cluster.ts";
-import { addressType, families } from "../objects/ip.ts";
+import { addressType, type Family, families } from "../objects/ip.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
-import { type Established, frameOf } from "./frame.ts";
+import { type Established, frameOf, toHost, toHostOf } from "./frame.ts";
 import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
-import { areSame, type Subjects, subjectsOf } from "./subjects.ts";
+import { areSame, type Subject, type Subjects, subjectsOf } from "./subjects.ts";
+import { byDefault } from "./tiers.ts";
 
 export interface Compiled {
   readonly rules: RuleSet;
-  /** Addresses of pods that are isolated for ingress. */
+  /** Addresses of pods that refuse some connections to them. */
   readonly closed: ReadonlySet<string>;
-  /** Pods with too many rules, as `namespace/name`; the rules beyond the limit are ignored. */
+  /** Pods with too many rules, as `namespace/name`; the rules beyond the limit allow nothing. */
   readonly cut: readonly string[];
 }
 
-/** What follows from this host's pods and the policies alone. */
+/** What follows from this host's pods, the policies and the namespaces alone. */
 interface Isolated extends Omit<Compiled, "rules"> {
   readonly subjects: Subjects;
   readonly ruleGroup: RuleGroup;
+  /** Undefined when no pod has a Deny rule for egress. */
+  readonly hostRules: RuleGroup | undefined;
 }
 
 export class Compiler {
+  readonly #established: Established;
   readonly #frame: RuleGroup;
   readonly #directions = new Map<Direction, DirectionRules>();
-  #from: Pick<Cluster, "here" | "policies"> = { here: new Set(), policies: new Map() };
-  #isolated = isolatedOf({ egress: [], ingress: [] });
+  #from: Pick<Cluster, "here" | "policies" | "namespaces"> | undefined;
+  #isolated: Isolated;
 
   /** `isLogging`: the kernel reports dropped packets. */
   constructor(established: Established, isLogging = true) {
+    this.#established = established;
+    this.#isolated = isolatedOf({ egress: [], ingress: [] }, established);
     this.#frame = frameOf(established, isLogging);
   }
 
   compile(cluster: Cluster): Compiled {
-    const { subjects, ruleGroup, closed, cut } = this.#isolatedIn(cluster);
+    const { subjects, ruleGroup, hostRules, closed, cut } = this.#isolatedIn(cluster);
     const rules = new Map<string, RuleGroup>();
     // Without isolated pods there are no rules, so packets cost nothing.
     if (subjects.egress.length + subjects.ingress.length > 0) {
       rules.set("frame", this.#frame).set("subjects", ruleGroup);
+      if (hostRules !== undefined) rules.set(toHost, hostRules);
       for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();
     return { rules, closed, cut };
   }
 
-  #isolatedIn({ here, policies }: Cluster): Isolated {
-    if (here === this.#from.here && policies === this.#from.policies) return this.#isolated;
-    const subjects = subjectsOf({ here, policies });
+  #isolatedIn({ here, policies, namespaces }: Cluster): Isolated {
+    const from = this.#from;
+    if (here === from?.here && policies === from.policies && namespaces === from.namespaces) return this.#isolated;
+    const subjects = subjectsOf({ here, policies, namespaces });
     if (!directions.every((direction) => areSame(subjects[direction], this.#isolated.subjects[direction])))
-      this.#isolated = isolatedOf(subjects);
-    this.#from = { here, policies };
+      this.#isolated = isolatedOf(subjects, this.#established);
+    this.#from = { here, policies, namespaces };
     return this.#isolated;
   }
 
@@ -69,14 +77,17 @@ export class Compiler {
   }
 }
 
-function isolatedOf(subjects: Subjects): Isolated {
-  const textsOf = (direction: Direction) =>
-    subjects[direction].flatMap(({ pod }) => pod.addresses.map(({ text }) => text));
+function isolatedOf(subjects: Subjects, established: Established): Isolated {
+  const denies = ({ rules }: Subject) => rules.some(({ action }) => action === "Deny");
+  const closed = subjects.ingress.filter((subject) => denies(subject) || !subject.rules.includes(byDefault));
+  const senders = subjects.egress.filter(denies);
+  const sendersOf = (family: Family) => setOf(addressType[family], addressesOf(senders, family));
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
   return {
     subjects,
     ruleGroup: { tables: subjectTables(subjects) },
-    closed: new Set(textsOf("ingress")),
+    hostRules: senders.length === 0 ? undefined : toHostOf(established, sendersOf),
+    closed: new Set(families.flatMap((family) => addressesOf(closed, family))),
     cut: [...new Set(cut.map(({ pod }) => pod.id))],
   };
 }
@@ -84,18 +95,17 @@ function isolatedOf(subjects: Subjects): Isolated {
 function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[] {
   return families.flatMap((family) => {
     const type = addressType[family];
-    const addressesOf = (direction: Direction) =>
-      subjects[direction]
-        .flatMap(({ pod }) => pod.addresses.filter((ip) => ip.family === family))
-        .map(({ text }) => text);
-    const selves = directions.flatMap(addressesOf).map((text) => `${text} ${text}`);
+    const textsOf = (direction: Direction) => addressesOf(subjects[direction], family);
+    const selves = directions.flatMap(textsOf).map((text) => `${text} ${text}`);
     return [
-      ...directions.map(
-        (direction) => [`${direction}_subjects${family}`, setOf(type, addressesOf(direction))] as const,
-      ),
+      ...directions.map((direction) => [`${direction}_subjects${family}`, setOf(type, textsOf(direction))] as const),
       [`selves${family}`, setOf([type, type], selves)] as const,
     ];
   });
+}
+
+function addressesOf(subjects: readonly Subject[], family: Family): readonly string[] {
+  return subjects.flatMap(({ pod }) => pod.addresses.filter((ip) => ip.family === family)).map(({ text }) => text);
 }
 
 function setOf(key: Table["key"], keys: readonly string[]): Table {

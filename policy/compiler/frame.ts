@@ -1,7 +1,7 @@
 /**
  * The rules that do not depend on policies. Every packet between a pod and another end passes the host's forward hook
- * once, bridged frames by br_netfilter. Packets between the host itself and its pods do not, and are always allowed, as
- * Kubernetes requires.
+ * once, bridged frames by br_netfilter. Packets between the host itself and its pods do not, and NetworkPolicy always allows
+ * them. But a ClusterNetworkPolicy can deny a pod its own node: only then there are rules in the input hook, too.
  *
  * Verdicts are about connections: who began it, who was spoken to, and on which port, as connection tracking knows them
  * behind translations (`ct original saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is
@@ -9,9 +9,9 @@
  */
 import { accept, counterNamed, drop, goto, jump, limitPerSecond, log, match, set } from "../../host/nftables/rules.ts";
 import type { Hook } from "../../host/nftables/transaction.ts";
-import { addressOf, families } from "../objects/ip.ts";
+import { addressOf, type Family, families } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
-import type { Chain, RuleGroup } from "./rule-set.ts";
+import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 
 /** What becomes of connections that a new policy forbids. */
 export type Established = "keep" | "cut";
@@ -26,6 +26,13 @@ export const dropGroup = 6783;
 export const entry = "forward";
 export const entryHook: Hook = { type: "filter", hook: "forward", priority: -10 };
 export const start = "start";
+/** The same for packets to the host itself. `toHost` is the name of a chain and of its rule group. */
+export const hostEntry = "input";
+export const hostEntryHook: Hook = { ...entryHook, hook: "input" };
+export const toHost = "to_host";
+
+/** The chain for connections on which no rule decides. */
+export const unmatched = { egress: "unmatched_egress", ingress: "denied_ingress" } as const;
 
 /** The neighbours' and the groups' protocols, without which there is no IPv6; connection tracking does not know them. */
 const neighbourDiscovery = [
@@ -61,10 +68,7 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
     [
       start,
       [
-        [match("ct state", "==", established === "keep" ? ["established", "related"] : "related"), accept],
-        [match("icmpv6 type", "==", neighbourDiscovery), accept],
-        // Without its reports a pod gets no multicast that a policy allows.
-        [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
+        ...alwaysAccepted(established),
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         // A pod may always reach itself, also by a Service.
         ...families.map((family) => [
@@ -87,8 +91,31 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
     ],
     subjects("egress", "client"),
     subjects("ingress", "server"),
+    // A packet to the host itself has no outgoing interface.
+    [unmatched.egress, [[match("meta oif", "!=", 0), goto("denied_egress")]]],
     denied("egress"),
     denied("ingress"),
   ];
   return { counters: ["denied_egress", "denied_ingress"], chains };
+}
+
+/** Judges connections to the host itself. `senders`: the addresses of pods that have a Deny rule for egress. */
+export function toHostOf(established: Established, senders: (family: Family) => Table): RuleGroup {
+  const judged = families.map((family) => [
+    match(addressOf("client", family), "==", set(`${toHost}${family}`)),
+    goto("egress_peers"),
+  ]);
+  return {
+    tables: families.map((family) => [`${toHost}${family}`, senders(family)] as const),
+    chains: [[toHost, [...alwaysAccepted(established), ...judged]]],
+  };
+}
+
+function alwaysAccepted(established: Established): Chain {
+  return [
+    [match("ct state", "==", established === "keep" ? ["established", "related"] : "related"), accept],
+    [match("icmpv6 type", "==", neighbourDiscovery), accept],
+    // Without its reports a pod gets no multicast that a policy allows.
+    [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
+  ];
 }

@@ -1,11 +1,12 @@
 /**
- * What follows once it is known which rules let a peer speak to a subject: the ports, as intervals that do not overlap. Each
- * leads to the chain that counts for its rule; where several allow a port the first counts.
+ * What follows once it is known which rules of a subject match a peer: the ports, as intervals that do not overlap. Each leads to
+ * the chain of the rule that decides on it. So tiers and priorities cost a packet nothing.
  */
 import type { NamedPort, Protocol } from "../../api/policy-types.ts";
 import { decide, goto, match } from "../../host/nftables/rules.ts";
 import { type Port, portMax, protocols, type Rule } from "../objects/policy.ts";
 import type { Chain } from "./rule-set.ts";
+import { byTier, decidingWithoutPort } from "./tiers.ts";
 
 interface Span {
   readonly first: number;
@@ -13,21 +14,20 @@ interface Span {
   readonly rule: Rule;
 }
 
-export const everyPort = { first: 0, last: portMax };
+const everyPort = { first: 0, last: portMax };
 
-/** The first rule that allows every port, and protocols without ports. */
-export function allowingAll(allowing: readonly Rule[]): Rule | undefined {
-  return allowing.find(({ ports }) => ports === undefined);
-}
-
-/** Rules for a chain, where none allows all; `named`: ports of the server; `counterOf`: the chain of a rule. */
+/**
+ * Rules for a chain, for the ports on which another rule decides than `decidingWithoutPort`. `named`: ports of the server;
+ * `counterOf`: the chain of a rule.
+ */
 export function portRules(
-  allowing: readonly Rule[],
+  matching: readonly Rule[],
   named: readonly NamedPort[],
   counterOf: (rule: Rule) => string,
 ): Chain {
+  const otherwise = decidingWithoutPort(matching);
   return protocols.flatMap((protocol) => {
-    const spans = openPorts(allowing, protocol, named);
+    const spans = decidedPorts(matching, protocol, named).filter(({ rule }) => rule !== otherwise);
     if (spans.length === 0) return [];
     const elements = spans.map(({ first, last, rule }) => ({
       key: first === last ? first : { from: first, to: last },
@@ -38,11 +38,17 @@ export function portRules(
   });
 }
 
-/** What these rules allow of a protocol, in order, each port by the rule that counts for it. */
-export function openPorts(allowing: readonly Rule[], protocol: Protocol, named: readonly NamedPort[]): readonly Span[] {
-  const everything = allowingAll(allowing);
-  if (everything !== undefined) return [{ ...everyPort, rule: everything }];
-  return withoutOverlaps(allowing.flatMap((rule) => spansOf(rule, protocol, named)));
+/** The ports of a protocol that these rules accept or deny, in order, each with the rule that decides. */
+export function decidedPorts(
+  matching: readonly Rule[],
+  protocol: Protocol,
+  named: readonly NamedPort[],
+): readonly Span[] {
+  const decidedIn = (tier: readonly Rule[]) =>
+    withoutOverlaps(tier.flatMap((rule) => spansOf(rule, protocol, named))).filter(
+      ({ rule }) => rule.action !== "Pass",
+    );
+  return withoutOverlaps(byTier(matching).flatMap(decidedIn));
 }
 
 /** The numbers that `port` means for a pod with these named ports; none if it does not have the name. */
@@ -53,11 +59,14 @@ function numbersOf({ protocol, port }: Port, named: readonly NamedPort[]): reado
     .map((one) => ({ first: one.port, last: one.port }));
 }
 
-function spansOf(rule: Rule, protocol: Protocol, named: readonly NamedPort[]): readonly Span[] {
-  const ports = rule.ports?.filter((port) => port.protocol === protocol) ?? [];
+/** The ports of a protocol that a rule matches. */
+export function spansOf(rule: Rule, protocol: Protocol, named: readonly NamedPort[]): readonly Span[] {
+  if (rule.ports === undefined) return [{ ...everyPort, rule }];
+  const ports = rule.ports.filter((port) => port.protocol === protocol);
   return ports.flatMap((port) => numbersOf(port, named)).map((numbers) => ({ ...numbers, rule }));
 }
 
+/** Where spans overlap the first counts. */
 function withoutOverlaps(spans: readonly Span[]): readonly Span[] {
   const edges = [...new Set(spans.flatMap(({ first, last }) => [first, last + 1]))].sort((a, b) => a - b);
   const places = new Map(edges.map((edge, at) => [edge, at]));

@@ -1,9 +1,9 @@
-/** Pods of this host that policies isolate in a direction, with the rules that apply to them: all that any of these policies has. */
+/** Pods of this host that policies select in a direction, with the rules that apply to them, in the order in which they decide. */
 import { areSameItems } from "../../base/lists.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import type { Pod } from "../objects/pod.ts";
-import type { Direction, Policy, Rule } from "../objects/policy.ts";
-import { selects } from "../objects/selector.ts";
+import { type Direction, type Policy, type Rule, selectsPod, tiers } from "../objects/policy.ts";
+import { byDefault } from "./tiers.ts";
 
 export interface Subject {
   readonly pod: Pod;
@@ -13,7 +13,7 @@ export interface Subject {
 }
 
 /**
- * Limits how many rules and selectors are compiled for one pod and direction: a thousand times the usual number, which
+ * Limits how many rules and selectors are compiled for one pod, direction and tier: a thousand times the usual number, which
  * takes a second. An author of policies must not be able to block the router.
  */
 const rulesCostMax = 2_000;
@@ -22,26 +22,50 @@ const ruleCost = 4;
 /** In the order of their names. */
 export type Subjects = Readonly<Record<Direction, readonly Subject[]>>;
 
-export function subjectsOf({ here, policies }: Pick<Cluster, "here" | "policies">): Subjects {
+export function subjectsOf({
+  here,
+  policies,
+  namespaces,
+}: Pick<Cluster, "here" | "policies" | "namespaces">): Subjects {
   const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
-  const inNamespace = Map.groupBy(policies.values(), ({ namespace }) => namespace);
+  const inNamespace = Map.groupBy(policies.values(), namespaceOf);
   const on = (direction: Direction) =>
     pods.flatMap((pod) => {
-      const isolating = isolatingOn(direction, pod, inNamespace.get(pod.namespace) ?? []);
-      return isolating.length === 0 ? [] : [{ pod, ...rulesOf(direction, isolating) }];
+      const candidates = [pod.namespace, undefined].flatMap((namespace) => inNamespace.get(namespace) ?? []);
+      const selecting = selectingOn(direction, pod, candidates, namespaces);
+      return selecting.length === 0 ? [] : [{ pod, ...rulesOf(direction, selecting) }];
     });
   return { egress: on("egress"), ingress: on("ingress") };
 }
 
-/** Of policies that isolate one pod. */
-export function rulesOf(direction: Direction, isolating: readonly Policy[]): Pick<Subject, "rules" | "isCut"> {
-  const all = isolating.flatMap((policy) => policy[direction] ?? []);
-  let left = rulesCostMax;
-  const end = all.findIndex(({ peers = [] }) => {
-    left -= ruleCost + peers.filter(({ kind }) => kind === "pods").length;
-    return left < 0;
+/** Undefined for a ClusterNetworkPolicy. */
+export function namespaceOf({ subjects: { namespaces } }: Policy): string | undefined {
+  return typeof namespaces === "string" ? namespaces : undefined;
+}
+
+/** `selecting`: as `policiesOn` returns them. */
+export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pick<Subject, "rules" | "isCut"> {
+  const each = [...Map.groupBy(selecting, ({ tier }) => tier)].map(([tier, policies]) => {
+    const all = policies.flatMap((policy) => policy[direction] ?? []);
+    let left = rulesCostMax;
+    const end = all.findIndex(({ peers = [] }) => {
+      left -= ruleCost + peers.filter(({ kind }) => kind === "pods").length;
+      return left < 0;
+    });
+    if (end === -1) return { rules: all, isCut: false };
+    // A Deny rule may be among those that are left out.
+    const rest: Rule = { ...byDefault, id: `too many ${tier} rules for ${direction}`, tier, action: "Deny" };
+    return { rules: [...all.slice(0, end), ...(tier === "NetworkPolicy" ? [] : [rest])], isCut: true };
   });
-  return end === -1 ? { rules: all, isCut: false } : { rules: all.slice(0, end), isCut: true };
+  return {
+    rules: [...each.flatMap(({ rules }) => rules), ...(selecting.some(isolates) ? [] : [byDefault])],
+    isCut: each.some(({ isCut }) => isCut),
+  };
+}
+
+/** Whether a policy denies what its tier does not accept. */
+export function isolates({ tier }: Policy): boolean {
+  return tier === "NetworkPolicy";
 }
 
 /** Whether pods and rules are the very same objects, and those that were cut the same. */
@@ -55,20 +79,27 @@ export function areSame(a: readonly Subject[], b: readonly Subject[]): boolean {
   );
 }
 
-/** Policies that isolate a pod in a direction, in the order of their names. */
-export function policiesOn(direction: Direction, pod: Pod, { policies }: Pick<Cluster, "policies">): readonly Policy[] {
-  return isolatingOn(
-    direction,
-    pod,
-    [...policies.values()].filter(({ namespace }) => namespace === pod.namespace),
-  );
+/** The policies that apply to a pod in a direction, in the order in which they decide. */
+export function policiesOn(direction: Direction, pod: Pod, { policies, namespaces }: Cluster): readonly Policy[] {
+  return selectingOn(direction, pod, [...policies.values()], namespaces);
 }
 
-/** Among those of its namespace. */
-function isolatingOn(direction: Direction, pod: Pod, policies: readonly Policy[]): readonly Policy[] {
-  return policies
-    .filter((policy) => policy[direction] !== undefined && selects(policy.subjects, pod.labels))
-    .sort(byId);
+function selectingOn(
+  direction: Direction,
+  pod: Pod,
+  policies: readonly Policy[],
+  namespaces: Cluster["namespaces"],
+): readonly Policy[] {
+  const all = policies
+    .filter((policy) => policy[direction] !== undefined && selectsPod(policy.subjects, pod, namespaces))
+    .sort(byPrecedence);
+  // NetworkPolicies decide on every connection of the pods that they isolate.
+  return all.some(isolates) ? all.filter(({ tier }) => tier !== "Baseline") : all;
+}
+
+/** The API leaves the order of equal priorities open. By name it is the same on all hosts. */
+export function byPrecedence(a: Policy, b: Policy): number {
+  return tiers.indexOf(a.tier) - tiers.indexOf(b.tier) || a.priority - b.priority || byId(a, b);
 }
 
 function byId(a: { readonly id: string }, b: { readonly id: string }): number {

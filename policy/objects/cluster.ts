@@ -12,6 +12,6 @@ export interface Cluster {
   readonly podGroups: PodGroups;
   /** Pods of this host; another set after every change. */
   readonly here: ReadonlySet<Pod>;
-  /** By `namespace/name`; another map after every change. */
+  /** Of all tiers, by id; another map after every change. */
   readonly policies: ReadonlyMap<string, Policy>;
 }

@@ -3,7 +3,9 @@
  * are in force before other hosts know them, and as long as its interface exists, even if its object is gone.
  */
 import type {
+  ClusterPolicyObject,
   Labels,
+  NodeObject,
   PodObject,
   PolicyChanges,
   PolicyObject,
@@ -16,7 +18,8 @@ import { readIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
-import { readPolicy } from "./read.ts";
+import { readPolicy, type Tolerate } from "./read.ts";
+import { readClusterPolicy } from "./read-cluster-policy.ts";
 
 /** `recordTag` of a pod's uid: what the record of its interface has. Two pods of a large cluster may share one. */
 export type PodTag = string;
@@ -30,6 +33,8 @@ export class Objects implements Cluster {
   policies: ReadonlyMap<string, Policy> = new Map();
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
+  readonly #clusterPolicyObjects = new Map<string, ClusterPolicyObject>();
+  readonly #nodes = new Map<string, NodeObject>();
   /** Uids of the pods that have an object, by `namespace/name`. */
   readonly #uids = new Map<string, string>();
   readonly #sharing = new Map<PodTag, readonly string[]>();
@@ -41,6 +46,8 @@ export class Objects implements Cluster {
       namespaces: [...this.namespaces].map(([name, labels]) => ({ name, labels })),
       pods: [...this.#podObjects.values()],
       policies: [...this.#policyObjects.values()],
+      clusterPolicies: [...this.#clusterPolicyObjects.values()],
+      nodes: [...this.#nodes.values()],
     };
   }
 
@@ -49,6 +56,8 @@ export class Objects implements Cluster {
     const named = new Set(objects.namespaces.map(({ name }) => name));
     const pods = new Set(objects.pods.map(idOf));
     const policies = new Set(objects.policies.map(({ metadata }) => idOf(metadata)));
+    const clusterPolicies = new Set(objects.clusterPolicies?.map(({ metadata }) => metadata.name));
+    const nodes = new Set(objects.nodes?.map(({ name }) => name));
     const others = (names: Iterable<string>, wanted: ReadonlySet<string>) =>
       [...names].filter((one) => !wanted.has(one));
     return this.change({
@@ -56,7 +65,9 @@ export class Objects implements Cluster {
       removed: {
         namespaces: others(this.namespaces.keys(), named),
         pods: others(this.#uids.keys(), pods),
-        policies: others(this.policies.keys(), policies),
+        policies: others(this.#policyObjects.keys(), policies),
+        clusterPolicies: others(this.#clusterPolicyObjects.keys(), clusterPolicies),
+        nodes: others(this.#nodes.keys(), nodes),
       },
     });
   }
@@ -71,32 +82,67 @@ export class Objects implements Cluster {
       ]);
     for (const id of removed.pods) this.#removePod(id);
     for (const pod of set.pods) this.#setPod(pod);
-    if (removed.policies.length + set.policies.length === 0) return [];
+    for (const name of removed.nodes ?? []) this.#nodes.delete(name);
+    for (const node of set.nodes ?? []) this.#nodes.set(node.name, node);
+    return this.#changePolicies({ set, removed });
+  }
+
+  #changePolicies({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
+    // Only egress rules can match nodes.
+    const outdated = [set.nodes, removed.nodes].some(hasItems)
+      ? [...this.#clusterPolicyObjects.values()].filter(({ spec }) => spec.egress !== undefined)
+      : [];
+    if (![outdated, set.policies, removed.policies, set.clusterPolicies, removed.clusterPolicies].some(hasItems))
+      return [];
     const policies = new Map(this.policies);
-    for (const id of removed.policies) for (const map of [policies, this.#policyObjects]) map.delete(id);
+    const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    // Their errors were reported when they arrived.
+    for (const object of outdated)
+      policies.set(
+        object.metadata.name,
+        readClusterPolicy(object, nodes, () => {}),
+      );
+    for (const id of removed.policies) if (this.#policyObjects.delete(id)) policies.delete(id);
+    for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) policies.delete(id);
     const refused: RefusedObject[] = [];
-    for (const object of set.policies) {
-      const refuse = ({ message }: Error) =>
-        refused.push({ kind: "policies", name: idOf(object.metadata), reason: message });
+    const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Tolerate) => Policy) => {
+      const refuse = ({ message }: Error) => refused.push({ kind, name, reason: message });
       try {
-        const policy = readPolicy(object, refuse);
-        policies.set(policy.id, policy);
-        this.#policyObjects.set(policy.id, object);
+        policies.set(name, read(refuse));
+        return true;
       } catch (error) {
         refuse(error as Error);
+        return false;
       }
+    };
+    for (const object of set.policies) {
+      const id = idOf(object.metadata);
+      if (isTaken("policies", id, (tolerate) => readPolicy(object, tolerate))) this.#policyObjects.set(id, object);
+    }
+    for (const object of set.clusterPolicies ?? []) {
+      const { name } = object.metadata;
+      if (isTaken("clusterPolicies", name, (tolerate) => readClusterPolicy(object, nodes, tolerate)))
+        this.#clusterPolicyObjects.set(name, object);
     }
     this.policies = policies;
     return refused;
   }
 
-  /** The object of a policy that is in force. */
-  policyObject(policy: PolicyObject["metadata"]): PolicyObject | undefined {
-    return this.#policyObjects.get(idOf(policy));
+  /** These objects as they are in force: a policy that could not be read is the one before it, or none. */
+  inForce(objects: PolicyObjects): PolicyObjects {
+    const { policies, clusterPolicies = [] } = objects;
+    return {
+      ...objects,
+      policies: policies.flatMap(({ metadata }) => this.#policyObjects.get(idOf(metadata)) ?? []),
+      clusterPolicies: clusterPolicies.flatMap(({ metadata }) => this.#clusterPolicyObjects.get(metadata.name) ?? []),
+    };
   }
 
+  /** Whether it is known which policies select the pod. ClusterNetworkPolicies select by the labels of its namespace, too. */
   has(pod: PodTag): boolean {
-    return this.#sharing.has(pod);
+    const hasNamespace = (uid: string) => this.namespaces.has(this.#podObjects.get(uid)?.namespace ?? "");
+    const uids = this.#sharing.get(pod);
+    return uids !== undefined && (this.#clusterPolicyObjects.size === 0 || uids.every(hasNamespace));
   }
 
   /** The pod whose object has one of these addresses. */
@@ -179,4 +225,8 @@ function podOf(object: PodObject, here: readonly string[] | undefined): Pod {
 
 function idOf({ namespace, name }: { readonly namespace: string; readonly name: string }): string {
   return `${namespace}/${name}`;
+}
+
+function hasItems(list: readonly unknown[] = []): boolean {
+  return list.length > 0;
 }

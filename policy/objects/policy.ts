@@ -1,7 +1,8 @@
-/** What a policy says, with its defaults filled in. Made by `read.ts`. */
-import type { Protocol } from "../../api/policy-types.ts";
+/** What a policy says, with its defaults filled in. Made by `read.ts` and `read-cluster-policy.ts`. */
+import type { Labels, Protocol } from "../../api/policy-types.ts";
 import type { Block } from "./ip.ts";
-import type { Selector } from "./selector.ts";
+import type { Pod } from "./pod.ts";
+import { type Selector, selects } from "./selector.ts";
 
 /** What comes to a pod, or what goes out from it. */
 export type Direction = "ingress" | "egress";
@@ -10,11 +11,17 @@ export const directions: readonly Direction[] = ["egress", "ingress"];
 export const protocols: readonly Protocol[] = ["TCP", "UDP", "SCTP"];
 export const portMax = 65_535;
 
+/** In the order in which they decide. A ClusterNetworkPolicy is in Admin or Baseline; Default accepts what no policy decided on. */
+export const tiers = ["Admin", "NetworkPolicy", "Baseline", "Default"] as const;
+export type Tier = (typeof tiers)[number];
+
 export interface Policy {
-  /** `namespace/name`. */
+  /** `namespace/name`; the name alone for a ClusterNetworkPolicy. */
   readonly id: string;
-  readonly namespace: string;
-  readonly subjects: Selector;
+  readonly tier: Exclude<Tier, "Default">;
+  /** Within a tier the lowest decides first. */
+  readonly priority: number;
+  readonly subjects: PodPeer;
   /** Undefined: it does not concern that direction; empty: nothing may pass. */
   readonly ingress: readonly Rule[] | undefined;
   readonly egress: readonly Rule[] | undefined;
@@ -23,6 +30,11 @@ export interface Policy {
 export interface Rule {
   /** `namespace/name ingress 1`, counted from 1. */
   readonly id: string;
+  /** Its author's name for it. */
+  readonly name?: string;
+  readonly tier: Tier;
+  /** Pass leaves the decision to the next tier. */
+  readonly action: "Accept" | "Deny" | "Pass";
   /** Undefined: all peers. */
   readonly peers: readonly Peer[] | undefined;
   /** Undefined: whatever is sent, ports or not. */
@@ -51,4 +63,21 @@ export interface Port {
   readonly protocol: Protocol;
   /** The name of a port of the receiver, or a range of numbers, both included. */
   readonly port: string | { readonly first: number; readonly last: number };
+}
+
+/** A selector of namespaces matches no pod whose namespace is unknown. */
+export function selectsPod(peer: PodPeer, pod: Pod, namespaces: ReadonlyMap<string, Labels>): boolean {
+  if (typeof peer.namespaces === "string") return peer.namespaces === pod.namespace && selects(peer.pods, pod.labels);
+  const labels = namespaces.get(pod.namespace);
+  return labels !== undefined && selects(peer.namespaces, labels) && selects(peer.pods, pod.labels);
+}
+
+export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): PodPeer {
+  const of = typeof namespaces === "string" ? namespaces : `(${namespaces.text})`;
+  return { kind: "pods", text: `pods ${of} (${pods.text})`, namespaces, pods };
+}
+
+export function blockPeerOf(block: Block, except: readonly Block[] = []): BlockPeer {
+  const text = [block, ...except].map(({ family, first, last }) => `${family} ${first}-${last}`).join(" but ");
+  return { kind: "block", text, block, except };
 }

@@ -3,9 +3,12 @@
  * alone. `read.ts` reads the specs of policies.
  */
 import type {
+  ClusterPolicyObject,
+  ClusterPolicySpec,
   Labelled,
   NamedPort,
   NamespaceObject,
+  NodeObject,
   PodObject,
   PolicyObject,
   PolicyObjects,
@@ -39,6 +42,8 @@ export function readObjects(value: unknown): ObjectsRead {
     namespaces: each("namespaces", readNamespace),
     pods: each("pods", readPod),
     policies: each("policies", readPolicyObject),
+    clusterPolicies: lists.clusterPolicies === undefined ? [] : each("clusterPolicies", readClusterPolicyObject),
+    nodes: lists.nodes === undefined ? [] : each("nodes", readNode),
   };
   return { objects, refused };
 }
@@ -131,5 +136,22 @@ export function readPolicyObject(value: unknown): PolicyObject {
   return {
     metadata: { namespace: textOf(namespace, "metadata.namespace"), name: textOf(name, "metadata.name") },
     spec: spec as PolicySpec,
+  };
+}
+
+/** The spec is as it was written: `readClusterPolicy` reads it. */
+export function readClusterPolicyObject(value: unknown): ClusterPolicyObject {
+  const { metadata, spec = {} } = fieldsOf(value, "the policy", ["metadata", "spec"]);
+  const { name } = fieldsOf(metadata, "metadata", ["name"]);
+  return { metadata: { name: textOf(name, "metadata.name") }, spec: spec as ClusterPolicySpec };
+}
+
+function readNode(value: unknown): NodeObject {
+  const fields = fieldsOf(value, "the node", ["name", "labels", "addresses", "meshAddresses"]);
+  return {
+    name: textOf(fields.name, "name"),
+    labels: labelsOf(fields.labels, "labels"),
+    addresses: readAddresses(fields.addresses),
+    meshAddresses: readAddresses(fields.meshAddresses),
   };
 }

@@ -17,7 +17,17 @@ import {
   wrong,
 } from "./fields.ts";
 import { type Block, parseBlock } from "./ip.ts";
-import { type Direction, type Peer, type Policy, type Port, portMax, protocols, type Rule } from "./policy.ts";
+import {
+  blockPeerOf,
+  type Direction,
+  type Peer,
+  type Policy,
+  type Port,
+  podPeerOf,
+  portMax,
+  protocols,
+  type Rule,
+} from "./policy.ts";
 import { type Selector, selectorOf } from "./selector.ts";
 
 /** Told of what allows nothing, since it cannot be read. */
@@ -27,16 +37,20 @@ export type Tolerate = (error: FieldError) => void;
 export function readPolicy({ metadata: { namespace, name }, spec }: PolicyObject, tolerate?: Tolerate): Policy {
   dnsLabelOf(namespace, "metadata.namespace");
   dnsSubdomainOf(name, "metadata.name");
-  return readSpec(spec, { id: `${namespace}/${name}`, namespace }, (error) => {
-    if (tolerate === undefined || !(error instanceof FieldError)) throw error;
-    tolerate(error);
-  });
+  return readSpec(spec, { id: `${namespace}/${name}`, namespace }, forgiving(tolerate));
 }
 
 /** Throws, or returns when the error is tolerated. */
-type Forgive = (error: unknown) => void;
+export type Forgive = (error: unknown) => void;
 
-function readSpec(value: unknown, { id, namespace }: Pick<Policy, "id" | "namespace">, forgive: Forgive): Policy {
+export function forgiving(tolerate: Tolerate | undefined): Forgive {
+  return (error) => {
+    if (tolerate === undefined || !(error instanceof FieldError)) throw error;
+    tolerate(error);
+  };
+}
+
+function readSpec(value: unknown, { id, namespace }: Pick<Place, "id" | "namespace">, forgive: Forgive): Policy {
   let isUnderstood = true;
   const names = ["podSelector", "policyTypes", "ingress", "egress"] as const;
   const spec = fieldsOf(value, "spec", names, (error) => {
@@ -56,8 +70,9 @@ function readSpec(value: unknown, { id, namespace }: Pick<Policy, "id" | "namesp
   const hasEgress = types.length === 0 ? listOf(spec.egress, "spec.egress").length > 0 : types.includes("Egress");
   return {
     id,
-    namespace,
-    subjects: readSelector(spec.podSelector ?? {}, "spec.podSelector"),
+    tier: "NetworkPolicy",
+    priority: 0,
+    subjects: podPeerOf(namespace, readSelector(spec.podSelector ?? {}, "spec.podSelector")),
     ingress: types.length === 0 || types.includes("Ingress") ? ingress : undefined,
     egress: hasEgress ? egress : undefined,
   };
@@ -91,6 +106,8 @@ function readRule(value: unknown, { id, namespace, direction, at }: Place, forgi
   };
   return {
     id: `${id} ${direction} ${at + 1}`,
+    tier: "NetworkPolicy",
+    action: "Accept",
     peers: partsOf(end, (peer, place) => readPeer(peer, namespace, place)),
     ports: partsOf("ports", readPort),
   };
@@ -110,8 +127,7 @@ function readPeer(value: unknown, namespace: string, where: string): Peer {
   const pods = readSelector(podSelector ?? {}, `${where}.podSelector`);
   const namespaces =
     namespaceSelector === undefined ? namespace : readSelector(namespaceSelector, `${where}.namespaceSelector`);
-  const of = typeof namespaces === "string" ? namespaces : `(${namespaces.text})`;
-  return { kind: "pods", text: `pods ${of} (${pods.text})`, namespaces, pods };
+  return podPeerOf(namespaces, pods);
 }
 
 function readBlock(value: unknown, where: string): Peer {
@@ -122,15 +138,14 @@ function readBlock(value: unknown, where: string): Peer {
     if (isPart(part, block)) return part;
     throw wrong(`${where}.except[${n}]`, text, "a smaller block inside cidr");
   });
-  const text = [block, ...except].map(({ family, first, last }) => `${family} ${first}-${last}`).join(" but ");
-  return { kind: "block", text, block, except };
+  return blockPeerOf(block, except);
 }
 
 function isPart(part: Block, { family, first, last }: Block): boolean {
   return part.family === family && part.first >= first && part.last <= last && part.last - part.first < last - first;
 }
 
-function cidrOf(value: unknown, where: string): Block {
+export function cidrOf(value: unknown, where: string): Block {
   const block = typeof value === "string" ? parseBlock(value) : undefined;
   if (block === undefined) throw wrong(where, value, "a block of addresses, such as 10.0.0.0/8");
   return block;
@@ -150,7 +165,7 @@ function readPort(value: unknown, where: string): Port {
 }
 
 /** An IANA service name (RFC 6335), which has a letter: "80" is not one. */
-function isPortName(text: string): boolean {
+export function isPortName(text: string): boolean {
   return /^(?=.{1,15}$)(?=.*[a-z])[a-z0-9]+(-[a-z0-9]+)*$/.test(text);
 }
 
@@ -158,7 +173,7 @@ export function isPort(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 1 && (value as number) <= portMax;
 }
 
-function readSelector(value: unknown, where: string): Selector {
+export function readSelector(value: unknown, where: string): Selector {
   const { matchLabels = {}, matchExpressions } = fieldsOf(value, where, ["matchLabels", "matchExpressions"]);
   const expressions = listOf(matchExpressions, `${where}.matchExpressions`).map((expression, at) => {
     const of = `${where}.matchExpressions[${at}]`;

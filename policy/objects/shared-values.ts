@@ -1,8 +1,17 @@
 /**
  * Reads policies and containers' labels from the values that hosts share. The name of a value selects the kind of object, and the
- * value is JSON: `policy/NAMESPACE/NAME` a spec, `namespace/NAME` labels, `KEY/containers` the containers of the host with this key.
+ * value is JSON: `policy/NAMESPACE/NAME` and `cluster-policy/NAME` a spec, `namespace/NAME` labels, `KEY/containers` the
+ * containers of the host with this key.
  */
-import type { Labelled, PodObject, PolicyObjects, PolicySpec, RefusedObject } from "../../api/policy-types.ts";
+import type {
+  ClusterPolicySpec,
+  Labelled,
+  PodObject,
+  PolicyObjects,
+  PolicySpec,
+  RefusedObject,
+} from "../../api/policy-types.ts";
+import { jsonIn } from "../../base/fields.ts";
 import { dnsLabelOf, fieldsOf, textOf } from "./fields.ts";
 import { namespaceOf, type ObjectsRead, readAddresses, readEach, readLabelled } from "./read-objects.ts";
 
@@ -21,26 +30,32 @@ export function objectsIn([name, value]: SharedValue): ObjectsRead {
   if (value === undefined) return { objects: none, refused };
   const [about = "", first = "", ...rest] = name.split("/");
   const refuse = (kind: keyof PolicyObjects) => (_: unknown, reason: string) => refused.push({ kind, name, reason });
+  // Null, because an absent value would get a default.
+  const json = jsonIn(value) ?? null;
   switch (about) {
     case "policy": {
       const metadata = { namespace: first, name: rest.join("/") };
-      return { objects: { ...none, policies: [{ metadata, spec: jsonIn(value) as PolicySpec }] }, refused };
+      return { objects: { ...none, policies: [{ metadata, spec: json as PolicySpec }] }, refused };
+    }
+    case "cluster-policy": {
+      const metadata = { name: [first, ...rest].join("/") };
+      return { objects: { ...none, clusterPolicies: [{ metadata, spec: json as ClusterPolicySpec }] }, refused };
     }
     case "namespace": {
       const read = (labels: unknown) => namespaceOf(dnsLabelOf([first, ...rest].join("/"), "name"), labels);
-      const namespaces = readEach([jsonIn(value)], name, read, refuse("namespaces"));
+      const namespaces = readEach([json], name, read, refuse("namespaces"));
       return { objects: { ...none, namespaces }, refused };
     }
     default: {
-      const pods = containersIn(value, refuse("pods")).map((container) => podOf(container, about));
+      const pods = containersIn(json, refuse("pods")).map((container) => podOf(container, about));
       return { objects: { ...none, pods }, refused };
     }
   }
 }
 
-export function containersIn(value: Uint8Array, refuse: (one: unknown, reason: string) => void): readonly Container[] {
+export function containersIn(json: unknown, refuse: (one: unknown, reason: string) => void): readonly Container[] {
   // A value that is not a list is refused as a container.
-  return readEach([jsonIn(value)].flat(), "containers", readContainer, refuse);
+  return readEach([json].flat(), "containers", readContainer, refuse);
 }
 
 function readContainer(value: unknown): Container {
@@ -57,13 +72,4 @@ export function uidOf(host: string, container: string): string {
 
 function podOf({ id, ...container }: Container, host: string): PodObject {
   return { ...container, uid: uidOf(host, id), ports: [] };
-}
-
-/** Null for what is not JSON. */
-function jsonIn(value: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(value).toString());
-  } catch {
-    return null;
-  }
 }

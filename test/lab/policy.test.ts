@@ -1,5 +1,5 @@
 /**
- * NetworkPolicy by real packets between pods on two hosts: thousands of questions under random policies, each held against what
+ * Policies of all tiers by real packets between pods on two hosts: thousands of questions under random policies, each held against what
  * the API's text says; and no open window where there could be one.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -7,6 +7,7 @@ import { seededRandom } from "../../base/random.ts";
 import { drawObjects, drawProbe } from "../policy/draw.ts";
 import { drawChange } from "../policy/draw-change.ts";
 import { ports } from "../policy/draw-policy.ts";
+import { withTiers } from "../policy/draw-tiers.ts";
 import { isAllowed, type Probe } from "../policy/judge.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { policyGround } from "./policy-ground.ts";
@@ -54,6 +55,7 @@ test(`${rounds * probesARound} connections are allowed and refused as the API's 
       // A pod without an object is no outsider to the host that it is on.
       if (next.pods.length === objects.pods.length) objects = next;
     }
+    if (round % 2 === 1) objects = withTiers(random, objects, places);
     // One that has no address yet has none here.
     const inLab = ground.ofLab({ ...objects, pods: objects.pods.filter(({ addresses }) => addresses.length > 0) });
     await ground.handIn(inLab);

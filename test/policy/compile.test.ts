@@ -16,6 +16,7 @@ import { openingsOf, relationOf, verdictOn } from "../../policy/verdict.ts";
 import { conformanceCases } from "./conformance.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
 import { drawChange } from "./draw-change.ts";
+import { withTiers } from "./draw-tiers.ts";
 import { changesBetween, clusterOnHost, place } from "./hosts.ts";
 import { lets } from "./interpret.ts";
 import { isAllowed, type Probe } from "./judge.ts";
@@ -32,11 +33,17 @@ function rulesOf(cluster: Cluster, compiler = new Compiler("keep")): Whole {
   return wholeOf(compiler.compile(cluster).rules.values());
 }
 
-test("the rules of both hosts together let pass just what the policies allow", () => {
+const kinds = [
+  { kind: "NetworkPolicy", extend: ((_, objects) => objects) as typeof withTiers },
+  { kind: "all tiers", extend: withTiers },
+];
+
+test.each(kinds)("$kind: the rules of both hosts together let pass just what the policies allow", ({ extend }) => {
   for (let seed = 0; seed < (isFull ? 60 : 15); seed++) {
     const random = seededRandom(seed);
     let objects = drawObjects(random, { namespaces: 3, pods: 4 + (seed % 9), policies: 1 + (seed % 7) });
     for (let round = 0; round < 3; round++) {
+      objects = extend(random, objects);
       const hosts = [0, 1].map((host) => rulesOf(clusterOnHost(objects, host)));
       const cluster = clusterOnHost(objects, 0);
       for (let n = 0; n < 60; n++) {
@@ -56,14 +63,15 @@ test("the rules of both hosts together let pass just what the policies allow", (
   }
 });
 
-test("whatever was compiled before, the same cluster gives the same rules", () => {
+test.each(kinds)("$kind: whatever was compiled before, the same cluster gives the same rules", ({ extend }) => {
   for (let seed = 0; seed < (isFull ? 30 : 10); seed++) {
     const random = seededRandom(seed);
     const [cluster, compiler] = [new Objects(), new Compiler("keep")];
     let objects: PolicyObjects = { namespaces: [], pods: [], policies: [] };
     for (let round = 0; round < 12; round++) {
-      const next =
+      const changed =
         round === 0 ? drawObjects(random, { namespaces: 3, pods: 8, policies: 5 }) : drawChange(random, objects);
+      const next = round % 2 === 0 ? extend(random, changed) : changed;
       cluster.change(changesBetween(objects, next));
       place(cluster, next, 0);
       objects = next;

@@ -87,7 +87,7 @@ export function drawPolicy(
 
 /**
  * From or to a pod. The other end is a pod too, or one of `others`; by default these are the addresses at the ends of
- * the policies' blocks.
+ * the policies' blocks, and those of nodes.
  */
 export function drawProbe(random: Random, objects: PolicyObjects, others = atEndsOfBlocks(objects)): Probe {
   const ends = objects.pods.flatMap(({ addresses, ports }) =>
@@ -109,11 +109,16 @@ function isSameFamily(one: string, other: string): boolean {
   return one.includes(":") === other.includes(":");
 }
 
-function atEndsOfBlocks({ policies }: PolicyObjects): readonly string[] {
+function atEndsOfBlocks({ policies, nodes = [] }: PolicyObjects): readonly string[] {
   const rules = policies.flatMap(({ spec }) => [
     ...(spec.ingress ?? []).map(({ from = [] }) => from),
     ...(spec.egress ?? []).map(({ to = [] }) => to),
   ]);
   const blocks = rules.flat().flatMap(({ ipBlock }) => (ipBlock ? [ipBlock.cidr, ...(ipBlock.except ?? [])] : []));
-  return ["192.0.2.1", "2001:db8::1", ...blocks.flatMap(endsOf)];
+  return [
+    "192.0.2.1",
+    "2001:db8::1",
+    ...blocks.flatMap(endsOf),
+    ...nodes.flatMap(({ addresses, meshAddresses }) => [...addresses, ...meshAddresses]),
+  ];
 }

@@ -10,6 +10,7 @@ import { wholeOf } from "../../policy/compiler/rule-set.ts";
 import { Enforcement } from "../../policy/enforcement.ts";
 import { drawObjects } from "./draw.ts";
 import { drawChange } from "./draw-change.ts";
+import { withTiers } from "./draw-tiers.ts";
 import { clusterOnHost } from "./hosts.ts";
 
 const size = { namespaces: 3, pods: 8, policies: 5 };
@@ -22,6 +23,7 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
     const random = seededRandom(seed);
     let objects = drawObjects(random, size);
     for (let round = 0; round < 3; round++) {
+      if (seed % 2 === 1) objects = withTiers(random, objects);
       await enforcement.enforce(compiler.compile(clusterOnHost(objects, round % 2)).rules);
       expect(await enforcement.holds(), `seed ${seed}, round ${round}`).toBe(true);
       if ((seed + round) % 2 === 0) {

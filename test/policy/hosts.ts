@@ -39,8 +39,28 @@ export function changesBetween(before: PolicyObjects, after: PolicyObjects): Pic
     ({ policies: all }) => all,
     ({ metadata }) => idOf(metadata),
   );
+  const clusterPolicies = part(
+    ({ clusterPolicies: all = [] }) => all,
+    ({ metadata }) => metadata.name,
+  );
+  const nodes = part(
+    ({ nodes: all = [] }) => all,
+    ({ name }) => name,
+  );
   return {
-    set: { namespaces: namespaces.set, pods: pods.set, policies: policies.set },
-    removed: { namespaces: namespaces.removed, pods: pods.removed, policies: policies.removed },
+    set: {
+      namespaces: namespaces.set,
+      pods: pods.set,
+      policies: policies.set,
+      clusterPolicies: clusterPolicies.set,
+      nodes: nodes.set,
+    },
+    removed: {
+      namespaces: namespaces.removed,
+      pods: pods.removed,
+      policies: policies.removed,
+      clusterPolicies: clusterPolicies.removed,
+      nodes: nodes.removed,
+    },
   };
 }

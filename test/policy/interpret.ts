@@ -46,6 +46,8 @@ function verdictOf(rules: Whole, probe: Probe, rule: Rule): VerdictStatement | u
 
 function matches(rules: Whole, probe: Probe, statement: Extract<Statement, { readonly match: unknown }>): boolean {
   const { match, operator, operand } = statement;
+  // The packet is forwarded, so it has an outgoing interface.
+  if (match === "meta oif" && operand === 0) return operator === "!=";
   if (operator !== "==") throw new Error(unknown(statement));
   if (match === "ct state") return [operand].flat().includes("new");
   if (match === "icmpv6 type") return false;

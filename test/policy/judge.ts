@@ -6,9 +6,6 @@
 import type {
   EgressRule,
   IngressRule,
-  LabelExpression,
-  LabelSelector,
-  Labels,
   PeerObject,
   PodObject,
   PolicyObject,
@@ -17,6 +14,8 @@ import type {
   Protocol,
 } from "../../api/policy-types.ts";
 import { blockHas, digitsOf } from "./digits.ts";
+import { selects } from "./judge-labels.ts";
+import { clusterTierSays } from "./judge-tiers.ts";
 
 export interface Probe {
   /** Addresses as text, both of one family. An address that no pod has is outside. */
@@ -45,10 +44,12 @@ function endAt({ pods }: PolicyObjects, address: string): End {
   return { address, pod: pods.find((pod) => pod.addresses.some((own) => digitsOf(own) === digits)) };
 }
 
-/** A pod that no policy isolates may do everything; any other what at least one of its policies allows. */
+/** The Admin tier comes first. Then a pod that policies isolate may do what one of them allows; any other what the Baseline tier does not deny. */
 function maySend(objects: PolicyObjects, from: End, to: End, probe: Probe): boolean {
+  const says = (tier: "Admin" | "Baseline") => clusterTierSays(objects, tier, "egress", { from, to, probe });
+  if (says("Admin") !== undefined) return says("Admin") === "Accept";
   const policies = policiesOf(objects, from).filter(isForEgress);
-  if (policies.length === 0) return true;
+  if (policies.length === 0) return says("Baseline") !== "Deny";
   return policies.some((policy) =>
     (policy.spec.egress ?? []).some(
       (rule: EgressRule) => peersHave(objects, policy, rule.to, to) && portsHave(rule.ports, to, probe),
@@ -57,8 +58,10 @@ function maySend(objects: PolicyObjects, from: End, to: End, probe: Probe): bool
 }
 
 function mayReceive(objects: PolicyObjects, from: End, to: End, probe: Probe): boolean {
+  const says = (tier: "Admin" | "Baseline") => clusterTierSays(objects, tier, "ingress", { from, to, probe });
+  if (says("Admin") !== undefined) return says("Admin") === "Accept";
   const policies = policiesOf(objects, to).filter(isForIngress);
-  if (policies.length === 0) return true;
+  if (policies.length === 0) return says("Baseline") !== "Deny";
   return policies.some((policy) =>
     (policy.spec.ingress ?? []).some(
       (rule: IngressRule) => peersHave(objects, policy, rule.from, from) && portsHave(rule.ports, to, probe),
@@ -120,32 +123,4 @@ function portHas({ protocol = "TCP", port, endPort }: PortObject, to: End, probe
   if (typeof port === "number") return probe.port >= port && probe.port <= (endPort ?? port);
   const named = to.pod?.ports ?? [];
   return named.some((own) => own.name === port && own.protocol === protocol && own.port === probe.port);
-}
-
-/** Everything that is asked for must hold; nothing asked for selects all. */
-function selects({ matchLabels = {}, matchExpressions = [] }: LabelSelector, labels: Labels): boolean {
-  return (
-    Object.entries(matchLabels).every(([key, value]) => labelOf(labels, key) === value) &&
-    matchExpressions.every((expression) => holds(expression, labels))
-  );
-}
-
-/** `NotIn` holds for what has no such label at all. */
-function holds({ key, operator, values = [] }: LabelExpression, labels: Labels): boolean {
-  const value = labelOf(labels, key);
-  switch (operator) {
-    case "In":
-      return value !== undefined && values.includes(value);
-    case "NotIn":
-      return value === undefined || !values.includes(value);
-    case "Exists":
-      return value !== undefined;
-    case "DoesNotExist":
-      return value === undefined;
-  }
-}
-
-/** Its own only: `constructor` is a label's name like any other. */
-function labelOf(labels: Labels, key: string): string | undefined {
-  return Object.hasOwn(labels, key) ? labels[key] : undefined;
 }

@@ -11,7 +11,8 @@ export function addPolicyCommands(program: Command): void {
   const policy = command(program, {
     usage: "policy",
     summary: "Restrict which containers may connect",
-    details: "Policies are NetworkPolicy objects of Kubernetes. They work without Kubernetes as well.",
+    details:
+      "Policies are NetworkPolicy and ClusterNetworkPolicy objects of Kubernetes. They work without Kubernetes as well.",
     examples: [
       ["policy list", ""],
       ["policy explain shop/web shop/db:5432", "check a connection"],
@@ -32,7 +33,10 @@ export function addPolicyCommands(program: Command): void {
   command(policy, {
     usage: "delete <policy>",
     summary: "Delete a policy from the whole mesh",
-    examples: [["policy delete shop/db", ""]],
+    examples: [
+      ["policy delete shop/db", ""],
+      ["policy delete guard", "a ClusterNetworkPolicy"],
+    ],
   }).action(async (name: string, options: Json) => (await import("../policy-apply.ts")).withdraw(name, options));
 
   command(policy, {
@@ -56,7 +60,7 @@ export function addPolicyCommands(program: Command): void {
     usage: "explain <from> <to[:port]>",
     summary: "Check whether policies allow a connection",
     details:
-      "FROM and TO are addresses, or containers and pods on any host as namespace/name. Without a port: lists the open ports. Exit status 0: allowed; 1: refused. Policies never block traffic between a container and its host.",
+      "FROM and TO are addresses, or containers and pods on any host as namespace/name. Without a port: lists the open ports. Exit status 0: allowed; 1: refused. A NetworkPolicy never blocks traffic between a container and its host.",
     examples: [
       ["policy explain shop/web shop/db", "all open ports"],
       ["policy explain shop/web shop/db:5432", ""],

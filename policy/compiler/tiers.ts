@@ -1,0 +1,30 @@
+/**
+ * Which rule decides on a connection. In each tier the first matching rule counts. If there is none, or it is a Pass rule, the next
+ * tier follows. A connection on which no rule decides is denied; only a pod that a NetworkPolicy isolates has such connections.
+ */
+import { type Rule, tiers } from "../objects/policy.ts";
+
+/** The last rule of a pod that no NetworkPolicy isolates. */
+export const byDefault: Rule = { id: "default", tier: "Default", action: "Accept", peers: undefined, ports: undefined };
+
+/** A pod's rules that match a peer, as a list for each tier. */
+export function byTier(rules: readonly Rule[]): readonly (readonly Rule[])[] {
+  return tiers.map((tier) => {
+    const those = rules.filter((rule) => rule.tier === tier);
+    // Rules of NetworkPolicies have no order, so a rule without ports can stand for all. That saves the look-up of the port.
+    const widest = tier === "NetworkPolicy" ? those.find(({ ports }) => ports === undefined) : undefined;
+    return widest === undefined ? those : [widest];
+  });
+}
+
+/** For the rules that match a connection: those that pass it on, then the one that decides, if any. */
+export function appliedOf(matching: readonly Rule[]): readonly Rule[] {
+  const firsts = byTier(matching).flatMap((rules) => rules.slice(0, 1));
+  const deciding = firsts.findIndex(({ action }) => action !== "Pass");
+  return deciding === -1 ? firsts : firsts.slice(0, deciding + 1);
+}
+
+/** The rule that decides on protocols without ports, and on ports that no rule lists. */
+export function decidingWithoutPort(rules: readonly Rule[]): Rule | undefined {
+  return appliedOf(rules.filter(({ ports }) => ports === undefined)).find(({ action }) => action !== "Pass");
+}

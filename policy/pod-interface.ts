@@ -1,0 +1,21 @@
+/** A container's interface on this host's bridge, as policies see it. */
+import { formatIpv4 } from "../base/address.ts";
+import { linkLocalOfMac } from "../base/ipv6.ts";
+import type { Attachment } from "../host/attachment.ts";
+
+export type PodInterface = Pick<Attachment, "containerId" | "interface" | "mac" | "addresses" | "ipv6" | "pod">;
+
+/** All addresses at which policies apply to it. */
+export function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {
+  return [
+    ...addresses.map(({ address }) => formatIpv4(address)),
+    ...ipv6.map((text) => text.split("/")[0] ?? ""),
+    // The whole mesh reaches it by this one, too. Of Kubernetes' pods on other hosts nobody tells it: they are strangers there.
+    linkLocalOfMac(mac),
+  ];
+}
+
+/** Unique on this host. */
+export function nameOf({ containerId, interface: name }: Pick<PodInterface, "containerId" | "interface">): string {
+  return `${containerId} ${name}`;
+}
