@@ -5,8 +5,9 @@ import { type Cidr, formatCidr, formatIpv4, parseAddressWithPrefix, subnetOf } f
 import { WeaveError } from "../base/error.ts";
 import type { Joining } from "../containers/attach.ts";
 import type { DualAddress } from "../containers/overlay.ts";
-import type { AddressOwner } from "../containers/owners.ts";
+import { type AddressOwner, machineInterface } from "../containers/owners.ts";
 import { type Attachment, recordTag } from "../host/attachment.ts";
+import { linkLocalAddress } from "../host/bridge.ts";
 import { bridgeOf } from "../host/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
 import { checkInterface } from "./check.ts";
@@ -148,9 +149,12 @@ async function attach(
   overlay: CniOverlay,
   signal: AbortSignal,
 ): Promise<CniResult> {
-  const gateways = inFamily(await gatewaysFor(network, source, overlay), network);
+  const machine = await machineOf(invocation, { network, source }, overlay, signal);
+  const hosts = inFamily(await gatewaysFor(network, source, overlay), network);
+  // A guest keeps its routes when it moves, and every host answers at the link-local address.
+  const gateways = machine && hosts.ipv4 ? { ...hosts, ipv4: linkLocalAddress } : hosts;
   const routes = routesBy(gateways, network, source);
-  const attachment = await overlay.join(joiningOf(invocation, network, netns, source, routes), signal);
+  const attachment = await overlay.join({ ...joiningOf(invocation, network, netns, source, routes), machine }, signal);
   void takeMacOfChain(invocation, overlay).catch(() => {});
   return describe(
     invocation,
@@ -158,6 +162,20 @@ async function attach(
     { gateways, routes, mtu: network.mtu ?? overlay.mtu, dns: network.dns ?? source.dns },
     overlay,
   );
+}
+
+/** Only on the cluster's own network, and only if weave chooses the pod's address, MAC and gateway. */
+async function machineOf(
+  invocation: Invocation,
+  { network, source }: { readonly network: Network; readonly source: Source },
+  overlay: CniOverlay,
+  signal: AbortSignal,
+): Promise<Joining["machine"]> {
+  const uid = invocation.arguments.get("K8S_POD_UID") ?? "";
+  const isPrimary = podTag(uid) !== undefined && invocation.interface === machineInterface;
+  const isChosen = source.addressRequests.every(({ kind }) => kind !== "exact") && delegateOf(invocation) === undefined;
+  const isPlain = [network.name, network.gateway, network.wanted.mac].every((given) => given === undefined);
+  return isPrimary && isChosen && isPlain ? overlay.machines.podOf(uid, signal) : undefined;
 }
 
 function joiningOf(

@@ -44,12 +44,15 @@ import { takeMac } from "./change-mac.ts";
 import { idOf, notAttached } from "./container-id.ts";
 import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
+import type { MachinePod } from "./machine-plan.ts";
+import { type Machines, macOfMachine } from "./machines.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 
 export interface AttachPorts {
   readonly request: RequestIpam;
   readonly networks: Networks;
+  readonly machines: Pick<Machines, "admit" | "interfaces">;
   /** Before an interface is made: the host is as the mesh's mode wants it, and the container's policies are in force. */
   prepare(
     container: Omit<Attachment, "hostInterface"> & Pick<ApiAttachRequest, "labelled">,
@@ -79,6 +82,8 @@ export interface Joining {
   readonly addressRequests: readonly AddressRequest[];
   /** With prefix length; those of the mesh that go with its IPv4 addresses when absent. */
   readonly ipv6?: readonly string[] | undefined;
+  /** The pod runs a virtual machine, which holds the address of the first request and decides the MAC. */
+  readonly machine?: MachinePod | undefined;
   /** The router's when absent. */
   readonly mtu?: number | undefined;
   readonly extras?: AttachExtras & {
@@ -176,7 +181,8 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const existing = isKnown ? await findAttachment(name) : undefined;
       if (existing !== undefined) assertSameNetwork(existing, network);
       else for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
-      if (existing !== undefined) await claimBorne(ports, owner, existing.addresses, signal);
+      const isMachine = existing === undefined ? joining.machine !== undefined : existing.isMachine === true;
+      if (existing !== undefined && !isMachine) await claimBorne(ports, owner, existing.addresses, signal);
       const before = existing === undefined ? known : await heldBy(ports.request, owner);
       const present = distinct([...(existing?.addresses ?? []), ...before]);
       assertRoomForAddresses(
@@ -186,11 +192,16 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         joining.extras?.allowed ?? existing?.allowed,
         network.number,
       );
-      const wanted = await addressesFor(ports.request, { owner, before }, addressRequests, signal);
+      const wanted = isMachine ? [] : await addressesFor(ports.request, { owner, before }, addressRequests, signal);
       try {
         // A caller that went away would not know of it.
         if (isAbandoned()) throw apiError("API_TIMEOUT", "the caller went away");
-        const addresses = distinct([...(existing?.addresses ?? []), ...wanted]);
+        const { machine: pod } = joining;
+        const [first = { kind: "default" }] = addressRequests;
+        const subnet = first.kind === "subnet" ? first.subnet : network.subnet;
+        const shared =
+          pod && !existing ? await ports.machines.admit({ ...name, pod, subnet }, first, signal) : undefined;
+        const addresses = shared ? [shared] : distinct([...(existing?.addresses ?? []), ...wanted]);
         const request = {
           tag: existing?.tag,
           masquerade: existing?.masquerade,
@@ -198,7 +209,8 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
           // Here already, since the container's link-local address follows from it.
-          mac: joining.extras?.mac ?? existing?.mac ?? randomMac(),
+          mac: joining.extras?.mac ?? existing?.mac ?? (shared ? macOfMachine(shared) : randomMac()),
+          ...(isMachine && { isMachine }),
           netns,
           ...name,
           mtu: joining.mtu ?? options.mtu,
@@ -326,10 +338,8 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const { ipv6Prefix, mode } = ports.ipam();
       if (mode === "bridged") for (const attachment of attached) await giveIpv6(attachment, ipv6Prefix);
       const now = ports.now();
-      const gone = ports
-        .ipam()
-        .allocations.map(({ owner }) => owner)
-        .filter((owner) => !isKept(owner) && !isIn(attached, owner));
+      const owners = [...ports.ipam().allocations.map(({ owner }) => owner), ...ports.machines.interfaces()];
+      const gone = owners.filter((owner) => !isKept(owner) && !isIn(attached, owner));
       const names = new Set(gone.map(nameOf));
       for (const name of missingSince.keys()) if (!names.has(name)) missingSince.delete(name);
       for (const owner of gone) {

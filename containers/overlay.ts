@@ -12,6 +12,7 @@ import { defaultNetworkName } from "../networks/network.ts";
 import { granted, type RequestIpam } from "./address-requests.ts";
 import type { Containers, Joining } from "./attach.ts";
 import type { Exposure } from "./exposure.ts";
+import type { Machines } from "./machines.ts";
 
 /** An address in both families; `ipv6` has its prefix length and is undefined where there is none. */
 export interface DualAddress {
@@ -20,6 +21,7 @@ export interface DualAddress {
 }
 
 export interface Overlay {
+  readonly machines: Pick<Machines, "podOf">;
   readonly networks: Networks;
   /** Of containers' interfaces when the network names none. */
   readonly mtu: number;
@@ -63,6 +65,7 @@ export interface Overlay {
 
 export interface OverlayParts {
   readonly containers: Containers;
+  readonly machines: Machines;
   readonly exposure: Exposure;
   readonly networks: Networks;
   readonly request: RequestIpam;
@@ -83,6 +86,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     mtu,
     mac: parts.mac,
     networks: parts.networks,
+    machines: parts.machines,
     subnet: () => parts.ipam().defaultSubnet ?? parts.subnet,
     range: () => parts.ipam().range ?? parts.range,
     async ensureNetwork(name = defaultNetworkName, subnet, signal) {

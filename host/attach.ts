@@ -29,8 +29,9 @@ import {
 } from "./link.ts";
 import { netnsIdentity } from "./netns.ts";
 import { bridgeOf } from "./network-devices.ts";
+import { learnsMacs, pinnedOf, portIdentityOf } from "./port.ts";
 import { run } from "./run.ts";
-import { allowPort, forgetPort, isPortAllowed, type PortIdentity, restorePorts } from "./spoof.ts";
+import { allowPort, forgetPort, isPortAllowed, restorePorts } from "./spoof.ts";
 import { carriesIpv6, switchOffIpv6 } from "./sysctl.ts";
 
 /** What a CNI plugin asks for besides. */
@@ -51,6 +52,8 @@ export interface AttachExtras {
   readonly routes?: readonly ContainerRoute[] | undefined;
   /** Only recorded here: `gateway-routes.ts` has the rules. */
   readonly usesRoutes?: boolean | undefined;
+  /** Its MAC may move to another host. */
+  readonly isMachine?: boolean | undefined;
   /** The runtime itself takes the inner end into the container and configures it, as Docker does: under this name it waits. */
   readonly waitsAs?: string | undefined;
 }
@@ -160,10 +163,7 @@ export async function reconcileAttachments(hostNetns?: string): Promise<readonly
     complete.map(({ hostInterface }) => hostInterface),
     hostNetns,
   );
-  await pinWhatIsThere(
-    complete.map(({ mac, hostInterface }) => ({ mac, port: hostInterface })),
-    hostNetns,
-  );
+  await pinWhatIsThere(complete.flatMap(pinnedOf), hostNetns);
   return complete;
 }
 
@@ -174,9 +174,9 @@ export async function rejoinNetwork(network: number): Promise<void> {
 }
 
 async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
-  const { network, hostInterface: port, mac } = attachment;
-  await addBridgePort(bridgeOf(network), port, { isolated: false, learning: hasOtherMacs(attachment) }, hostNetns);
-  await pinWhatIsThere([{ mac, port }], hostNetns);
+  const { network, hostInterface: port } = attachment;
+  await addBridgePort(bridgeOf(network), port, { isolated: false, learning: learnsMacs(attachment) }, hostNetns);
+  await pinWhatIsThere(pinnedOf(attachment), hostNetns);
 }
 
 /** The interface inside has another MAC already: from now on the host knows it by that. */
@@ -220,7 +220,8 @@ async function carryOut(
     ...first,
     ...(carriesIpv6(mtu) ? [] : ["withoutIpv6"]),
     ...(waitsAs === undefined ? [] : ["waits"]),
-    ...(hasOtherMacs(attachment) ? ["learns"] : []),
+    ...(learnsMacs(attachment) ? ["learns"] : []),
+    ...(attachment.isMachine === true ? ["moves"] : []),
     `bridge ${bridge}`,
     `outside ${attachment.hostInterface}`,
     `inside ${waitsAs ?? name}`,
@@ -263,7 +264,7 @@ async function prepareExisting(
 ): Promise<void> {
   const { interface: name, netns } = request;
   if (mtu !== request.mtu) await changeMtu(request, attachment, hostNetns);
-  const learning = hasOtherMacs(attachment) ? "on" : "off";
+  const learning = learnsMacs(attachment) ? "on" : "off";
   await ipBatch([`link set dev ${attachment.hostInterface} type bridge_slave learning ${learning}`], hostNetns);
   const wanted = [...attachment.addresses.map(formatCidr), ...attachment.ipv6];
   const present = await globalAddresses(name, netns);
@@ -345,20 +346,6 @@ async function allowAsRecorded(
   else await allowPort(hostInterface, portIdentityOf({ ...record, hostInterface }), hostNetns);
 }
 
-function portIdentityOf(attachment: Attachment): PortIdentity {
-  return {
-    mac: attachment.mac,
-    addresses: attachment.addresses.map((cidr) => cidr.address),
-    ipv6: attachment.ipv6.map((text) => text.split("/")[0] as string),
-    allowed: attachment.allowed ?? [],
-  };
-}
-
-/** Which of them is where the bridge has to learn. */
-function hasOtherMacs({ allowed = [] }: Pick<Attachment, "allowed">): boolean {
-  return allowed.some((text) => parseAllowedAddress(text)?.kind === "mac");
-}
-
 function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostInterface"> {
   const { containerId, interface: name, network, addresses, ipv6, allowed, tag, pod, masquerade, usesRoutes } = request;
   return {
@@ -373,6 +360,7 @@ function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostIn
     pod,
     masquerade,
     usesRoutes,
+    ...(request.isMachine === true && { isMachine: true }),
   };
 }
 

@@ -32,6 +32,8 @@ export interface Attachment {
   readonly tag?: string | undefined;
   /** The tag of the Kubernetes pod's id; undefined when it is no pod, or a static one. */
   readonly pod?: string | undefined;
+  /** The pod runs a virtual machine, which holds its address and takes its MAC along to other hosts. */
+  readonly isMachine?: boolean | undefined;
   /** Where the runtime hides the container's id, as Docker does: a tag that all interfaces of the container share. */
   readonly sandbox?: string | undefined;
   /** Counts from 0, and differs between the interfaces of a sandbox. */
@@ -52,7 +54,7 @@ export interface AttachmentsFound {
   readonly halfMade: readonly string[];
 }
 
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "x" | "y";
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y";
 
 /** Of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -142,13 +144,15 @@ function recordText(record: {
   readonly rank?: number | undefined;
   readonly masquerade?: boolean | undefined;
   readonly usesRoutes?: boolean | undefined;
+  readonly isMachine?: boolean | undefined;
 }): string {
   const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, tag: n, pod: k, masquerade } = record;
   const s = record.allowed?.length ? record.allowed : undefined;
   const w = record.network === defaultNetwork ? undefined : record.network;
   const r = record.usesRoutes === true ? 1 : undefined;
+  const v = record.isMachine === true ? 1 : undefined;
   const { sandbox: x, rank: y } = record;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, x, y, q: masquerade === true ? 1 : undefined });
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, q: masquerade === true ? 1 : undefined });
 }
 
 /** The 12 bytes that all IPv6 addresses begin with, when the IPv4 addresses tell the rest: one record holds more so. */
@@ -199,6 +203,7 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       ...(Array.isArray(record.s) && { allowed: textsIn(record.s) }),
       ...(typeof record.n === "string" && { tag: record.n }),
       ...(typeof record.k === "string" && { pod: record.k }),
+      ...(record.v === 1 && { isMachine: true }),
       ...(record.r === 1 && { usesRoutes: true }),
       ...(typeof record.x === "string" && typeof record.y === "number" && { sandbox: record.x, rank: record.y }),
       ...(record.q === 1 && { masquerade: true }),

@@ -26,13 +26,14 @@ const blocksComparedMax = 16;
 const preferenceRestMs: Millis = 60_000;
 
 type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
+type ClaimRequest = Extract<IpamRequest, { readonly kind: "claim" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
 
 const wayBack = "reconnect the host, or remove it with weave eject (in a mesh without admins: weave rmpeer)";
 
 export type AddressRequest = Extract<
   IpamRequest,
-  { readonly kind: "allocate" | "claim" | "lookup" | "release" | "prime" }
+  { readonly kind: "allocate" | "claim" | "offer" | "lookup" | "release" | "prime" }
 >;
 
 /** What the rest of the router's address management says about this moment. */
@@ -121,12 +122,15 @@ export class Allocator {
         return { ok: true, addresses: this.#assigned.of(body.owner) };
       case "release":
         return this.#release(moment, body.owner, body.address);
+      case "offer":
+        this.#assigned.offer(body.offers);
+        return { ok: true, done: true };
       case "prime":
         return this.#replica.ring ? { ok: true, done: true } : undefined;
       case "allocate":
         return moment.left ? hasLeft : this.#allocate(moment, body);
       case "claim":
-        return moment.left ? hasLeft : this.#claim(moment, body.owner, body.address);
+        return moment.left ? hasLeft : this.#claim(moment, body);
     }
   }
 
@@ -171,7 +175,8 @@ export class Allocator {
     return { ok: true, addresses: [given] };
   }
 
-  #claim(moment: Moment, owner: AddressOwner, wanted: Cidr): IpamReply | undefined {
+  #claim(moment: Moment, claim: ClaimRequest): IpamReply | undefined {
+    const { owner, address: wanted } = claim;
     const wrong = wrongAddress(wanted);
     if (wrong) return wrong;
     const { address } = wanted;
@@ -191,16 +196,19 @@ export class Allocator {
       this.#spaceRequests.end({ address, prefixLength: 32 });
       return this.#give(owner, wanted);
     }
-    return this.#claimElsewhere(moment, address);
+    return this.#claimElsewhere(moment, claim);
   }
 
-  #claimElsewhere(moment: Moment, address: Ipv4): IpamReply | undefined {
+  #claimElsewhere(moment: Moment, { owner, address: { address }, move }: ClaimRequest): IpamReply | undefined {
     const view = this.#replica.ownership;
     if (view?.disputes.some((dispute) => contains(dispute, address))) {
       return refusal("IPAM_DISPUTED", `${formatIpv4(address)} has more than one owner: see \`weave status ipam\``);
     }
     const wanted = { address, prefixLength: 32 };
-    const failure = this.#failure(this.#search(moment, wanted), wanted);
+    const outcome = this.#search(moment, wanted, move === "take" ? holderText(owner) : undefined);
+    if (move === "expect" && outcome.kind === "in-use" && outcome.holder === holderText(owner))
+      return { ok: true, addresses: [] };
+    const failure = this.#failure(outcome, wanted);
     // It may rest at its owner, so no other container here gets it: neither before the claim, nor if the claim is too late.
     if (failure || this.#assigned.restsFor(address, moment.now) === 0) this.#assigned.restUnused(address, moment.now);
     return failure;
@@ -254,12 +262,12 @@ export class Allocator {
     );
   }
 
-  #search({ now, present }: Moment, wanted: Cidr): SearchOutcome {
+  #search({ now, present }: Moment, wanted: Cidr, holder?: string): SearchOutcome {
     const key = `${wanted.address}/${wanted.prefixLength}`;
     const known = this.#searched.get(key);
     if (known) return known;
     const meshId = this.#replica.meshId as Uint8Array;
-    const state = this.#spaceRequests.search(now, wanted, this.#donors(wanted, present), meshId);
+    const state = this.#spaceRequests.search(now, wanted, this.#donors(wanted, present), meshId, holder);
     this.#searched.set(key, state);
     return state;
   }

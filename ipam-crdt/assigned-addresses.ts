@@ -12,8 +12,9 @@
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
+import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
-import type { AddressOwner } from "./ipam-types.ts";
+import type { AddressOwner, Offer } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { contains, joined, type Range } from "./range.ts";
 import { type Block, blockSize, type Usage } from "./record.ts";
@@ -48,6 +49,7 @@ export class AssignedAddresses {
   readonly #begun = new Map<Ipv4, number>();
   /** By the start of a range: every address from there up to this one was given once. Few ever become as new again. */
   readonly #givenUpTo = new Map<Ipv4, Ipv4>();
+  #offers: readonly Offer[] = [];
   #hasForgotten = false;
   /** Since `takeChanged`. */
   #isChanged = true;
@@ -72,6 +74,15 @@ export class AssignedAddresses {
 
   holder(address: Ipv4): AddressOwner | undefined {
     return this.#allocated.get(address)?.owner;
+  }
+
+  /** Replaces the earlier offers. */
+  offer(offers: readonly Offer[]): void {
+    this.#offers = offers;
+  }
+
+  isOffered(owner: AddressOwner, host: PeerKey): boolean {
+    return this.#offers.some((offer) => offer.to === host && ownerKey(offer.owner) === ownerKey(owner));
   }
 
   isWithheld(address: Ipv4): boolean {

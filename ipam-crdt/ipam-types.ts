@@ -82,6 +82,12 @@ export interface AddressOwner {
   readonly interface: string;
 }
 
+/** Permits the host `to` to take over an owner's addresses while they are in use. */
+export interface Offer {
+  readonly owner: AddressOwner;
+  readonly to: PeerKey;
+}
+
 export type IpamRequest =
   | {
       readonly kind: "allocate";
@@ -90,7 +96,18 @@ export type IpamRequest =
       /** Parts of `subnet` whose addresses are given only if there are no others; those of the last list last. */
       readonly avoid?: readonly (readonly Cidr[])[];
     }
-  | { readonly kind: "claim"; readonly owner: AddressOwner; readonly address: Cidr }
+  | {
+      readonly kind: "claim";
+      readonly owner: AddressOwner;
+      readonly address: Cidr;
+      /**
+       * For an owner that holds the address on another host. `expect`: it stays there, and the reply has no address.
+       * `take`: it moves here, if that host has offered it to this one.
+       */
+      readonly move?: "expect" | "take";
+    }
+  /** These hosts may take the addresses of these owners. Replaces all earlier offers, and ends with this launch. */
+  | { readonly kind: "offer"; readonly offers: readonly Offer[] }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
   /** One address, or all of the owner's. */
   | { readonly kind: "release"; readonly owner: AddressOwner; readonly address: Ipv4 | undefined }

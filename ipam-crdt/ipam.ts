@@ -295,11 +295,11 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         return;
       case "allocate":
       case "claim":
+      case "offer":
       case "lookup":
       case "release":
       case "prime":
         this.#allocator.add(request, body);
-        return;
     }
   }
 

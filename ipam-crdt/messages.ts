@@ -200,8 +200,9 @@ export class Messages {
       return;
     }
     const single = prefixLength === 32;
-    if (single && assigned.isUsed(address)) {
-      const holder = assigned.holder(address);
+    const holder = single ? assigned.holder(address) : undefined;
+    const moves = holder !== undefined && holderText(holder) === message.holder && assigned.isOffered(holder, from);
+    if (single && assigned.isUsed(address) && !moves) {
       this.#tell(from, { ...answer, inUse: true, holder: holder ? holderText(holder) : "" });
       return;
     }
@@ -215,6 +216,7 @@ export class Messages {
       this.#tell(from, { ...answer, busy: true });
       return;
     }
+    if (moves) assigned.release(address, now);
     const records = replica.assign([block], from);
     outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
     this.#tell(from, { ...answer, records });

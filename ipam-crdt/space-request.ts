@@ -52,6 +52,13 @@ export interface SpaceAnswer {
   readonly holder: string;
 }
 
+/** What each question of a search contains besides the range. */
+interface Asker {
+  readonly meshId: Uint8Array;
+  /** Of one address that is in use: it has moved to this host. */
+  readonly holder: string | undefined;
+}
+
 interface Search {
   readonly startedAt: Millis;
   readonly tried: Set<PeerKey>;
@@ -85,7 +92,7 @@ export class SpaceRequests {
   }
 
   /** Moves the search for space in `wanted` on; called again until it says something else than "searching". */
-  search(now: Millis, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array): SearchOutcome {
+  search(now: Millis, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array, holder?: string): SearchOutcome {
     const key = formatCidr(wanted);
     const search = this.#searchFor(now, key);
     if (!search) return searching;
@@ -96,7 +103,7 @@ export class SpaceRequests {
       search.hopeful.add(to);
     }
     if (now >= search.againAt) again(search);
-    this.#askMore(now, search, { wanted, donors, meshId });
+    this.#askMore(now, search, { wanted, donors, asker: { meshId, holder } });
     if (search.asked.size > 0) return searching;
     if (search.inUse) {
       this.#searches.delete(key);
@@ -115,11 +122,7 @@ export class SpaceRequests {
   #askMore(
     now: Millis,
     search: Search,
-    {
-      wanted,
-      donors,
-      meshId,
-    }: { readonly wanted: Cidr; readonly donors: readonly Donor[]; readonly meshId: Uint8Array },
+    { wanted, donors, asker }: { readonly wanted: Cidr; readonly donors: readonly Donor[]; readonly asker: Asker },
   ): void {
     if (search.inUse) return;
     const answering = [...search.asked.values()].filter(({ at }) => now < at + hesitationMs).length;
@@ -130,7 +133,7 @@ export class SpaceRequests {
       .toSorted((a, b) => b.free - a.free || (a.key < b.key ? -1 : 1))
       .slice(0, room)
       .forEach(({ key }) => {
-        this.#ask(now, search, key, wanted, meshId);
+        this.#ask(now, search, key, wanted, asker);
       });
   }
 
@@ -182,12 +185,13 @@ export class SpaceRequests {
     return search;
   }
 
-  #ask(now: Millis, search: Search, to: PeerKey, wanted: Cidr, meshId: Uint8Array): void {
+  #ask(now: Millis, search: Search, to: PeerKey, wanted: Cidr, { meshId, holder }: Asker): void {
     this.#number++;
     search.tried.add(to);
     search.asked.set(this.#number, { to, at: now });
     const { address, prefixLength } = wanted;
-    this.#outbox.message(to, meshId, { kind: "space-request", number: this.#number, address, prefixLength });
+    const request = { number: this.#number, address, prefixLength, ...(holder !== undefined && { holder }) };
+    this.#outbox.message(to, meshId, { kind: "space-request", ...request });
   }
 }
 

@@ -475,6 +475,7 @@ export namespace ipam {
         number: number;
         address: number;
         prefixLength: number;
+        holder: string;
         static encode(message: ipam.SpaceRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.SpaceRequest & ipam.SpaceRequest.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -485,6 +486,7 @@ export namespace ipam {
             number?: (number|null);
             address?: (number|null);
             prefixLength?: (number|null);
+            holder?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = ipam.SpaceRequest.$Properties;

@@ -2043,6 +2043,7 @@ export const ipam = $root.ipam = (() => {
         SpaceRequest.prototype.number = 0;
         SpaceRequest.prototype.address = 0;
         SpaceRequest.prototype.prefixLength = 0;
+        SpaceRequest.prototype.holder = "";
 
         SpaceRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -2057,6 +2058,8 @@ export const ipam = $root.ipam = (() => {
                 writer.uint32(21).fixed32(message.address);
             if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
                 writer.uint32(24).uint32(message.prefixLength);
+            if (message.holder != null && $Object.hasOwnProperty.call(message, "holder") && message.holder !== "")
+                writer.uint32(34).string(message.holder);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2115,6 +2118,15 @@ export const ipam = $root.ipam = (() => {
                             message.prefixLength = value;
                         else
                             delete message.prefixLength;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.holder = value;
+                        else
+                            delete message.holder;
                         continue;
                     }
                 }

@@ -63,6 +63,7 @@ export type Message =
       readonly number: number;
       readonly address: number;
       readonly prefixLength: number;
+      readonly holder?: string;
     }
   | {
       readonly kind: "space-answer";
@@ -147,8 +148,10 @@ function messageBody(message: KnownMessage): ipam.Message.$Properties {
           reason: message.reason,
         },
       };
-    case "space-request":
-      return { spaceRequest: { number: message.number, address: message.address, prefixLength: message.prefixLength } };
+    case "space-request": {
+      const { number, address, prefixLength, holder = null } = message;
+      return { spaceRequest: { number, address, prefixLength, holder } };
+    }
     case "space-answer":
       return {
         spaceAnswer: {
@@ -201,7 +204,8 @@ function messageOf(message: ipam.Message): Message | undefined {
     const address = message.spaceRequest.address ?? 0;
     const prefixLength = message.spaceRequest.prefixLength ?? 0;
     if (prefixLength > 32) return undefined;
-    return { kind: "space-request", number, address, prefixLength };
+    const { holder } = message.spaceRequest;
+    return { kind: "space-request", number, address, prefixLength, ...(holder ? { holder } : {}) };
   }
   if (message.spaceAnswer) {
     const number = message.spaceAnswer.number ?? 0;

@@ -45,8 +45,12 @@ export interface Condition {
 }
 
 export interface Pod extends NamespacedObject {
-  readonly metadata: NamespacedObject["metadata"] & { readonly uid: string };
+  readonly metadata: NamespacedObject["metadata"] & {
+    readonly uid: string;
+    readonly ownerReferences?: readonly OwnerReference[];
+  };
   readonly spec: {
+    readonly nodeName?: string;
     readonly hostNetwork?: boolean;
     readonly containers: readonly Container[];
     readonly initContainers?: readonly Container[];
@@ -57,6 +61,13 @@ export interface Pod extends NamespacedObject {
     /** Of both families; `podIP` is the first. */
     readonly podIPs?: readonly { readonly ip: string }[];
   };
+}
+
+export interface OwnerReference {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly uid: string;
+  readonly controller?: boolean;
 }
 
 export interface Container {

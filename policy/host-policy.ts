@@ -11,7 +11,7 @@ import type {
   PolicyStatusView,
   PolicyVerdictView,
 } from "../api/policy.ts";
-import { type Labelled, type PolicyChanges, type PolicyName, policyIdOf } from "../api/policy-types.ts";
+import { type Labelled, type PodObject, type PolicyChanges, type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import { formatIpv4 } from "../base/address.ts";
 import { ignoring } from "../base/error.ts";
 import { event } from "../base/machine.ts";
@@ -199,10 +199,21 @@ export class HostPolicy {
     signal?: AbortSignal,
   ): Promise<void> {
     const { pod, labelled, containerId } = container;
-    if (pod !== undefined && (this.#isHandedIn || this.#options.isExpected)) await this.#objectOf(pod, signal);
+    if (pod !== undefined && this.#isOfKubernetes) await this.#objectOf(pod, signal);
     this.#here.set(nameOf(container), container);
     const isLabelled = await this.#mesh.label(containerId, labelled, this.#addressesOf(containerId));
     if (pod !== undefined || isLabelled) await this.#settle();
+  }
+
+  /** Waits for it as `admit` does; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
+  async podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined> {
+    if (this.#isOfKubernetes) await this.#objectOf(recordTag(uid), signal);
+    return this.#handedIn.podObject(uid);
+  }
+
+  /** The cluster's pods that belong to a virtual machine; undefined: the agent has sent nothing. */
+  machinePods(): readonly PodObject[] | undefined {
+    return this.#isHandedIn ? [...this.#handedIn.machinePods.values()] : undefined;
   }
 
   /** After an interface is gone, or was not made. Its address rests before anybody else has it, so nobody waits for this. */
@@ -210,7 +221,9 @@ export class HostPolicy {
     const gone = this.#here.get(nameOf(container));
     if (gone === undefined) return;
     this.#here.delete(nameOf(container));
-    if (this.#isFiltering) this.#forgetConnections(addressesOf(gone));
+    // The connections of a virtual machine continue in its other pod.
+    const ended = addressesOf(gone).filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
+    if (this.#isFiltering) this.#forgetConnections(ended);
     const isGone = ![...this.#here.values()].some(({ containerId }) => containerId === container.containerId);
     if (isGone) this.#mesh.forget(container.containerId).catch(() => {});
     this.#settle().catch(() => {});

@@ -3,7 +3,10 @@ import { formatIpv4 } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
 import type { Attachment } from "../host/attachment.ts";
 
-export type PodInterface = Pick<Attachment, "containerId" | "interface" | "mac" | "addresses" | "ipv6" | "pod">;
+export type PodInterface = Pick<
+  Attachment,
+  "containerId" | "interface" | "mac" | "addresses" | "ipv6" | "pod" | "isMachine"
+>;
 
 /** All addresses at which policies apply to it. */
 export function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {

@@ -6,6 +6,7 @@ import type { PeerName } from "../base/peer-name.ts";
 import type { SqliteStore } from "../base/store.ts";
 import { containersOf } from "../containers/attach.ts";
 import { exposureOf } from "../containers/exposure.ts";
+import { Machines } from "../containers/machines.ts";
 import { RefusedSenders } from "../containers/refused-senders.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { KernelPath } from "../datapath/kernel/kernel-path.ts";
@@ -65,8 +66,18 @@ export function containerModules(parts: ContainerModuleParts) {
     },
   );
   const hasDns = config.dns.listenAt.length > 0;
+  const machines = new Machines({
+    request,
+    ipam,
+    pod: (uid, signal) => policy.podObject(uid, signal),
+    pods: () => policy.machinePods(),
+    event: report,
+  });
+  // The same address is the gateway of virtual machines.
   const dnsAddress = new DnsAddress(() =>
-    hasDns ? [{ number: defaultNetwork, subnet: ipam().range ?? config.range }, ...networks.usedHere()] : [],
+    hasDns || machines.interfaces().length > 0
+      ? [{ number: defaultNetwork, subnet: ipam().range ?? config.range }, ...networks.usedHere()]
+      : [],
   );
   const names = new HostNames(config.dns, {
     self: key,
@@ -106,6 +117,7 @@ export function containerModules(parts: ContainerModuleParts) {
     {
       request,
       networks,
+      machines,
       ipam,
       now,
       event: report,
@@ -119,6 +131,7 @@ export function containerModules(parts: ContainerModuleParts) {
       departed(container) {
         policy.dismiss(container);
         routes.dismiss(container);
+        machines.dismiss(container);
       },
     },
     { mtu, mac: name },
@@ -129,5 +142,17 @@ export function containerModules(parts: ContainerModuleParts) {
   );
   const flows = new HostFlows(config.countFlows, (reason) => report(event("warn", "flows-not-counted", { reason })));
   const refusedSenders = new RefusedSenders(report);
-  return { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders, routes, routesApi };
+  return {
+    policy,
+    dnsAddress,
+    names,
+    docker,
+    containers,
+    machines,
+    exposure,
+    flows,
+    refusedSenders,
+    routes,
+    routesApi,
+  };
 }

@@ -259,6 +259,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     policy,
     lan,
     flows,
+    more.machines,
     // Claims the addresses that containers have, before the API can give them to others.
     containers,
     dnsAddress,
@@ -310,6 +311,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     ipam,
     now,
     containers,
+    machines: more.machines,
     exposure,
     policy,
     lan,

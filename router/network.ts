@@ -37,6 +37,7 @@ import { removeTranslation } from "../host/gateway.ts";
 import { removeGatewayRoutes } from "../host/gateway-routes.ts";
 import { releaseLanPorts } from "../host/lan-interface.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
+import { removeMigrationTargets } from "../host/migration-targets.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
 import type { Task } from "../host/periodic.ts";
@@ -237,6 +238,7 @@ export async function takeDownNetwork(): Promise<void> {
   await isolateNetworks([]);
   await removeTranslation();
   await removeSpoofTable();
+  await removeMigrationTargets();
   await endCountingFlows();
   await new Enforcement().remove();
   await new GroupGuard().guard(new Map());

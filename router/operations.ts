@@ -7,6 +7,7 @@ import { cached } from "../base/cached.ts";
 import { Delegations } from "../cni/delegations.ts";
 import type { Containers } from "../containers/attach.ts";
 import type { Exposure } from "../containers/exposure.ts";
+import type { Machines } from "../containers/machines.ts";
 import { overlayOfRouter } from "../containers/overlay.ts";
 import type { RefusedSenders } from "../containers/refused-senders.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
@@ -46,6 +47,7 @@ export interface OperationsParts {
   /** A part of the drive's status, for frequent callers. */
   ipam(): RouterStatus["ipam"];
   readonly containers: Containers;
+  readonly machines: Machines;
   readonly exposure: Exposure;
   readonly networks: Networks;
   /** As `drive.request`, and allocations avoid the subnets of separate networks. */
@@ -198,6 +200,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
     overlay: {
       ...overlayOfRouter({
         containers,
+        machines: parts.machines,
         exposure: parts.exposure,
         networks: parts.networks,
         request: parts.request,

@@ -173,7 +173,7 @@ class Datapath {
   // What was received may be gone after this.
   void endBatch();
   // `mac`: with its network (`macIn`).
-  void learn(uint64_t mac, uint32_t owner);
+  void learn(uint64_t mac, uint32_t owner, bool isAnnounced = false);
   int64_t ownerOf(uint64_t mac) const;
   void noteAuthentic(Session &session, const Address *from);
 

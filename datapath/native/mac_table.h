@@ -1,6 +1,6 @@
 // The MAC table, as of a learning switch: the peer (0: our own bridge) that each MAC last sent from, learned from authenticated
-// frames and from the TAP. A peer's frame cannot take a MAC that sent from our own bridge a moment ago. Entries expire; their
-// number is limited for each owner and in total.
+// frames and from the TAP. A peer's frame cannot take a MAC that sent from our own bridge a moment ago, unless it announces
+// a move by RARP, as hypervisors do. Entries expire; their number is limited for each owner and in total.
 //
 // A MAC that two hosts claim in turn *flaps* (RFC 7432 section 15.1: five moves within 180 s, here also refused claims). Then it
 // moves only after 5 s of silence, until no other host claimed it for 180 s. So a flapping MAC moves at most every 5 s, and one
@@ -52,7 +52,7 @@ struct Lesson {
 
 class MacTable {
  public:
-  Lesson learn(uint64_t mac, uint32_t owner, Micros now) {
+  Lesson learn(uint64_t mac, uint32_t owner, Micros now, bool isAnnounced = false) {
     if (withoutNetwork(mac) == 0 || isGroupMac(mac)) return {Learned::invalid};
     auto found = entries_.find(mac);
     if (found == entries_.end()) {
@@ -68,7 +68,7 @@ class MacTable {
     }
     if (perOwner_[owner] >= macsPerOwnerMax) return {Learned::full};
     const Micros silence = now - entry.seen;
-    if (entry.owner == 0 && silence < macLocalHold) {
+    if (entry.owner == 0 && silence < macLocalHold && !isAnnounced) {
       return {Learned::held, now - entry.claimed >= macClaimInterval && claim(entry, now), 0};
     }
     if (isFlapping(entry, now) && silence < macDampedSilence) {

@@ -5,6 +5,8 @@
 namespace weave {
 namespace {
 
+constexpr uint16_t rarpEtherType = 0x8035;
+
 // The source MAC of the frame that begins in this fragment, for the rate limit; 0: none.
 uint64_t floodedBy(const uint8_t *content, size_t length) {
   constexpr size_t at = hopFloodBytes + fragmentHeaderBytes + bodyHeaderBytes + 6;
@@ -256,7 +258,7 @@ void Datapath::deliverFrame(Peer &source, uint16_t network, const Offload &offlo
 }
 
 void Datapath::noteDelivered(Peer &source, uint16_t network, const uint8_t *frame, size_t bytes) {
-  learn(macIn(network, loadMac(frame + 6)), source.shortId);
+  learn(macIn(network, loadMac(frame + 6)), source.shortId, load16(frame + 12) == rarpEtherType);
   source.traffic.framesIn++;
   source.traffic.bytesIn += bytes;
 }
@@ -276,8 +278,8 @@ void Datapath::endBatch() {
   coalescer_.flush();
 }
 
-void Datapath::learn(uint64_t mac, uint32_t owner) {
-  const Lesson lesson = macs_.learn(mac, owner, now_);
+void Datapath::learn(uint64_t mac, uint32_t owner, bool isAnnounced) {
+  const Lesson lesson = macs_.learn(mac, owner, now_, isAnnounced);
   if (lesson.flaps) emitMacFlapping(mac, lesson.before, owner);
   switch (lesson.what) {
     case Learned::damped:

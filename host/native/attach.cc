@@ -8,6 +8,7 @@
  *   bridge NAME   outside NAME   inside NAME   netns PATH   mac MAC   mtu N   hairpin 0|1   alias TEXT
  *   make          the pair does not exist yet
  *   learns        the container may send from other MACs as well
+ *   moves         its own MAC may move to another host, so it is not pinned
  *   withoutIpv6   the interfaces are too narrow for IPv6
  *   waits         another program moves the inner end into the container and configures it: leave it down and unchanged
  *   setting PATH=VALUE             below /proc/sys, in the container's namespace
@@ -287,7 +288,7 @@ void attach(const Words& words) {
   if (isNew) makePair(host, words, netns);
   const unsigned outside = if_nametoindex(wordOf(words, "outside").c_str());
   if (isNew) configureOutside(host, words, outside, bridge, gso);
-  pinMac(host, words, outside);
+  if (words.count("moves") == 0) pinMac(host, words, outside);
   if (words.count("waits") > 0) {
     Message waiting(RTM_NEWLINK, 0, linkOf(if_nametoindex(wordOf(words, "inside").c_str())));
     check("set the largest super-frame", host.send(waiting.add(IFLA_GSO_MAX_SIZE, gso)));

@@ -267,6 +267,7 @@ export const operations: Operations = {
   networks,
   overlay: {
     networks,
+    machines: { podOf: async () => undefined },
     mtu: 1376,
     mac: "02:00:00:00:00:01",
     subnet: () => range,

@@ -1,0 +1,24 @@
+/** How the bridge and the anti-spoofing rules treat the port of an attachment. */
+import { parseAllowedAddress } from "./allowed-address.ts";
+import type { Attachment } from "./attachment.ts";
+import type { ForwardingEntry } from "./bridge.ts";
+import type { PortIdentity } from "./spoof.ts";
+
+export function portIdentityOf(attachment: Attachment): PortIdentity {
+  return {
+    mac: attachment.mac,
+    addresses: attachment.addresses.map((cidr) => cidr.address),
+    ipv6: attachment.ipv6.map((text) => text.split("/")[0] as string),
+    allowed: attachment.allowed ?? [],
+  };
+}
+
+/** The port sends from a MAC that may move, so the bridge has to learn where it is. */
+export function learnsMacs({ allowed = [], isMachine }: Attachment): boolean {
+  return isMachine === true || allowed.some((text) => parseAllowedAddress(text)?.kind === "mac");
+}
+
+/** The MACs that no frame moves away from the port. */
+export function pinnedOf({ mac, hostInterface, isMachine }: Attachment): readonly ForwardingEntry[] {
+  return isMachine === true ? [] : [{ mac, port: hostInterface }];
+}
