@@ -1,5 +1,7 @@
 /** All of Kubernetes' tests of networking, on a cluster with both IP families. */
 import { test } from "vitest";
+import { duringUpdates, rebootNode } from "./disruptions.ts";
+import { isInFocus } from "./results.ts";
 import { conformanceCluster, upstreamTests } from "./suite.ts";
 
 const cluster = conformanceCluster("dual");
@@ -15,3 +17,9 @@ test("Kubernetes' tests of networking", { timeout }, async () => {
 test("Kubernetes' tests of NetworkPolicy", { timeout }, async () => {
   await upstreamTests(cluster, { name, focus: /Netpol/, processes: 6 });
 });
+
+const reboot = "a node reboots";
+test.runIf(isInFocus(reboot))(reboot, { timeout }, () => rebootNode(cluster));
+
+const update = "the DaemonSet is updated";
+test.runIf(isInFocus(update))(update, { timeout }, () => duringUpdates(cluster, async () => {}));

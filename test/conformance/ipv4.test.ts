@@ -1,0 +1,4 @@
+/** A cluster whose nodes have IPv6 disabled. */
+import { singleStackTests } from "./single-stack.ts";
+
+singleStackTests("ipv4");
