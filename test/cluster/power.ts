@@ -10,12 +10,12 @@ import { powerOff, powerOn } from "../../lab/virtual-host.ts";
 export async function cutPower(labName: string, hostName: string): Promise<void> {
   const lab = await readLab(labName);
   const host = hostNamed(lab, hostName);
-  // First, so that no peer gets a reset from a closing socket.
-  await unplug(lab, host);
   const { ino } = await stat(netnsOfName(host.netns));
   const own = await processesIn(new Set([ino]), []);
-  // Otherwise the runtime could start a container between the listing and the kill.
+  // Otherwise the router could react to the lost cable, and the runtime could start a container after the listing.
   for (const { pid } of own) pause(pid);
+  // Before the kill, so that no peer gets a reset from a closing socket.
+  await unplug(lab, host);
   const all = await withDescendants(own.map(({ pid }) => pid));
   const groups = new Set((await Promise.all(all.map(controlGroupsOf))).flat());
   await killAndWait((await Promise.all(all.map(recordOf))).filter((record) => record !== undefined));
