@@ -120,7 +120,9 @@ describe.each([
     await continues(pings);
     const silentMs = pings.map(longestSilenceMs);
     const lostMs = (await stopPings(pings)).map(longestGapMs);
-    console.log(`${path}, to ${host}, from each host: pings lost for ${lostMs} ms, no answer for ${silentMs} ms`);
+    console.log(
+      `${path}, to ${host}, from each host: pings lost for ${lostMs.join()} ms, no answer for ${silentMs.join()} ms`,
+    );
     await heldBy(host);
     for (const other of hosts) await expectFoundAgain(other);
     await current.end();
@@ -179,19 +181,19 @@ describe.each([
   });
 
   test.runIf(encrypt)("a migration outlasts restarts of both routers, and a policy holds on the new host", async () => {
-    const from = [{ ipBlock: { cidr: `${lab.address("h1c1")}/32` } }];
-    const ingress = [{ from }, { ports: [{ port: 7 }] }];
+    const clients = [...hosts.map((host) => `${lab.address(`${host}c1`)}/32`), "::/0"];
+    const ingress = [{ from: clients.map((cidr) => ({ ipBlock: { cidr } })) }];
+    const strangersPing = async () => (await lab.exec("h2", "ping", "-c1", "-W2", addresses()[0] ?? "")).status;
+    await until(async () => (await strangersPing()) === 0, { what: "an answer without the policy" });
+    policies = [{ metadata: { namespace: "shop", name: "clients" }, spec: { ingress } }];
+    await report();
     await migrate("h3", async () => {
       const pings = await pingFromAll();
       for (const command of ["kill", "start"]) await Promise.all(["h1", "h3"].map((host) => lab.lab(command, host)));
       await expectFoundAgain("h3");
       await expectNoLoss(pings);
     });
-    policies = [{ metadata: { namespace: "shop", name: "one" }, spec: { ingress } }];
-    await report();
-    const ping = (client: string) => lab.exec(client, "ping", "-c1", "-W2", addresses()[0] ?? "");
-    expect((await Promise.all(["h1c1", "h2c1"].map(ping))).map(({ status }) => status)).toEqual([0, 1]);
-    await answered(connections, ".", 3);
+    expect(await strangersPing()).toBe(1);
   });
 
   test.runIf(encrypt)("a pod of another namespace gets neither the address nor the MAC", async () => {
