@@ -6,6 +6,7 @@ import { DatabaseSync } from "node:sqlite";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import type { PolicyObject, PolicyObjects } from "../api/policy-types.ts";
 import { SqliteStore } from "../base/store.ts";
+import { recordTag } from "../host/attachment.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { Objects } from "./objects/objects.ts";
 
@@ -74,4 +75,28 @@ test("after a failed write the next one has everything", () => {
     router.change({ revision: second.revision, set: { ...none, pods: [pod("c")] }, removed }, []);
   });
   expect(namesIn(found)).toEqual(["a", "b", "c"]);
+});
+
+const guard = (name: string, priority = 1) =>
+  ({ metadata: { name }, spec: { tier: "Admin", priority, subject: { namespaces: {} } } }) as const;
+
+test("the next router has ClusterNetworkPolicies and nodes, as they were in force", () => {
+  const node = (name: string) => ({ name, labels: {}, addresses: ["192.0.2.1"], meshAddresses: [] });
+  const found = afterRestart((router) => {
+    const objects = { ...none, clusterPolicies: [guard("a"), guard("b")], nodes: [node("m")] };
+    const { revision } = router.replace({ objects, refused: [] });
+    const set = { ...none, clusterPolicies: [guard("b", -1), guard("c")], nodes: [node("n")] };
+    const answer = router.change({ revision, set, removed: { ...removed, clusterPolicies: ["a"], nodes: ["m"] } }, []);
+    expect(answer.refused).toMatchObject([{ kind: "clusterPolicies", name: "b" }]);
+  });
+  expect(found).toEqual({ ...none, clusterPolicies: [guard("b"), guard("c")], nodes: [node("n")] });
+});
+
+test("with ClusterNetworkPolicies a pod is known only when its namespace is", () => {
+  const objects = new Objects();
+  const known = [[], [{ name: "shop", labels: {} }]].map((namespaces) => {
+    objects.replace({ ...none, namespaces, pods: [pod("a")], clusterPolicies: [guard("a")] });
+    return objects.has(recordTag("u-a"));
+  });
+  expect(known).toEqual([false, true]);
 });

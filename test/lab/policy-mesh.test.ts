@@ -106,6 +106,62 @@ test("the guide's policy that forbids web does that", async () => {
   await lab.ok("h1", "weave", "policy", "delete", "shop/db");
 });
 
+test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-local addresses", async () => {
+  const guide = await readFile(new URL("../../docs/policy.md", import.meta.url), "utf8");
+  const file = join(folder, "db.yaml");
+  await writeFile(file, blocksOf(guide).find(({ text }) => text.includes("kind: ClusterNetworkPolicy"))?.text ?? "");
+  const [web, db] = [made.get("web")!, made.get("db")!];
+  const shown = await db.run("ip", "-6", "-o", "address", "show", "scope", "link");
+  const [, device, linkLocal] = /^\d+: (\S+) +inet6 ([0-9a-f:]+)/.exec(shown.stdout) ?? [];
+  const pingLinkLocal = async () => (await web.run("ping", "-c1", "-W1", `${linkLocal}%${device}`)).status;
+  await until(async () => (await pingLinkLocal()) === 0, { what: "the link-local address to answer" });
+  expect(await lab.ok("h3", "weave", "policy", "apply", file)).toBe("applied guard\n");
+  await untilWelcome(["other", "free"]);
+  expect(await pingLinkLocal()).toBe(1);
+
+  await writeFile(file, manifest);
+  await lab.ok("h3", "weave", "policy", "apply", file);
+  await untilWelcome([]);
+  expect((await lab.exec("h1", "weave", "policy", "explain", web.address, `${db.address}:5432`)).stdout).toContain(
+    "the Admin rule guard ingress 1 (no-web) denies it",
+  );
+  expect(await lab.ok("h1", "weave", "policy", "list")).toMatch(/^guard +Admin +10 +1 +0 +[1-9]/m);
+  expect(await lab.ok("h1", "weave", "policy", "show", "guard")).toMatch(/^ingress 1 +no-web +Deny +[1-9]/m);
+  expect(await lab.ok("h2", "weave", "policy", "delete", "guard")).toBe("deleted guard\n");
+  await untilWelcome(["web"]);
+  await lab.ok("h1", "weave", "policy", "delete", "shop/db");
+});
+
+test("only a ClusterNetworkPolicy keeps a container from its own host, and never the host from the container", async () => {
+  const db = made.get("db")!;
+  const host = (await lab.ok("h1", "weave", "expose")).trim();
+  const reached = async () => [
+    (await db.run("ping", "-c1", "-W1", host)).status === 0,
+    (await lab.exec("h1", "ping", "-c1", "-W1", db.address)).status === 0,
+  ];
+  const apply = (apiVersion: string, kind: string, spec: object) =>
+    lab.client("h1").call("POST /v1/policy/objects", {
+      manifests: [{ apiVersion, kind, metadata: { name: "host", namespace: "shop" }, spec }],
+    });
+  const deny = (network: string) =>
+    apply("policy.networking.k8s.io/v1alpha2", "ClusterNetworkPolicy", {
+      tier: "Admin",
+      priority: 0,
+      subject: { namespaces: {} },
+      egress: [{ action: "Deny", to: [{ networks: [network] }] }],
+    });
+  await apply("networking.k8s.io/v1", "NetworkPolicy", { policyTypes: ["Ingress", "Egress"] });
+  await deny("192.0.2.0/24");
+  expect(await reached()).toEqual([true, true]);
+  await deny(`${host}/32`);
+  expect(await reached()).toEqual([false, true]);
+  await lab.ok("h1", "nft", "flush", "chain", "inet", "weave_policy", "input");
+  await until(async () => (await reached()).join() === "false,true", { what: "the rules to be restored" });
+  await lab.ok("h1", "weave", "policy", "delete", "host");
+  expect(await reached()).toEqual([true, true]);
+  await lab.ok("h1", "weave", "policy", "delete", "shop/host");
+});
+
 test("what Kubernetes refuses is refused with its place, and nothing is applied", async () => {
   const file = join(folder, "db.yaml");
   for (const [text, reason] of [

@@ -5,6 +5,7 @@ import { seededRandom } from "../../base/random.ts";
 import { digitsOf } from "./digits.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
 import { drawChange } from "./draw-change.ts";
+import { withTiers } from "./draw-tiers.ts";
 import { isAllowed, type Probe } from "./judge.ts";
 import { without } from "./without.ts";
 
@@ -62,5 +63,27 @@ describe("what is drawn", () => {
       const namespaces = objects.namespaces.map(({ name }) => name);
       expect(objects.pods.filter(({ namespace }) => !namespaces.includes(namespace))).toEqual([]);
     }
+  });
+});
+
+describe("what is drawn with ClusterNetworkPolicies", () => {
+  const random = seededRandom(0);
+  const tiered = drawn.map(({ objects, probes }) => ({ objects: withTiers(random, objects), probes }));
+
+  it.each([
+    ["the Admin tier", /"Admin"/g, '"Baseline"'],
+    ["priorities", /"priority":\d+/g, '"priority":0'],
+    ["Pass", /"Pass"/g, '"Accept"'],
+    ["nodes", /"nodes":\{/g, '"none":{'],
+    ["networks", /"networks"/g, '"none"'],
+    ["the nodes' addresses on the mesh", /"meshAddresses":\[.*?\]/g, '"meshAddresses":[]'],
+    ["named ports", /"destinationNamedPort"/g, '"none"'],
+    ["ranges of ports", /"range"/g, '"none"'],
+  ])("is sometimes decided by %s", (_, feature, instead) => {
+    const decided = tiered.some(({ objects, probes }) => {
+      const changed = JSON.parse(JSON.stringify(objects).replace(feature, instead)) as PolicyObjects;
+      return probes.some((probe) => isAllowed(objects, probe) !== isAllowed(changed, probe));
+    });
+    expect(decided).toBe(true);
   });
 });
