@@ -123,7 +123,7 @@ export interface Containers {
    * Restores missing anti-spoofing rules, repeats refused claims, adds IPv6 addresses to containers that are older than
    * the ring, and releases the addresses of containers that are gone. Reads the kernel only when it changed.
    */
-  sweep(changed: KernelChanges): Promise<void>;
+  sweep(changed: Pick<KernelChanges, "interfaces" | "rules">): Promise<void>;
 }
 
 /** A container that restarts within so much time gets its address back. */

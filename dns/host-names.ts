@@ -119,8 +119,8 @@ export class HostNames {
     this.#review();
   }
 
-  async #look({ interfaces }: KernelChanges): Promise<void> {
-    if (interfaces) await Promise.all([this.keep(() => listAttached()), this.readClients()]);
+  async #look({ ports, host }: KernelChanges): Promise<void> {
+    if (ports || host) await Promise.all([this.keep(() => listAttached()), this.readClients()]);
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));

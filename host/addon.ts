@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 interface Addon {
   /** Descriptors of two sockets: of interfaces and routes, and of rules; -1 where the kernel does not tell. */
   openWatch(): readonly [number, number];
-  /** Bits: 1 for interfaces, 2 for routes, 4 for rules, 8 for those of policies. */
+  /** Bits, which kernel-watch.ts names. */
   takeChanges(routes: number, rules: number): number;
   /** A descriptor, or a negative errno. */
   openLog(group: number): number;

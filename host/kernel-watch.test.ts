@@ -1,5 +1,7 @@
 /** In a network namespace of its own: what changes is told once, by kind, and nothing else is. */
 import { expect, test } from "vitest";
+import { attachContainer, detachContainer } from "./attach.ts";
+import { ensureBridge, overlayBridge } from "./bridge.ts";
 import type { KernelChanges } from "./kernel-watch.ts";
 import { scratchNamespace } from "./scratch-namespace.ts";
 import { scratchProgram } from "./scratch-program.ts";
@@ -15,8 +17,8 @@ const setUp = `
     return commit(transaction);
   };
 `;
-const nothing = { interfaces: false, routes: false, rules: false, policy: false };
-const everything = { interfaces: true, routes: true, rules: true, policy: true };
+const nothing = { interfaces: false, routes: false, rules: false, policy: false, ports: false, host: false };
+const everything = { interfaces: true, routes: true, rules: true, policy: true, ports: true, host: true };
 
 test("the first look says that everything changed, the next one tells apart", async () => {
   await using namespace = await scratchNamespace("watch");
@@ -29,11 +31,11 @@ test("the first look says that everything changed, the next one tells apart", as
   await namespace.run("nft", "add", "table", "ip", "other");
   expect(await take()).toEqual({ ...nothing, rules: true });
   await namespace.run("ip", "route", "add", "blackhole", "10.9.0.0/16");
-  expect(await take()).toEqual({ ...nothing, routes: true });
+  expect(await take()).toEqual({ ...nothing, routes: true, host: true });
   await namespace.run("ip", "rule", "add", "to", "10.9.0.0/16", "table", "7");
-  expect(await take()).toEqual({ ...nothing, routes: true });
+  expect(await take()).toEqual({ ...nothing, routes: true, host: true });
   // One check in six finds changes that the kernel does not report.
-  expect(await take()).toEqual({ ...everything, policy: false });
+  expect(await take()).toEqual({ ...nothing, interfaces: true, routes: true, rules: true });
   await namespace.run("ip", "link", "set", "bridge0", "mtu", "1300");
   expect(await take()).toMatchObject({ interfaces: true, rules: false });
   expect(await take()).toEqual(nothing);
@@ -55,4 +57,32 @@ test("the first look says that everything changed, the next one tells apart", as
   await namespace.run("nft", "delete", "chain", "inet", "weave_policy", "ours1");
   await watcher.ask("addChains(40_000, 60_000)");
   expect(await take()).toMatchObject({ rules: true, policy: true });
+});
+
+test("a container that comes or goes changes ports only, and each watch reports it", async () => {
+  await using namespace = await scratchNamespace("watch");
+  await using container = await scratchNamespace("container");
+  await ensureBridge({ name: overlayBridge, mac: "02:00:00:00:00:01", mtu: 1400, gsoMaxSize: 62_400 }, namespace.path);
+  const named = (name: string) => ({ containerId: container.name, interface: name });
+  const attach = (name: string) =>
+    attachContainer(
+      { ...named(name), netns: container.path, addresses: [], ipv6: [], mtu: 1400, network: 0 },
+      namespace.path,
+    );
+  // With its first port the bridge gets a carrier, and then a route for IPv6 multicast.
+  await attach("first");
+  const localRoutes = async () => (await namespace.run("ip", "-6", "route", "show", "table", "local")).stdout;
+  await expect.poll(localRoutes, { timeout: 30_000 }).toContain(`dev ${overlayBridge}`);
+  using watcher = scratchProgram(namespace, `${setUp} const other = watchKernel();`);
+  const take = () => watcher.ask<KernelChanges[]>("[watch.take(), other.take()]");
+  await take();
+  const portsOnly = { ...nothing, interfaces: true, ports: true };
+  // Anti-spoofing rules are written by this process, which is another one to the watcher.
+  const changed = async () => (await take()).map((changes) => ({ ...changes, rules: false }));
+  await attach("second");
+  expect(await changed()).toEqual([portsOnly, portsOnly]);
+  await detachContainer(named("second"), namespace.path);
+  expect(await changed()).toEqual([portsOnly, portsOnly]);
+  await namespace.run("ip", "address", "add", "10.9.0.1/32", "dev", "lo");
+  expect(await take()).toMatchObject([{ host: true }, { host: true }]);
 });

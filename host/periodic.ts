@@ -20,28 +20,17 @@ export function startTasks(tasks: readonly Task[], report: (event: EventOutput) 
 
 function startTask(task: Task, report: (event: EventOutput) => void, signal: AbortSignal | undefined): void {
   const watch = watchKernel();
-  let pending: KernelChanges | undefined;
   const run = async () => {
     if (signal?.aborted === true) return;
-    pending = bothOf(pending, watch.take());
+    const changed = watch.take();
     try {
-      await task.run(pending);
-      pending = undefined;
+      await task.run(changed);
     } catch (error) {
+      watch.putBack(changed);
       report(event("warn", "task-failed", { reason: (error as Error).message }));
     }
     runLater();
   };
   const runLater = () => void setTimeout(() => void run(), task.everyMs).unref();
   runLater();
-}
-
-function bothOf(before: KernelChanges | undefined, now: KernelChanges): KernelChanges {
-  if (before === undefined) return now;
-  return {
-    interfaces: before.interfaces || now.interfaces,
-    routes: before.routes || now.routes,
-    rules: before.rules || now.rules,
-    policy: before.policy || now.policy,
-  };
 }

@@ -54,7 +54,7 @@ export function containerModules(parts: ContainerModuleParts) {
       isExpected: config.expectPolicy,
       rest: restAfterWork,
       // The rules that keep containers from using the addresses of others may be gone as well.
-      rulesWereLost: () => containers.sweep({ interfaces: true, routes: false, rules: true, policy: true }),
+      rulesWereLost: () => containers.sweep({ interfaces: true, rules: true }),
     },
     {
       self: key,

@@ -147,10 +147,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       port: config.port,
       defaultPort: config.port,
       acceptedMax: defaultAcceptedMax,
-      mayHaveMoved() {
-        const { interfaces, routes } = addresses.take();
-        return interfaces || routes;
-      },
+      mayHaveMoved: () => addresses.take().host,
     },
     (input) => driver.feed(input),
   );

@@ -46,9 +46,9 @@ export function underlayOf(parts: UnderlayParts): {
   readonly tasks: readonly Task[];
 } {
   let followed = "";
-  const run = async ({ interfaces, routes }: KernelChanges) => {
+  const run = async ({ host }: KernelChanges) => {
     const addresses = [...new Set([...parts.peers(), ...parts.targets])].toSorted();
-    if (!interfaces && !routes && addresses.join() === followed) return;
+    if (!host && addresses.join() === followed) return;
     const devices = await underlayDevices(addresses);
     followed = addresses.join();
     if (devices.length > 0) parts.changed(devices);

@@ -1,6 +1,6 @@
 // Whether anything changed in this network namespace, as the kernel tells it (rtnetlink(7), groups of NETLINK_NETFILTER):
 // interfaces, addresses' routes and rules, nftables. Nothing is read of what changed but its kind, and whether it is our table
-// of policies; host/kernel-watch.ts says who asks and what for. What this process changed of nftables itself (nftables.cc) it
+// of policies or a container's port (host/kernel-watch.ts). What this process changed of nftables itself (nftables.cc) it
 // knows. A watch is two sockets that are never waited on: to look costs a system call or two, where to ask what there is costs a
 // program. Sockets that overflowed say that everything changed.
 #include <arpa/inet.h>
@@ -18,6 +18,7 @@
 #include <initializer_list>
 #include <iterator>
 #include <set>
+#include <string_view>
 
 #include "addon.h"
 
@@ -32,7 +33,13 @@ constexpr uint32_t interfaces = 1;
 constexpr uint32_t routes = 2;
 constexpr uint32_t rules = 4;
 constexpr uint32_t policy = 8;
+constexpr uint32_t ports = 16;
+constexpr uint32_t host = 32;
+constexpr uint32_t anyOfRouteSocket = interfaces | routes | ports | host;
 
+// How the names of containers' ports (attachment.ts) and of our bridges (network-devices.ts) begin.
+constexpr std::string_view portPrefix = "vethwepl";
+constexpr std::string_view bridgePrefix = "weave";
 constexpr char policyTable[] = "weave_policy";
 constexpr uint16_t tableName = 1;
 
@@ -50,21 +57,35 @@ int listenTo(int protocol, std::initializer_list<int> groups) {
   return -1;
 }
 
-// The kinds of all that waits. Only the first header of a datagram is read: the kernel does not mix kinds in one. An overflow is
+// The start of a message about an interface. The kernel writes the name first.
+struct LinkMessage {
+  nlmsghdr header;
+  ifinfomsg link;
+  rtattr attribute;
+  char name[portPrefix.size()];
+
+  // The kernel reports the bridge too, whenever a port comes or goes.
+  bool isAboutPort() const {
+    const std::string_view start(name, sizeof name);
+    return attribute.rta_type == IFLA_IFNAME && (start == portPrefix || start.substr(0, bridgePrefix.size()) == bridgePrefix);
+  }
+};
+
+// The kinds of all that waits. Only the start of a datagram is read: the kernel does not mix kinds in one. An overflow is
 // told once; what came before it still waits, and must go, or the next one would not be told.
 uint32_t drainRoutes(int descriptor) {
   uint32_t changed = 0;
   for (;;) {
-    nlmsghdr header = {};
-    const ssize_t length = recv(descriptor, &header, sizeof header, 0);
+    LinkMessage message = {};
+    const ssize_t length = recv(descriptor, &message, sizeof message, 0);
     if (length < 0 && errno == EINTR) continue;
     if (length < 0 && errno == ENOBUFS) {
-      changed = interfaces | routes;
+      changed = anyOfRouteSocket;
       continue;
     }
-    if (length < 0) return errno == EAGAIN ? changed : interfaces | routes;
-    const bool isLink = header.nlmsg_type == RTM_NEWLINK || header.nlmsg_type == RTM_DELLINK;
-    changed |= isLink ? interfaces : routes;
+    if (length < 0) return errno == EAGAIN ? changed : anyOfRouteSocket;
+    const bool isLink = message.header.nlmsg_type == RTM_NEWLINK || message.header.nlmsg_type == RTM_DELLINK;
+    changed |= (isLink ? interfaces : routes) | (isLink && message.isAboutPort() ? ports : host);
   }
 }
 
@@ -129,7 +150,7 @@ napi_value openWatch(napi_env env, napi_callback_info) {
 napi_value takeChanges(napi_env env, napi_callback_info info) {
   const int routeSocket = argument<0>(env, info);
   const int ruleSocket = argument<1>(env, info);
-  return integer(env, (routeSocket < 0 ? interfaces | routes : drainRoutes(routeSocket)) |
+  return integer(env, (routeSocket < 0 ? anyOfRouteSocket : drainRoutes(routeSocket)) |
                           (ruleSocket < 0 ? rules | policy : drainRules(ruleSocket)));
 }
 
