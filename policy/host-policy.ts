@@ -33,7 +33,7 @@ import { KubernetesObjects, type PolicyStore } from "./kubernetes-objects.ts";
 import { MeshObjects, type MeshPorts } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
-import { addressesOf, nameOf, type PodInterface } from "./pod-interface.ts";
+import { nameOf, type PlacedInterface, type PodInterface, placed } from "./pod-interface.ts";
 import {
   droppedFacts,
   endsMeant,
@@ -83,7 +83,7 @@ export class HostPolicy {
   readonly #groups = new GroupGuard();
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
-  readonly #here = new Map<string, PodInterface>();
+  readonly #here = new Map<string, PlacedInterface>();
   readonly #arrivals = new Arrivals();
   readonly #settle = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
@@ -105,7 +105,7 @@ export class HostPolicy {
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
   async begin(attached: readonly Attachment[]): Promise<void> {
-    for (const one of attached) this.#here.set(nameOf(one), one);
+    for (const one of attached) this.#here.set(nameOf(one), placed(one));
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.#isOfKubernetes) this.#mesh.readAll();
     if (this.#isKnown) await this.#settle().catch(() => {});
@@ -200,7 +200,7 @@ export class HostPolicy {
   ): Promise<void> {
     const { pod, labelled, containerId } = container;
     if (pod !== undefined && this.#isOfKubernetes) await this.#objectOf(pod, signal);
-    this.#here.set(nameOf(container), container);
+    this.#here.set(nameOf(container), placed(container));
     const isLabelled = await this.#mesh.label(containerId, labelled, this.#addressesOf(containerId));
     if (pod !== undefined || isLabelled) await this.#settle();
   }
@@ -222,7 +222,7 @@ export class HostPolicy {
     if (gone === undefined) return;
     this.#here.delete(nameOf(container));
     // The connections of a virtual machine continue in its other pod.
-    const ended = addressesOf(gone).filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
+    const ended = gone.texts.filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
     if (this.#isFiltering) this.#forgetConnections(ended);
     const isGone = ![...this.#here.values()].some(({ containerId }) => containerId === container.containerId);
     if (isGone) this.#mesh.forget(container.containerId).catch(() => {});
@@ -294,9 +294,8 @@ export class HostPolicy {
   async #enforce(): Promise<void> {
     const here = new Map<PodTag, readonly string[]>();
     for (const one of this.#here.values()) {
-      const addresses = addressesOf(one);
-      const tag = one.pod ?? this.#handedIn.podWith(addresses) ?? recordTag(this.#mesh.uidOf(one.containerId));
-      here.set(tag, [...(here.get(tag) ?? []), ...addresses]);
+      const tag = one.pod ?? this.#handedIn.podWith(one.texts) ?? recordTag(this.#mesh.uidOf(one.containerId));
+      here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
     }
     this.#objects.place(here);
     // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
@@ -328,7 +327,9 @@ export class HostPolicy {
 
   /** Of all of a container's interfaces. */
   #addressesOf(container: string): readonly string[] {
-    return [...this.#here.values()].filter(({ containerId }) => containerId === container).flatMap(addressesOf);
+    return [...this.#here.values()]
+      .filter(({ containerId }) => containerId === container)
+      .flatMap(({ texts }) => texts);
   }
 
   /** Some of this host's pods are isolated. */
@@ -338,7 +339,7 @@ export class HostPolicy {
 
   /** Of containers that refuse some peers, with their IPv4 addresses. */
   #closedPorts({ closed }: Compiled): ReadonlyMap<string, readonly string[]> {
-    const those = [...this.#here.values()].filter((one) => addressesOf(one).some((text) => closed.has(text)));
+    const those = [...this.#here.values()].filter(({ texts }) => texts.some((text) => closed.has(text)));
     return new Map(
       those.map((one) => [
         hostInterfaceName(one.containerId, one.interface),

@@ -8,8 +8,17 @@ export type PodInterface = Pick<
   "containerId" | "interface" | "mac" | "addresses" | "ipv6" | "pod" | "isMachine"
 >;
 
-/** All addresses at which policies apply to it. */
-export function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {
+/** One that is on this host. Each change of any pod reads the addresses of all, so they are formatted once. */
+export interface PlacedInterface extends PodInterface {
+  /** All addresses at which policies apply to it. */
+  readonly texts: readonly string[];
+}
+
+export function placed(one: PodInterface): PlacedInterface {
+  return { ...one, texts: addressesOf(one) };
+}
+
+function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {
   return [
     ...addresses.map(({ address }) => formatIpv4(address)),
     ...ipv6.map((text) => text.split("/")[0] ?? ""),

@@ -162,8 +162,9 @@ export class Objects implements Cluster {
   place(here: ReadonlyMap<PodTag, readonly string[]>): void {
     const before = this.#here;
     this.#here = here;
-    for (const tag of new Set([...before.keys(), ...here.keys()]))
-      if (here.get(tag)?.join() !== before.get(tag)?.join()) this.#refresh(tag);
+    for (const tag of before.keys()) if (!here.has(tag)) this.#refresh(tag);
+    for (const [tag, addresses] of here)
+      if (addresses !== before.get(tag) && addresses.join() !== before.get(tag)?.join()) this.#refresh(tag);
   }
 
   #setPod(object: PodObject): void {
