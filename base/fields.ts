@@ -60,6 +60,9 @@ export function shown(value: unknown): string {
   return JSON.stringify(typeof value === "string" ? value.slice(0, shownLengthMax) : value);
 }
 
+/** Every runtime has it, but this folder is checked without the types of any. */
+declare const TextDecoder: new () => { decode(bytes: Uint8Array): string };
+
 /** The value of JSON in UTF-8; undefined without bytes, and for invalid JSON. */
 export function jsonIn(bytes: Uint8Array | undefined): unknown {
   try {

@@ -19,7 +19,7 @@ const manifest = (yaml: string, version = "v1alpha2") => ({
 });
 const to = (peer: string, more = "") => `egress: [{ action: Deny, to: [${peer}], ${more} }]`;
 const on = (protocol: string) => to("{ namespaces: {} }", `protocols: [${protocol}]`);
-const tooMany = `egress: [${Array(26).fill("{ action: Accept, to: [{ namespaces: {} }] }")}]`;
+const tooMany = `egress: [${"{ action: Accept, to: [{ namespaces: {} }] },".repeat(26)}]`;
 
 test.each(["v1alpha2", "v1beta1"])("a manifest of %s is read", (version) => {
   const { metadata, spec, kind } = manifest(on("{ destinationNamedPort: web }"));

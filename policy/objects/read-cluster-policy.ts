@@ -85,7 +85,7 @@ function readRule(value: unknown, where: string, direction: Direction, nodes: No
   const end = direction === "ingress" ? "from" : "to";
   const rule = fieldsOf(value, where, ["name", "action", end, "protocols"]);
   const { name = "" } = rule;
-  if (typeof name !== "string" || [...name].length > ruleNameLengthMax)
+  if (typeof name !== "string" || Array.from(name).length > ruleNameLengthMax)
     throw wrong(`${where}.name`, name, `a string of up to ${ruleNameLengthMax} characters`);
   const action = oneOf(rule.action, `${where}.action`, ["Accept", "Deny", "Pass"]);
   const kinds = direction === "ingress" ? podKinds : peerKinds;
