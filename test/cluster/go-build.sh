@@ -7,8 +7,9 @@ version=$(cat test/cluster/version)
 kubernetes=k8s.io/kubernetes@v$version
 
 # Sets the module and the package (or our own file) of a program. `libraries=own` is for a module that needs other versions of Kubernetes' libraries.
+# `adapt` is a script that changes a copy of the module first.
 describe() {
-  module=$kubernetes libraries=shared
+  module=$kubernetes libraries=shared adapt=
   case $1 in
     etcd) package=go.etcd.io/etcd/server/v3 ;;
     kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy) package=k8s.io/kubernetes/cmd/$1 ;;
@@ -17,6 +18,10 @@ describe() {
     ginkgo) package=github.com/onsi/ginkgo/v2/ginkgo ;;
     agnhost | regression-issue-74839) package=k8s.io/kubernetes/test/images/$1 ;;
     metallb-controller | metallb-speaker) module=go.universe.tf/metallb@v0.15.2 package=go.universe.tf/metallb/${1#*-} ;;
+    policy-suite.test)
+      module=sigs.k8s.io/network-policy-api@v0.3.1 package=sigs.k8s.io/network-policy-api/conformance
+      adapt=test/conformance/adapt-policy-suite.sh
+      ;;
     *) stop "it is not listed in this script" ;;
   esac
 }
@@ -37,6 +42,13 @@ write_go_mod() {
     "$(GOFLAGS='' go list -m -f '{{.GoMod}}' "$kubernetes")"
 }
 
+use_adapted_copy() {
+  GOFLAGS='' go mod download "$module" || stop "its module cannot be downloaded"
+  cp -r --no-preserve=mode "$(GOFLAGS='' go list -m -f '{{.Dir}}' "$module")" "$work/$name"
+  sh "$adapt" "$work/$name"
+  echo "replace ${module%@*} => ./$name" >>"$work/go.mod"
+}
+
 export GOFLAGS="-mod=mod -gcflags=all=-dwarf=false" CGO_ENABLED=0 GOGC=400
 stamped=k8s.io/component-base/version
 flags="-s -w -X $stamped.gitVersion=v$version -X $stamped.gitMajor=1 -X $stamped.gitMinor=$(echo "$version" | cut -d. -f2)"
@@ -46,12 +58,13 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 for name; do
   describe "$name"
-  source="$module $package"
+  source="$module $package${adapt:+ $(cksum <"$adapt")}"
   case $package in *.go) source="$module $(cksum <"$package")" package=$PWD/$package ;; esac
   [ "$(cat "$target/$name.source" 2>/dev/null)" != "$source" ] || continue
   command -v go >/dev/null || stop "Go is not installed"
   echo "building $name from $module" >&2
   write_go_mod >"$work/go.mod"
+  [ -z "$adapt" ] || use_adapted_copy
   case $name in *.test) set -- test -c -vet=off ;; *) set -- build ;; esac
   go -C "$work" "$@" -ldflags "$flags" -o "$target/$name" "$package" || stop "see above"
   echo "$source" >"$target/$name.source"

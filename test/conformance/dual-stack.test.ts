@@ -1,16 +1,17 @@
 /** All of Kubernetes' tests of networking, on a cluster with both IP families. */
 import { test } from "vitest";
+import { clusterPolicyImages, clusterPolicyTests } from "./cluster-policy.ts";
 import { duringUpdates, rebootNode } from "./disruptions.ts";
 import { isInFocus } from "./results.ts";
 import { conformanceCluster, upstreamTests } from "./suite.ts";
 
-const cluster = conformanceCluster("dual");
+const cluster = conformanceCluster("dual", await clusterPolicyImages());
 const name = "dual stack";
 /** Longer than ginkgo's own limit, after which it still writes its report. */
 const timeout = 2_700_000;
 
-test("Kubernetes' tests of networking", { timeout }, async () => {
-  await upstreamTests(cluster, { name, focus: /^(?!.*Netpol)/ });
+test("Kubernetes' tests of networking, and those of ClusterNetworkPolicy", { timeout }, async () => {
+  await Promise.all([upstreamTests(cluster, { name, focus: /^(?!.*Netpol)/ }), clusterPolicyTests(cluster)]);
 });
 
 // These keep the processors busy with `exec`, and would make other tests miss their deadlines.
