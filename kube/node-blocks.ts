@@ -6,14 +6,8 @@
 import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
 import { networkHas, networkOfOne } from "../base/address.ts";
 import type { Listener } from "./collection.ts";
+import type { NodeAddresses } from "./nodes.ts";
 import type { Named } from "./policy-objects.ts";
-
-export interface NodeAddresses {
-  /** Those of the Node object. */
-  readonly underlay: readonly string[];
-  /** Those that its agent reported. */
-  readonly mesh: readonly string[];
-}
 
 /** Policies on their way to `next`, with their blocks extended. */
 export class NodeBlocks implements Listener<Named<PolicyObject>> {

@@ -7,8 +7,14 @@ import type { Labels } from "../api/policy-types.ts";
 import { isAddress } from "../base/address.ts";
 import { type PeerKey, parsePeerKey } from "../base/peer-name.ts";
 import type { Listener } from "./collection.ts";
-import type { NodeAddresses } from "./node-blocks.ts";
 import type { Condition, Node } from "./objects.ts";
+
+export interface NodeAddresses {
+  /** Those of the Node object. */
+  readonly underlay: readonly string[];
+  /** Those that its agent reported. */
+  readonly mesh: readonly string[];
+}
 
 /** On each Node object: the addresses that the node itself has on the mesh, with commas. Its own agent writes it. */
 export const meshAddresses = "weave/mesh-addresses";
