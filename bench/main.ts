@@ -1,7 +1,8 @@
 /**
  * `./bench/run`: sets two hosts up for each row, measures, and prints medians and ratios; with `--idle`, what a host takes
  * at rest and under traffic instead; with `--ring`, what address management costs; with `--cni`, an ADD; with `--policy`,
- * NetworkPolicy; with `--names`, questions for names. Progress goes to standard error, the table to standard output. Exit
+ * NetworkPolicy; with `--names`, questions for names; with `--kubernetes`, many pods beside Flannel.
+ * Progress goes to standard error, the table to standard output. Exit
  * statuses: 0 measured, 1 a row that is there failed in a round, 64 a flag, 69 no iperf3 or ping, 130 ended by a signal, after
  * the row at hand.
  */
@@ -14,6 +15,8 @@ import { footprint } from "./footprint.ts";
 import { footprintText } from "./footprint-report.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
 import { beforeMlKem, handshakesText, measureHandshakes } from "./handshakes.ts";
+import { measureKubernetes } from "./kubernetes.ts";
+import { kubernetesText } from "./kubernetes-report.ts";
 import { figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
 import { beforeNetworks, compareNetworks } from "./networks.ts";
@@ -38,16 +41,23 @@ interface Options {
   readonly names?: true;
   readonly handshakes?: string;
   readonly networks?: string;
+  readonly kubernetes?: true;
+  readonly pods: number;
+  readonly services: number;
   readonly peers: number;
   readonly minutes: number;
   readonly soak: number;
 }
 
-const whole = (text: string): number => {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 1 || value > 3_600) throw new InvalidArgumentError("a number from 1 to 3600");
-  return value;
-};
+const upTo =
+  (max: number) =>
+  (text: string): number => {
+    const value = Number(text);
+    if (!Number.isInteger(value) || value < 1 || value > max)
+      throw new InvalidArgumentError(`a number from 1 to ${max}`);
+    return value;
+  };
+const whole = upTo(3_600);
 const count = (text: string): number => (text === "0" ? 0 : whole(text));
 const names = (text: string): readonly string[] => {
   const wanted = text.split(",");
@@ -89,8 +99,17 @@ const program = new Command("bench/run")
       "instead: throughput in a separate network, the default one, and at this commit",
     ).preset(beforeNetworks),
   )
+  .option("--kubernetes", "instead: many pods and Services on three nodes, with Flannel and then with weave")
+  // A bridge has at most 1,023 ports.
+  .option("--pods <n>", "with --kubernetes: pods in all", upTo(3_000), 1_000)
+  .option("--services <n>", "with --kubernetes: Services", upTo(20_000), 5_000)
   .option("--peers <n>", "with --idle: hosts beside the first", whole, 10)
-  .option("--minutes <n>", "with --idle: how long at rest", whole, 2)
+  .option(
+    "--minutes <n>",
+    "with --idle: how long at rest; with --kubernetes: how long pods are created at most",
+    whole,
+    2,
+  )
   .option("--soak <minutes>", "with --idle: then under traffic, for so long", count, 0)
   .addHelpText("after", `\nRows:\n${list(Object.fromEntries(rows.map(({ name, what }) => [name, what])))}`)
   .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
@@ -106,6 +125,9 @@ look: bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds 3
 
 --idle makes a lab of its own: each host has all others as peers. Processor time includes the programs that the router
 starts. An hour under traffic: bench/run --idle --soak 60
+
+--kubernetes needs what ./test/run --kubernetes needs, and Go or FLANNELD. It raises some limits of the kernel until it
+ends. Its exit status is 1 after any error with weave. A quick look: bench/run --kubernetes --pods 30 --services 200
 
 Exit statuses: 0 measured, 1 a row failed in a round, 64 an unknown flag or row, 69 iperf3 or ping cannot be had, 77 not
 root, 130 ended by a signal; what it has started and made is gone in each case.`,
@@ -133,6 +155,7 @@ async function main(): Promise<number> {
     soak,
   } = program.opts<Options>();
   if (idle === true) return measureFootprint({ peers, minutes, soak, ...(json === undefined ? {} : { json }) });
+  if (program.opts<Options>().kubernetes === true) return measureCluster(program.opts<Options>());
   if (ring === true) return measureRing(json);
   if (badLink === true) return measureBadLink({ rounds, seconds }, json);
   if (cni !== undefined) return measurePlugins(cni, rounds, json);
@@ -204,6 +227,16 @@ async function measureQuestions(seconds: number, json: string | undefined): Prom
   process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n${namesText(report)}\n`);
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
   return 0;
+}
+
+/** Exit statuses as above. */
+async function measureCluster({ pods, services, minutes, json }: Options): Promise<number> {
+  const { signal } = interruption();
+  const report = await measureKubernetes({ pods, services, minutes, say, signal });
+  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
+  process.stdout.write(`${kubernetesText(report)}\n`);
+  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
+  return signal.aborted ? 130 : Number(report.networks["weave"]?.errors.length !== 0);
 }
 
 /** Exit status 1 when a figure is above its bound. */

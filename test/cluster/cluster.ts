@@ -46,6 +46,8 @@ export interface ClusterOptions {
   readonly kubelet?: object;
   /** Instead of runc. It needs less processor time for each `exec`. */
   readonly runtime?: "crun";
+  /** Fields of a KubeProxyConfiguration. Without `mode`, h1 uses iptables and the other nodes nftables. */
+  readonly proxy?: object;
 }
 
 export interface Cluster {
@@ -113,11 +115,11 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     };
     await Promise.all(
       nodes.map(async (host) => {
-        const proxyMode = host === "h1" ? "iptables" : "nftables";
+        const proxy = { mode: host === "h1" ? "iptables" : "nftables", ...options.proxy };
         await mkdir(join(folder, host));
         running.set(
           host,
-          await startNode(lab, host, { ...common, addresses: addressesOf(host), proxyMode, configureNetwork }),
+          await startNode(lab, host, { ...common, addresses: addressesOf(host), proxy, configureNetwork }),
         );
       }),
     );

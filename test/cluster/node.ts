@@ -20,7 +20,8 @@ export interface NodeOptions {
   readonly addresses: readonly string[];
   /** Docker archives. */
   readonly images: readonly string[];
-  readonly proxyMode: "iptables" | "nftables";
+  /** Fields of a KubeProxyConfiguration, such as `mode`. */
+  readonly proxy: object;
   /** Runs first at each boot. */
   readonly configureNetwork: (host: string) => Promise<void>;
   /** Fields of a KubeletConfiguration, which replace ours. */
@@ -108,7 +109,7 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
   };
   for (const image of images) await importImage(image);
 
-  const proxy = await file("kube-proxy.json", proxyConfiguration(host, kubeconfig, options.proxyMode));
+  const proxy = await file("kube-proxy.json", { ...proxyConfiguration(host, kubeconfig), ...options.proxy });
   start("kube-proxy", join(programs, "kube-proxy"), `--config=${proxy}`);
   const kubelet = await file("kubelet.json", { ...kubeletConfiguration(own, socket), ...options.kubelet });
   const places = [`--config=${kubelet}`, `--kubeconfig=${kubeconfig}`, `--root-dir=${join(own, "kubelet")}`];
@@ -151,13 +152,12 @@ function kubeletConfiguration(own: string, socket: string): object {
   };
 }
 
-function proxyConfiguration(hostnameOverride: string, kubeconfig: string, mode: string): object {
+function proxyConfiguration(hostnameOverride: string, kubeconfig: string): object {
   return {
     apiVersion: "kubeproxy.config.k8s.io/v1alpha1",
     kind: "KubeProxyConfiguration",
     clientConnection: { kubeconfig },
     hostnameOverride,
-    mode,
     // The machine's limits stay.
     conntrack: { maxPerCore: 0, min: 0, tcpEstablishedTimeout: "0s" },
     oomScoreAdj: 0,
