@@ -55,6 +55,31 @@ test("an address in use moves only to the host that it was offered to, and only 
   expect(holdersIn(world)).toEqual([2]);
 });
 
+const podOn = (tag: string, of: string): MachinePod => ({ machine: of, tag, host: undefined, addresses: [] });
+
+test.each([
+  { change: "drops its owner", pods: [] },
+  { change: "joins another machine", pods: [podOn("left", "shop/2"), podOn("other", "shop/2")] },
+])("the address does not become free while a pod that $change still has it", ({ pods }) => {
+  const { world, address } = started(1);
+  const act = (host: number, ports: readonly MachinePort[]) => {
+    const plan = planMachines(pods, ports, world.node(host).ipam?.status().allocations ?? []);
+    for (const claim of plan.claims) ask(world, host, { kind: "claim", ...claim });
+    for (const one of plan.releases) ask(world, host, { kind: "release", owner: one, address: undefined });
+  };
+  const strangersClaim = () =>
+    ask(world, 0, { kind: "claim", owner: { container: "stranger", interface: "eth0" }, address });
+  const port = { name: "port", pod: "left", address, isTarget: false, hasArrived: false };
+  act(2, [port]);
+  expect(holdersIn(world)).toEqual([1]);
+  act(1, []);
+  for (const _ of ["claims", "keeps"]) act(2, [port]);
+  expect(strangersClaim()).toMatchObject({ ok: false, code: "IPAM_ADDRESS_IN_USE" });
+  pods.length = 0;
+  act(2, []);
+  expect(strangersClaim()).toMatchObject({ ok: true });
+});
+
 const host = fc.constantFrom(...hosts);
 const step = fc.record({
   /** Applies if the migration is in the right state. */
@@ -89,7 +114,7 @@ test("the address is the machine's through moves, failures and crashes, follows 
           node.ipam?.status().allocations ?? [],
         );
         world.request(node, { kind: "offer", offers: plan.offers });
-        for (const claim of plan.claims) world.request(node, { kind: "claim", ...claim, move: "take" });
+        for (const claim of plan.claims) world.request(node, { kind: "claim", ...claim });
         for (const one of plan.releases) world.request(node, { kind: "release", owner: one, address: undefined });
         for (const pod of here)
           if (plan.migrated.includes(pod.tag)) pod.port = { ...pod.port, isTarget: false, hasArrived: false };

@@ -30,9 +30,16 @@ export interface MachinePort {
   readonly hasArrived: boolean;
 }
 
+export interface MachineClaim {
+  readonly owner: AddressOwner;
+  readonly address: Cidr;
+  /** `take`: from the host that holds it. `expect`: only if it is free. */
+  readonly move: "take" | "expect";
+}
+
 export interface MachinePlan {
-  /** Addresses to take from the hosts that hold them. */
-  readonly claims: readonly { readonly owner: AddressOwner; readonly address: Cidr }[];
+  /** One for each port whose address this host does not hold. The port may send from it, so it must never become free. */
+  readonly claims: readonly MachineClaim[];
   /** Names of the targets that become ordinary ports. */
   readonly migrated: readonly string[];
   readonly offers: readonly Offer[];
@@ -50,17 +57,20 @@ export function planMachines(
   const held = allocations.filter(({ owner }) => isMachine(owner));
   const heldAddresses = new Set(held.flatMap(({ addresses }) => addresses.map(({ address }) => address)));
   const usedHere = new Set(ports.map(({ address }) => address.address));
-  // A source is neither alone nor a target, so it does not take back the address that it gave.
-  const entitled = ports.flatMap((port) => {
+  const judged = ports.map((port) => {
     const pod = byTag.get(port.pod ?? "");
-    if (pod === undefined) return [];
-    const owner = machineOwner(pod.machine);
+    // A pod can drop its owner or its annotation while it runs. Its port then counts as a machine of its own.
+    const owner = machineOwner(pod?.machine ?? port.name);
     const isAlone = podsOf.get(owner.container)?.length === 1;
-    return port.hasArrived || isAlone ? [{ ...port, owner, isHeld: heldAddresses.has(port.address.address) }] : [];
+    // A source is neither alone nor a target, so it does not take back the address that it gave.
+    const isEntitled = pod !== undefined && (port.hasArrived || isAlone);
+    return { ...port, owner, isEntitled, isHeld: heldAddresses.has(port.address.address) };
   });
   return {
-    claims: entitled.filter(({ isHeld }) => !isHeld).map(({ owner, address }) => ({ owner, address })),
-    migrated: entitled.filter(({ isHeld, isTarget }) => isHeld && isTarget).map(({ name }) => name),
+    claims: judged
+      .filter(({ isHeld }) => !isHeld)
+      .map(({ owner, address, isEntitled }) => ({ owner, address, move: isEntitled ? "take" : "expect" })),
+    migrated: judged.filter((port) => port.isEntitled && port.isHeld && port.isTarget).map(({ name }) => name),
     offers: held.flatMap(({ owner }) =>
       (podsOf.get(owner.container) ?? []).flatMap(({ host }) => (host === undefined ? [] : [{ owner, to: host }])),
     ),

@@ -16,7 +16,7 @@ import type { Task } from "../host/periodic.ts";
 import { oneAtATime } from "../host/turns.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import { granted, heldBy, type RequestIpam } from "./address-requests.ts";
-import { type MachinePlan, type MachinePod, planMachines } from "./machine-plan.ts";
+import { type MachineClaim, type MachinePod, planMachines } from "./machine-plan.ts";
 import { isMachine, machineOwner } from "./owners.ts";
 
 export interface MachinesPorts {
@@ -34,6 +34,8 @@ type Interface = Pick<Attachment, "containerId" | "interface">;
 const lookEveryMs: Millis = 1_000;
 /** While a guest is expected: other hosts drop its ARP and neighbour discovery until this host has its address. */
 const arrivalEveryMs: Millis = 100;
+/** Much less than the minute for which a released address rests. */
+const expectEveryMs: Millis = 10_000;
 
 export class Machines {
   readonly name = "virtual machines";
@@ -43,8 +45,8 @@ export class Machines {
   /** By the name of the port. */
   readonly #here = new Map<string, Interface & Pick<Attachment, "pod"> & { readonly address: Cidr }>();
   readonly #targets = new Set<string>();
-  /** Addresses whose claim is under way, or was refused a moment ago. */
-  readonly #claiming = new Set<number>();
+  /** Claims that are under way, or wait for their repetition. */
+  readonly #claiming = new Set<string>();
   readonly #closed = new AbortController();
   /** This host may hold an address of a machine without a pod here. */
   #mayHold = true;
@@ -106,8 +108,10 @@ export class Machines {
     this.#here.set(port, { ...name, pod: pod.tag, address });
     this.#mayHold = true;
     if (reported === undefined) return address;
-    this.#targets.add(port);
-    await this.#inTurn(() => addMigrationTarget(port));
+    await this.#inTurn(() => {
+      this.#targets.add(port);
+      return addMigrationTarget(port);
+    });
     return address;
   }
 
@@ -145,12 +149,18 @@ export class Machines {
     for (const port of migrated) await this.#endMigration(port);
   }
 
-  async #claim({ owner, address }: MachinePlan["claims"][number]): Promise<void> {
-    if (this.#claiming.has(address.address)) return;
-    this.#claiming.add(address.address);
-    const facts = { container: owner.container, address: formatCidr(address) };
+  async #claim(claim: MachineClaim): Promise<void> {
+    const key = `${claim.move} ${claim.address.address}`;
+    if (this.#claiming.has(key)) return;
+    this.#claiming.add(key);
+    await (claim.move === "take" ? this.#take(claim) : this.#expect(claim));
+    this.#claiming.delete(key);
+  }
+
+  async #take(claim: MachineClaim): Promise<void> {
+    const facts = { container: claim.owner.container, address: formatCidr(claim.address) };
     try {
-      await this.#ports.request({ kind: "claim", owner, address, move: "take" }, undefined, this.#closed.signal);
+      await this.#ports.request({ kind: "claim", ...claim }, undefined, this.#closed.signal);
       this.#ports.event(event("info", "machine-arrived", facts));
     } catch (error) {
       const reason = (error as Error).message;
@@ -158,12 +168,19 @@ export class Machines {
       this.#refusal = reason;
       await sleep(lookEveryMs, undefined, { ref: false });
     }
-    this.#claiming.delete(address.address);
+  }
+
+  /** A refusal is normal: a source's port outlasts its pod's object. */
+  async #expect(claim: MachineClaim): Promise<void> {
+    await this.#ports.request({ kind: "claim", ...claim }, undefined, this.#closed.signal).catch(() => {});
+    await sleep(expectEveryMs, undefined, { ref: false });
   }
 
   async #endMigration(port: string): Promise<void> {
-    await this.#inTurn(() => removeMigrationTarget(port));
-    this.#targets.delete(port);
+    await this.#inTurn(async () => {
+      await removeMigrationTarget(port);
+      this.#targets.delete(port);
+    });
   }
 }
 
