@@ -6,11 +6,26 @@ import type { InnerMessage } from "./core-messages.ts";
 import type { RouterRequest } from "./core-types.ts";
 
 /** Also at each start: the router may have ended after it stored an ejection, and before it acted on it. */
-export function afterMembersChanged({ members, nameOf }: Machines): readonly InnerMessage[] {
+export function afterMembersChanged(machines: Machines): readonly InnerMessage[] {
+  const { self, members, nameOf } = machines;
+  const former = members.formerMembers();
   return [
+    ...(former.includes(self) ? refusalsOfWaiting(machines) : []),
     { to: "values", input: { kind: "authors-changed" } },
-    { to: "datapath", input: { kind: "ejected", names: new Set(members.formerMembers().map(nameOf)) } },
+    { to: "datapath", input: { kind: "ejected", names: new Set(former.map(nameOf)) } },
   ];
+}
+
+/** Requests wait while a router checks its store after a launch, which is also when it hears of an earlier ejection. */
+function refusalsOfWaiting(machines: Machines): readonly InnerMessage[] {
+  return machines.ipam.status().pending.flatMap(({ request, kind }): readonly InnerMessage[] => {
+    const reply = replyIfExcluded(machines, { kind });
+    if (reply === undefined || reply.ok) return [];
+    return [
+      { to: "ipam", input: { kind: "cancel", request } },
+      { to: "outside", output: { kind: "reply", request, reply } },
+    ];
+  });
 }
 
 /** An admin takes the addresses of ejected hosts when their time has come. */
@@ -20,7 +35,10 @@ export function takeOvers({ ipam, members }: Machines): readonly InnerMessage[] 
 }
 
 /** Undefined: this host is a member or may still become one, or the request does not need the mesh. */
-export function replyIfExcluded({ self, members, mesh }: Machines, { kind }: RouterRequest): IpamReply | undefined {
+export function replyIfExcluded(
+  { self, members, mesh }: Machines,
+  { kind }: Pick<RouterRequest, "kind">,
+): IpamReply | undefined {
   const mayBeExcluded = members.isClosed() ? !members.isMember(self) : mesh.wasRefused;
   if (!mayBeExcluded || !["allocate", "claim", "prime", "leave"].includes(kind)) return undefined;
   const message = exclusionOf({ members: members.status(), mesh: mesh.status() });

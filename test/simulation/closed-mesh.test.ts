@@ -2,20 +2,33 @@
 import { expect, it } from "vitest";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { generate } from "./generate.ts";
-import { play, type Step } from "./scenario.ts";
+import { type Outcome, play, type Step } from "./scenario.ts";
 
-/** Five hosts, each with a container. Returns how often an admin took the addresses of a host. */
-function takeOversIn(steps: readonly Step[]): number | undefined {
+/** Five hosts, each with a container. */
+function outcomeOf(steps: readonly Step[]): Outcome {
   const drawn = generate(1, { hosts: 5, connectionLimit: 0, faults: [], closed: true });
   const start = drawn.launches.flatMap((_, host): Step[] => [
     { at: 100 * host, launch: host },
     { at: 5_000, work: { kind: "attach", host, container: "c0" } },
   ]);
   const scenario = { ...drawn, steps: [...start, ...steps], healAt: 60_000, settledAt: 90_000 };
-  const { violations, excused, eventsByName } = play(scenario, { crypto: standInCrypto });
-  expect({ violations, excused }).toEqual({ violations: [], excused: false });
-  return eventsByName["space-taken-over"];
+  const outcome = play(scenario, { crypto: standInCrypto });
+  expect(outcome).toMatchObject({ violations: [], excused: false });
+  return outcome;
 }
+
+/** How often an admin took the addresses of a host. */
+const takeOversIn = (steps: readonly Step[]) => outcomeOf(steps).eventsByName["space-taken-over"];
+
+it("a host that was ejected while it was down gives no address to a container that asks at its launch", () => {
+  const steps: readonly Step[] = [
+    { at: 9_000, fault: { kind: "partition", groups: [[0, 1, 2, 3], [4]], forMs: 2_000 } },
+    { at: 9_999, work: { kind: "eject", host: 4, releaseSeconds: 86_400 } },
+    { at: 10_000, fault: { kind: "kill", host: 4, forMs: 10_000 } },
+    { at: 20_001, work: { kind: "attach", host: 4, container: "c1" } },
+  ];
+  expect(outcomeOf(steps)).toMatchObject({ answered: 5, refused: 1 });
+});
 
 it("the addresses of three lost hosts return to the two that are left", () => {
   const steps = [2, 3, 4].flatMap((host): Step[] => [
