@@ -75,12 +75,15 @@ function isSubdomain(text: string): boolean {
   return text.length <= 253 && text.split(".").every((label) => /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(label));
 }
 
-const labelsMax = 1_000;
 const labelWord = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
-export function labelsOf(value: unknown, where: string): Labels {
+/**
+ * Kubernetes does not limit the number of an object's labels. With a limit here, the owner of a pod or a namespace could add labels
+ * until it is refused, and no Deny rule would match it.
+ */
+export function labelsOf(value: unknown, where: string, max?: number): Labels {
   if (!isFields(value)) throw wrong(where, value, "an object");
-  const labels = listOf(Object.entries(value), where, labelsMax) as readonly (readonly [string, unknown])[];
+  const labels = listOf(Object.entries(value), where, max) as readonly (readonly [string, unknown])[];
   return Object.fromEntries(
     labels.map(([key, label]) => [labelKeyOf(key, where), labelValueOf(label, `${where}[${shown(key)}]`)]),
   );

@@ -44,3 +44,14 @@ test("whatever is handed in, it is read", () => {
     }),
   );
 });
+
+test("no number of labels hides a pod, a namespace or a node from Deny rules", () => {
+  const labels = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`l${at}`, ""]));
+  const { refused } = readObjects({
+    namespaces: [{ name: "shop", labels }],
+    pods: [{ namespace: "shop", name: "web", uid: "u", labels, addresses: [], ports: [] }],
+    policies: [],
+    nodes: [{ name: "n", labels, addresses: [], meshAddresses: [] }],
+  });
+  expect(refused).toEqual([]);
+});

@@ -30,6 +30,8 @@ import {
 } from "./policy.ts";
 import { type Selector, selectorOf } from "./selector.ts";
 
+const matchLabelsMax = 1_000;
+
 /** Told of what allows nothing, since it cannot be read. */
 export type Tolerate = (error: FieldError) => void;
 
@@ -187,5 +189,8 @@ export function readSelector(value: unknown, where: string): Selector {
       );
     return { key: labelKeyOf(fields.key, `${of}.key`), operator, values };
   });
-  return selectorOf({ matchLabels: labelsOf(matchLabels, `${where}.matchLabels`), matchExpressions: expressions });
+  return selectorOf({
+    matchLabels: labelsOf(matchLabels, `${where}.matchLabels`, matchLabelsMax),
+    matchExpressions: expressions,
+  });
 }
