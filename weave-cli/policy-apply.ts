@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyAppliedView } from "../api/policy.ts";
-import { policyIdOf } from "../api/policy-types.ts";
+import { type PolicyName, policyIdOf } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
+import { cliError } from "./error.ts";
 import { print } from "./output.ts";
 
 interface Manifest {
@@ -53,16 +54,35 @@ export function appliedText({ applied }: PolicyAppliedView): string {
     .join("\n");
 }
 
-/** A name without a namespace means a ClusterNetworkPolicy if there is one, and otherwise the namespace `default`. */
-export async function withdraw(policy: string, { json = false }: { readonly json?: boolean }): Promise<void> {
+/** `cluster`: it is a ClusterNetworkPolicy, also one that is not listed because it cannot be read. */
+export async function withdraw(
+  text: string,
+  { json = false, cluster = false }: { readonly json?: boolean; readonly cluster?: boolean },
+): Promise<void> {
   const client = new WeaveClient();
-  const { policies } = await client.call("GET /v1/policy");
-  const isOfCluster = policies.some(({ name, tier }) => name === policy && tier !== undefined);
-  const [name = "", namespace = "default"] = policy.split("/").reverse();
-  const answer = isOfCluster
-    ? await client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
-    : await client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
-  print({ json }, answer, () => `deleted ${isOfCluster ? name : `${namespace}/${name}`}`);
+  const policy: PolicyName = cluster
+    ? { name: text }
+    : policyToDelete((await client.call("GET /v1/policy")).policies, text);
+  const { namespace, name } = policy;
+  const answer =
+    namespace === undefined
+      ? await client.call("DELETE /v1/policy/cluster-policies/{name}", { name })
+      : await client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+  print({ json }, answer, () => `deleted ${policyIdOf(policy)}`);
+}
+
+/** A name without a namespace means a ClusterNetworkPolicy or a policy in `default`. @throws POLICY_AMBIGUOUS when both exist */
+export function policyToDelete(policies: readonly PolicyName[], text: string): PolicyName {
+  const slash = text.indexOf("/");
+  if (slash !== -1) return { namespace: text.slice(0, slash), name: text.slice(slash + 1) };
+  const ids = new Set(policies.map(policyIdOf));
+  if (!ids.has(text)) return { namespace: "default", name: text };
+  if (!ids.has(`default/${text}`)) return { name: text };
+  throw cliError(
+    "POLICY_AMBIGUOUS",
+    `two policies have the name ${text}. Run weave policy delete default/${text}, or weave policy delete --cluster ${text}`,
+    { policy: text },
+  );
 }
 
 function filesAt(path: string): readonly (readonly [file: string, text: string])[] {

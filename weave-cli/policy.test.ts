@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import type { PolicyView } from "../api/policy.ts";
 import { parseTarget, policyNamed } from "./policy.ts";
+import { policyToDelete } from "./policy-apply.ts";
 import { policiesText, policyStateText, policyText } from "./policy-text.ts";
 
 test.each([
@@ -33,6 +34,15 @@ test("a policy is meant by its full name, or by one that no other namespace has"
   expect(policyNamed(policies, "shop/closed")).toBe(policies[1]);
   expect(() => policyNamed(policies, "closed")).toThrow(/lab\/closed, shop\/closed/);
   expect(() => policyNamed(policies, "lab/db")).toThrow(expect.objectContaining({ code: "POLICY_UNKNOWN" }));
+});
+
+test("a name that a cluster policy and a policy in default share deletes neither", () => {
+  const both = [policy("", "guard"), policy("default", "guard")];
+  expect(() => policyToDelete(both, "guard")).toThrow(/delete default\/guard, or .* --cluster guard$/);
+  expect(policyToDelete(both, "default/guard")).toEqual({ namespace: "default", name: "guard" });
+  expect(policyToDelete(both.slice(0, 1), "guard")).toEqual({ name: "guard" });
+  expect(policyToDelete(both.slice(1), "guard")).toEqual({ namespace: "default", name: "guard" });
+  expect(policyToDelete(policies, "db")).toEqual({ namespace: "default", name: "db" });
 });
 
 test("policies are listed with what they allowed, what was dropped, and why they are not in force", () => {

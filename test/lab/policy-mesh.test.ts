@@ -157,7 +157,7 @@ test("only a ClusterNetworkPolicy keeps a container from its own host, and never
   expect(await reached()).toEqual([false, true]);
   await lab.ok("h1", "nft", "flush", "chain", "inet", "weave_policy", "input");
   await until(async () => (await reached()).join() === "false,true", { what: "the rules to be restored" });
-  await lab.ok("h1", "weave", "policy", "delete", "host");
+  await lab.ok("h1", "weave", "policy", "delete", "--cluster", "host");
   expect(await reached()).toEqual([true, true]);
   await lab.ok("h1", "weave", "policy", "delete", "shop/host");
 });

@@ -33,11 +33,16 @@ export function addPolicyCommands(program: Command): void {
   command(policy, {
     usage: "delete <policy>",
     summary: "Delete a policy from the whole mesh",
+    details: "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default.",
     examples: [
       ["policy delete shop/db", ""],
       ["policy delete guard", "a ClusterNetworkPolicy"],
     ],
-  }).action(async (name: string, options: Json) => (await import("../policy-apply.ts")).withdraw(name, options));
+  })
+    .option("--cluster", "delete the ClusterNetworkPolicy with this name")
+    .action(async (name: string, options: Json & { readonly cluster?: boolean }) =>
+      (await import("../policy-apply.ts")).withdraw(name, options),
+    );
 
   command(policy, {
     usage: "list",
