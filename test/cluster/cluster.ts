@@ -164,7 +164,8 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     async apply(items) {
       const file = join(folder, "objects.json");
       await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
-      await kubectl("apply", `--filename=${file}`);
+      // The first one makes the API server compute its schemas, which can take a busy machine more than kubectl's 32 seconds.
+      await kubectl("apply", `--filename=${file}`, "--request-timeout=300s");
     },
     get,
     node: (name) => running.get(name) as Node,
