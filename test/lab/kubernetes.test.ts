@@ -31,6 +31,7 @@ const agents: Record<string, LabProgram> = {};
 
 async function ask<T>(method: string, path: string, body?: object): Promise<T> {
   const words = ["curl", "-sS", "--fail-with-body", "--max-time", "10", "-X", method, server + path];
+  if (method === "PATCH") words.push("-H", "content-type: application/merge-patch+json");
   return JSON.parse(await lab.ok("h1", ...words, ...(body ? ["-d", JSON.stringify(body)] : []))) as T;
 }
 
@@ -62,6 +63,11 @@ function podOf(host: string): string {
 function startController(host: string): LabProgram {
   const flags = [`--server=${server}`, `--secret-file=${join(folder, "secret")}`, "--reclaim-after=2"];
   return lab.start(host, "weave", "kube-controller", ...flags);
+}
+
+function startAgent(host: string, ...flags: string[]): LabProgram {
+  const folders = ["--bin-dir", join(folder, host, "bin"), "--conf-dir", join(folder, host, "net.d")];
+  return lab.start(host, "weave", "kube-agent", "--server", server, "--node", host, ...folders, ...flags);
 }
 
 async function startRouter(host: string): Promise<void> {
@@ -104,10 +110,8 @@ beforeAll(async () => {
   });
   await Promise.all(
     hosts.map(async (host) => {
-      const place = ["--server", server, "--node", host];
       await startRouter(host);
-      const folders = ["--bin-dir", join(folder, host, "bin"), "--conf-dir", join(folder, host, "net.d")];
-      agents[host] = lab.start(host, "weave", "kube-agent", ...place, ...folders);
+      agents[host] = startAgent(host);
     }),
   );
 });
@@ -238,4 +242,16 @@ test("the controller's host is cut off: its successor takes that host's addresse
   await soon("the addresses of h2", async () => (await ownedBy("h2", "h1")) === 0);
   const { owners } = await lab.json<IpamView>("h1", "status", "ipam");
   expect(owners.reduce((sum, { addresses }) => sum + addresses, 0)).toBe(2 ** 20);
+});
+
+test("beside another pod network the agent enrols its node and installs the plugins, but no configuration", {
+  timeout: patienceMs,
+}, async () => {
+  await agents["h1"]?.stop();
+  await rm(join(folder, "h1"), { recursive: true });
+  await ask("PATCH", "/api/v1/nodes/h1/status", { metadata: { annotations: { "weave/router-key": "" } } });
+  const agent = startAgent("h1", "--secondary");
+  await agent.printed("router-admitted", patienceMs);
+  expect(existsSync(join(folder, "h1", "bin", "weave-net"))).toBe(true);
+  expect(existsSync(networkFileOf("h1"))).toBe(false);
 });
