@@ -251,7 +251,8 @@ test("beside another pod network the agent enrols its node and installs the plug
   await rm(join(folder, "h1"), { recursive: true });
   await ask("PATCH", "/api/v1/nodes/h1/status", { metadata: { annotations: { "weave/router-key": "" } } });
   const agent = startAgent("h1", "--secondary");
-  await agent.printed("router-admitted", patienceMs);
+  agents["h1"] = agent;
+  await soon("its key", async () => agent.stderr().includes("router-admitted"));
   expect(existsSync(join(folder, "h1", "bin", "weave-net"))).toBe(true);
   expect(existsSync(networkFileOf("h1"))).toBe(false);
 });
