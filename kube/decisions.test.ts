@@ -1,45 +1,7 @@
-/**
- * The agent's decisions: which hosts the router dials, whether the network works, and which addresses are
- * reclaimed.
- */
+/** The agent's decisions: whether the network works, and which addresses are reclaimed. */
 import { describe, expect, it } from "vitest";
-import { Nodes } from "./nodes.ts";
-import type { Node } from "./objects.ts";
 import { Orphans, orphanedAfterMs } from "./orphans.ts";
 import { badAfterMs, goodAfterMs, Verdict } from "./verdict.ts";
-
-function node(name: string, address = `ip-${name}`): Node {
-  return { metadata: { name }, status: { addresses: [{ type: "InternalIP", address }] } };
-}
-
-describe("the hosts that a router dials", () => {
-  it("all other nodes of a small cluster, by their inner address", () => {
-    const nodes = new Nodes();
-    expect(nodes.dialledBy("b")).toEqual([]);
-    const outer = { metadata: { name: "d" }, status: { addresses: [{ type: "ExternalIP", address: "outer" }] } };
-    nodes.replace([node("a"), node("b"), node("c"), outer, { metadata: { name: "e" } }]);
-    expect(new Set(nodes.dialledBy("b"))).toEqual(new Set(["ip-a", "ip-c", "outer"]));
-    nodes.remove(node("a"));
-    nodes.set(node("c", "moved"));
-    expect(new Set(nodes.dialledBy("b"))).toEqual(new Set(["moved", "outer"]));
-  });
-
-  it("few of a large one, and the graph holds together without 20 in a row", () => {
-    const names = Array.from({ length: 200 }, (_, at) => `n${String(at).padStart(3, "0")}`);
-    const nodes = new Nodes();
-    nodes.replace(names.map((name) => node(name, name)));
-    const living = names.slice(20);
-    const reached = new Set([living[0] as string]);
-    for (let grew = -1; grew !== reached.size; ) {
-      grew = reached.size;
-      for (const name of living)
-        for (const other of nodes.dialledBy(name))
-          if (living.includes(other) && (reached.has(name) || reached.has(other))) reached.add(name).add(other);
-    }
-    expect(reached.size).toBe(living.length);
-    expect(nodes.dialledBy("n199")).toHaveLength(20);
-  });
-});
 
 describe("the verdict on a host's network", () => {
   it("is good at the first good look, and undecided before", () => {

@@ -1,12 +1,16 @@
 /** Tells the router to dial the other nodes. Targets from other sources stay; the agent stores its own on disk. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import type { StatusView } from "../api/status.ts";
+import { parseHostPort } from "../base/address.ts";
 import { placeFile } from "../host/place-file.ts";
 import type { Parts } from "./surroundings.ts";
+import { dialledBy, type MeshView, Targets } from "./targets.ts";
 
 export class Dialling {
   readonly #parts: Parts;
   readonly #file: string;
+  readonly #targets = new Targets();
   #ours: readonly string[];
 
   constructor(parts: Parts) {
@@ -16,11 +20,11 @@ export class Dialling {
   }
 
   async look(): Promise<void> {
-    const { router, nodes, node } = this.#parts;
+    const { router, nodes, node, now } = this.#parts;
     if (!nodes.isKnown) return;
-    const wanted = nodes.dialledBy(node);
-    const targets = new Set((await router.call("GET /v1/status")).targets.map(({ target }) => target));
-    const missing = wanted.filter((address) => !targets.has(address));
+    const view = viewOf(await router.call("GET /v1/status"));
+    const wanted = this.#targets.look(now(), dialledBy(node, nodes.all()), view, nodes.get(node)?.underlay);
+    const missing = wanted.filter((address) => !view.targets.has(address));
     const left = this.#ours.filter((address) => !wanted.includes(address));
     if (missing.length === 0 && left.length === 0) return;
     this.#remember([...new Set([...this.#ours, ...missing])]);
@@ -34,6 +38,20 @@ export class Dialling {
     this.#ours = targets;
     placeFile(this.#file, 0o600, JSON.stringify(targets));
   }
+}
+
+function viewOf({ peers, connections, targets }: StatusView): MeshView {
+  const reachable = peers.filter((peer) => peer.reachable);
+  const established = connections.filter(({ state }) => state === "established");
+  const remotes = new Map(established.map(({ name, remote }) => [name, parseHostPort(remote, 1)?.host ?? ""]));
+  return {
+    connected: new Map(
+      reachable.flatMap(({ name, key }) => (remotes.has(name) ? [[key, remotes.get(name) ?? ""]] : [])),
+    ),
+    reachable: new Set(reachable.map(({ key }) => key)),
+    targets: new Set(targets.map(({ target }) => target)),
+    refused: new Set(targets.filter(({ state }) => state === "failed").map(({ target }) => target)),
+  };
 }
 
 function readTargets(file: string): readonly string[] {

@@ -1,8 +1,4 @@
-/**
- * The cluster's nodes as the agent needs them, kept by a watch. It also selects the nodes that this host's router
- * dials. In a small cluster these are all other nodes. In a large one they are the next ones in a circle of all names,
- * so that the hosts stay connected when many are gone. The mesh finds the rest by itself.
- */
+/** The cluster's nodes as the agent and the controller need them, kept by a watch. */
 import type { Labels } from "../api/policy-types.ts";
 import { isAddress } from "../base/address.ts";
 import { type PeerKey, parsePeerKey } from "../base/peer-name.ts";
@@ -29,15 +25,17 @@ export interface NodeFacts extends NodeAddresses {
   /** Of its router; undefined: its agent has written no valid one. */
   readonly key: PeerKey | undefined;
   readonly hasRing: boolean;
-  /** Where its router is dialled; undefined: it says no address. */
-  readonly address: string | undefined;
+  /** Its first addresses of the types InternalIP and ExternalIP, where its router is dialled. */
+  readonly internal: readonly string[];
+  readonly external: readonly string[];
   /** Its kubelet reports. */
   readonly isReady: boolean;
   /** `NetworkUnavailable`, as it stands. */
   readonly network: Condition | undefined;
 }
 
-const dialledMax = 20;
+/** Of one type. Some clouds list every address of every interface. */
+const addressesMax = 4;
 /** Enough for a gateway and some exposed addresses, in both families. */
 export const meshAddressesMax = 32;
 
@@ -78,14 +76,6 @@ export class Nodes implements Listener<Node> {
   get(name: string): NodeFacts | undefined {
     return this.#byName?.get(name);
   }
-
-  /** The addresses that the router of the node `self` shall dial. */
-  dialledBy(self: string): readonly string[] {
-    const names = [...(this.#byName?.keys() ?? [])].filter((name) => name !== self).toSorted();
-    const after = names.findIndex((name) => name > self);
-    const circle = after < 0 ? names : [...names.slice(after), ...names.slice(0, after)];
-    return circle.slice(0, dialledMax).flatMap((name) => this.get(name)?.address ?? []);
-  }
 }
 
 function textOf({ underlay, mesh, labels }: NodeFacts): string {
@@ -93,14 +83,18 @@ function textOf({ underlay, mesh, labels }: NodeFacts): string {
 }
 
 export function factsOf({ metadata, status }: Node): NodeFacts {
-  const addressOf = (kind: string) => status?.addresses?.find(({ type }) => type === kind)?.address;
+  const addressesOf = (kind: string) =>
+    (status?.addresses ?? [])
+      .flatMap(({ type, address }) => (type === kind && isAddress(address) ? [address] : []))
+      .slice(0, addressesMax);
   const condition = (kind: string) => status?.conditions?.find(({ type }) => type === kind);
   return {
     name: metadata.name,
     labels: metadata.labels ?? {},
     key: parsePeerKey(metadata.annotations?.[routerKeyAnnotation] ?? ""),
     hasRing: Boolean(metadata.annotations?.[meshIdAnnotation]),
-    address: addressOf("InternalIP") ?? addressOf("ExternalIP"),
+    internal: addressesOf("InternalIP"),
+    external: addressesOf("ExternalIP"),
     underlay: (status?.addresses ?? []).map(({ address }) => address).filter(isAddress),
     mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isAddress),
     isReady: condition("Ready")?.status === "True",

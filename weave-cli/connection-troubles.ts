@@ -22,11 +22,12 @@ function isRemoved(connection: ConnectionView, status: StatusView): boolean {
   );
 }
 
-/** Neither host can dial the other, because both are behind NATs. */
+/** Neither host can dial the other, because both are behind NATs. Hosts behind the same NAT as the other one may dial it. */
 export function areBehindNats({ name, state }: ConnectionView, { connections, peers }: StatusView): boolean {
   const other = peers.find((peer) => peer.name === name);
   const isHidden = connections.some(({ outbound, translated }) => outbound && translated === true);
-  const dialsOnly = other?.connections.every(({ outbound }) => outbound) === true;
+  const neighbours = new Set(connections.filter((one) => one.state === "established").map((one) => one.name));
+  const dialsOnly = other?.connections.every((link) => link.outbound || !neighbours.has(link.name)) === true;
   return state === "retrying" && isHidden && dialsOnly && other.reachable;
 }
 

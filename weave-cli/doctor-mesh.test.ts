@@ -148,6 +148,14 @@ test("two hosts behind NATs need no connection with each other, others do", () =
   expect(troubles(facts({}, { peers, connections: [retrying, { ...hidden, translated: false }] }))).toHaveLength(1);
 });
 
+test("a host is behind a NAT when only hosts of its own site dial it", () => {
+  const retrying = connection({ state: "retrying" });
+  const connections = [retrying, { name: "02:server", state: "established", outbound: true, translated: true }];
+  const dialledBy = (name: string) => [{ name: "02:h4", reachable: true, connections: [{ name, outbound: false }] }];
+  expect(troubles(facts({}, { peers: dialledBy("02:h5"), connections }))).toEqual([]);
+  expect(troubles(facts({}, { peers: dialledBy("02:server"), connections }))).toHaveLength(1);
+});
+
 test("whose clock is off is told by the others", () => {
   const clocks = (...aheadMs: readonly (number | null)[]) =>
     clockFindings(aheadMs.map((clockAheadMs, at) => connection({ nickname: `h${at + 2}`, clockAheadMs })) as never)

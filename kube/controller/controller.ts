@@ -3,17 +3,19 @@
  * whose Node is gone. Their addresses return to it as to any admin (ipam-crdt/ring-admin.ts).
  */
 import { setTimeout as sleepFor } from "node:timers/promises";
-import { formatEndpoint } from "../../base/address.ts";
+import { formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
 import { admissionsMax } from "../../members/statement.ts";
+import type { MeshStatus } from "../../mesh/mesh-types.ts";
 import type { ApiServer } from "../api-server.ts";
 import { follow, listAll } from "../collection.ts";
 import { factsOf, type NodeFacts, Nodes } from "../nodes.ts";
 import type { Node } from "../objects.ts";
+import { firstOf, type MeshView, Targets } from "../targets.ts";
 import { type AdminPeer, type AdminPeerOptions, startAdminPeer } from "./admin-peer.ts";
 import { publishMesh } from "./keys.ts";
 import { ControllerLease } from "./lease.ts";
@@ -34,8 +36,6 @@ const renewEveryMs: Millis = 2_000;
 /** Before it founds a ring, it waits so long for Nodes without a key. Agents look at their Node every 5 s. */
 const silenceMs: Millis = 30_000;
 const namedMax = 10;
-/** Of nodes with the ring, and as many of the others. The mesh finds the rest by itself. */
-const dialledMax = 20;
 
 export class Controller {
   readonly #options: ControllerOptions;
@@ -104,12 +104,13 @@ export class Controller {
   async #takePart(mayAct: () => boolean): Promise<void> {
     const withRing = () => this.#nodes.all().filter(({ hasRing }) => hasRing);
     const departures = new Departures(this.#options.reclaimAfterMs);
+    const targets = new Targets();
     await using peer = startAdminPeer(this.#options, withRing().length === 0, mayAct);
     this.#dialled = "";
     this.#waitsFor = "";
     this.#firstKeyAt = undefined;
     while (!this.#ended.signal.aborted) {
-      await this.#dial(peer);
+      await this.#dial(peer, targets);
       await this.#sleep(lookEveryMs);
       if (!mayAct()) return this.#options.report(event("warn", "lease-lost"));
       if (peer.status().ipam.state === "ready") {
@@ -124,15 +125,18 @@ export class Controller {
   }
 
   /** A new router is dialled after its admission, so that no back-off delays it. */
-  async #dial(peer: AdminPeer): Promise<void> {
-    const known = new Set(peer.status().members.hosts.map((host) => host.peer));
+  async #dial(peer: AdminPeer, choice: Targets): Promise<void> {
+    const { members, mesh } = peer.status();
+    const known = new Set(members.hosts.map((host) => host.peer));
     const nodes = this.#nodes.all().toSorted((a, b) => Number(b.isReady) - Number(a.isReady));
-    const some = (isWanted: (node: NodeFacts) => boolean) => nodes.filter(isWanted).slice(0, dialledMax);
-    const { port } = this.#options.config;
-    const targets = [
-      ...some(({ hasRing }) => hasRing),
-      ...some(({ hasRing, key }) => !hasRing && key !== undefined && known.has(key)),
-    ].flatMap(({ address: host }) => (host === undefined ? [] : [formatEndpoint({ host, port })]));
+    const dialled = [
+      ...firstOf(nodes.filter(({ hasRing }) => hasRing)),
+      ...firstOf(nodes.filter(({ hasRing, key }) => !hasRing && key !== undefined && known.has(key))),
+    ];
+    const { config, now } = this.#options;
+    const targets = choice
+      .look(now(), dialled, viewOf(mesh))
+      .map((host) => formatEndpoint({ host, port: config.port }));
     if (targets.join() === this.#dialled) return;
     this.#dialled = targets.join();
     await peer.request({ kind: "connect", targets, replace: true });
@@ -181,6 +185,18 @@ export class Controller {
   readonly #failed = (error: unknown): void => {
     if (!(error instanceof WeaveError) || error.code === "KUBE_CONFIG_INVALID") throw error;
     this.#options.report(event("warn", "request-failed", { code: error.code, reason: error.message }));
+  };
+}
+
+/** A router never refuses its admin, so a refusal comes from a stranger, and is no reason to wait. */
+function viewOf({ connections, peers, targets }: MeshStatus): MeshView {
+  const hostOf = (endpoint: string) => parseHostPort(endpoint, 1)?.host ?? "";
+  const established = connections.filter(({ state }) => state === "established");
+  return {
+    connected: new Map(established.map(({ peer = "", address }) => [peer, hostOf(address)])),
+    reachable: new Set([...peers.values()].filter(({ reachable }) => reachable).map(({ key }) => key)),
+    targets: new Set(targets.map(hostOf)),
+    refused: new Set(),
   };
 }
 
