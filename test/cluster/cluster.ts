@@ -10,6 +10,7 @@ import { run } from "../../host/run.ts";
 import { type Hooks, type LabProgram, type MeshLab, meshLab, until } from "../lab/mesh-lab.ts";
 import { makeBusyboxImage } from "../lab/podman-host.ts";
 import { type ControlPlane, startControlPlane } from "./control-plane.ts";
+import type { Flags } from "./daemon.ts";
 import { longBuild, root, weaveImage } from "./images.ts";
 import { type Node, startNode } from "./node.ts";
 
@@ -37,7 +38,20 @@ interface Conditions {
 
 export type Families = "ipv4" | "ipv6" | "dual";
 
+/** Another IPv4 network between the hosts than the lab's one switch. */
+export interface Layout {
+  /** Of `weave lab up`. */
+  readonly words: readonly string[];
+  /** The hosts that are nodes, each with its InternalIP. */
+  readonly nodes: Readonly<Record<string, string>>;
+  /** Gives the nodes these addresses, and default routes. */
+  readonly connect: (lab: MeshLab) => Promise<void>;
+}
+
 export interface ClusterOptions {
+  readonly layout?: Layout;
+  /** Further flags, by program. */
+  readonly flags?: Flags;
   /** Of nodes and Services; "dual" when absent, with IPv4 as the primary family. */
   readonly families?: Families;
   /** Makes docker archives in the cluster's folder. Each node has them, beside busybox and weave. */
@@ -77,8 +91,9 @@ export interface Cluster {
 }
 
 export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll, afterAll }): Cluster {
-  const { families = "dual" } = options;
-  const words = families === "ipv6" ? ["--underlay=ipv6"] : [];
+  const { families = "dual", layout, flags = {} } = options;
+  const hosts = layout ? Object.keys(layout.nodes) : nodes;
+  const words = families === "ipv6" ? ["--underlay=ipv6"] : (layout?.words ?? []);
   const lab = meshLab({ hosts: nodes.length + 1, containers: 0, words }, hooks);
   const running = new Map<string, Node>();
   let folder: string;
@@ -92,6 +107,7 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
   const configureNetwork = async (host: string) => {
     const settings = families === "ipv4" ? ["all.disable_ipv6", "default.disable_ipv6"] : ["all.forwarding"];
     await lab.ok(host, "sysctl", "-qw", ...settings.map((name) => `net.ipv6.conf.${name}=1`));
+    if (layout) return;
     // What pods dial by kube-proxy's addresses needs a route before it is led elsewhere.
     for (const gateway of addressesOf(outside)) await lab.ok(host, "ip", "route", "add", "default", "via", gateway);
   };
@@ -104,26 +120,26 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     const images = [join(folder, "busybox.tar"), await weaveImage(folder), ...((await options.images?.(folder)) ?? [])];
     // The lab's own mesh ends; what follows is what pods do.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
-    controlPlane = await startControlPlane(lab, outside, { folder, programs, addresses: addressesOf(outside) });
+    await layout?.connect(lab);
+    controlPlane = await startControlPlane(lab, outside, { folder, programs, flags, addresses: addressesOf(outside) });
     const common = {
       folder,
       programs,
+      flags,
       images,
       kubeconfig: controlPlane.kubeconfig,
       kubelet: options.kubelet,
       runtime: options.runtime,
     };
     await Promise.all(
-      nodes.map(async (host) => {
+      hosts.map(async (host) => {
+        const addresses = layout ? [layout.nodes[host] ?? ""] : addressesOf(host);
         const proxy = { mode: host === "h1" ? "iptables" : "nftables", ...options.proxy };
         await mkdir(join(folder, host));
-        running.set(
-          host,
-          await startNode(lab, host, { ...common, addresses: addressesOf(host), proxy, configureNetwork }),
-        );
+        running.set(host, await startNode(lab, host, { ...common, addresses, proxy, configureNetwork }));
       }),
     );
-    const areThere = async () => (await conditionOf("Ready")).length === nodes.length;
+    const areThere = async () => (await conditionOf("Ready")).length === hosts.length;
     await until(areThere, { what: "the nodes", timeoutMs: 180_000, everyMs: 1_000 });
   }, longBuild.timeoutMs);
 

@@ -7,7 +7,7 @@ import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { makeCertificate } from "../kube/certificate.ts";
 import type { MeshLab } from "../lab/mesh-lab.ts";
-import { startDaemon } from "./daemon.ts";
+import { type Flags, startDaemon } from "./daemon.ts";
 
 /** By IP version. The first address of the first range leads pods to the API server. */
 const serviceRanges = { 4: "10.96.0.0/16", 6: "fd96::/112" };
@@ -24,6 +24,7 @@ export interface ControlPlane {
 export interface ControlPlaneOptions {
   readonly folder: string;
   readonly programs: string;
+  readonly flags: Flags;
   /** The host's, one of each IP family of the cluster, the primary family first. */
   readonly addresses: readonly string[];
 }
@@ -31,7 +32,7 @@ export interface ControlPlaneOptions {
 export async function startControlPlane(
   lab: MeshLab,
   host: string,
-  { folder, programs, addresses }: ControlPlaneOptions,
+  { folder, programs, addresses, flags: further }: ControlPlaneOptions,
 ): Promise<ControlPlane> {
   const [address = ""] = addresses;
   const server = `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
@@ -43,7 +44,7 @@ export async function startControlPlane(
   const kubeconfig = join(own, "kubeconfig");
   await writeFile(kubeconfig, JSON.stringify(kubeconfigOf(server, cert)));
   const start = (program: string, ...flags: string[]) =>
-    startDaemon(lab, host, join(own, `${program}.log`), join(programs, program), ...flags);
+    startDaemon(lab, host, join(own, `${program}.log`), join(programs, program), ...flags, ...(further[program] ?? []));
 
   start("etcd", `--data-dir=${join(own, "etcd")}`, "--unsafe-no-fsync");
   const apiServerFlags = [

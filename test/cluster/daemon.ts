@@ -2,6 +2,9 @@
 import { readFile } from "node:fs/promises";
 import { type MeshLab, until } from "../lab/mesh-lab.ts";
 
+/** By the name of a program, such as `kubelet`. */
+export type Flags = Readonly<Record<string, readonly string[]>>;
+
 export interface Daemon {
   readonly ended: Promise<unknown>;
   stop(): Promise<void>;

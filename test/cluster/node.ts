@@ -9,12 +9,13 @@ import { standardPlugins } from "../lab/cni-calls.ts";
 import { containerdConfiguration } from "../lab/containerd-host.ts";
 import { CriClient } from "../lab/cri.ts";
 import type { MeshLab } from "../lab/mesh-lab.ts";
-import { type Daemon, startDaemon } from "./daemon.ts";
+import { type Daemon, type Flags, startDaemon } from "./daemon.ts";
 import { cutPower, restorePower } from "./power.ts";
 
 export interface NodeOptions {
   readonly folder: string;
   readonly programs: string;
+  readonly flags: Flags;
   readonly kubeconfig: string;
   /** The node's, one of each IP family of the cluster, the primary family first. */
   readonly addresses: readonly string[];
@@ -114,7 +115,7 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
   const kubelet = await file("kubelet.json", { ...kubeletConfiguration(own, socket), ...options.kubelet });
   const places = [`--config=${kubelet}`, `--kubeconfig=${kubeconfig}`, `--root-dir=${join(own, "kubelet")}`];
   const flags = [...places, `--hostname-override=${host}`, `--node-ip=${options.addresses.join()}`];
-  const startKubelet = () => start("kubelet", join(programs, "kubelet"), ...flags);
+  const startKubelet = () => start("kubelet", join(programs, "kubelet"), ...flags, ...(options.flags["kubelet"] ?? []));
   let running: Daemon = startKubelet();
   return {
     importImage,

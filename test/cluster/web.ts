@@ -4,7 +4,7 @@
  */
 import { until } from "../lab/mesh-lab.ts";
 import { busyboxImage } from "../lab/podman-host.ts";
-import { type Cluster, type List, nodes, outside, type Pod } from "./cluster.ts";
+import { type Cluster, type List, outside, type Pod } from "./cluster.ts";
 
 export const servicePort = 80;
 export const hostPort = 8_080;
@@ -81,9 +81,10 @@ export function webClient({ lab, kubectl, get }: Cluster) {
     const isThere = () => ask(url, pod).then(Boolean, () => false);
     await until(isThere, { what: `an answer by ${url}`, timeoutMs: 60_000, everyMs: 300 });
     const answered = new Set<string>();
+    const { length } = (await get<List<unknown>>("nodes")).items;
     const all = async () => {
       answered.add((await ask(url, pod)).node);
-      return answered.size === nodes.length;
+      return answered.size === length;
     };
     await until(all, { what: `an answer of every node by ${url}`, timeoutMs: 60_000, everyMs: 0 });
   };
