@@ -83,19 +83,20 @@ function textOf({ underlay, mesh, labels }: NodeFacts): string {
 }
 
 export function factsOf({ metadata, status }: Node): NodeFacts {
-  const addressesOf = (kind: string) =>
-    (status?.addresses ?? [])
-      .flatMap(({ type, address }) => (type === kind && isAddress(address) ? [address] : []))
-      .slice(0, addressesMax);
+  // Not those of the type InternalDNS: in a cluster across sites they are on the mesh, and a former one may be a pod's now.
+  const addressesOf = (...kinds: string[]) =>
+    (status?.addresses ?? []).flatMap(({ type, address }) =>
+      kinds.includes(type) && isAddress(address) ? [address] : [],
+    );
   const condition = (kind: string) => status?.conditions?.find(({ type }) => type === kind);
   return {
     name: metadata.name,
     labels: metadata.labels ?? {},
     key: parsePeerKey(metadata.annotations?.[routerKeyAnnotation] ?? ""),
     hasRing: Boolean(metadata.annotations?.[meshIdAnnotation]),
-    internal: addressesOf("InternalIP"),
-    external: addressesOf("ExternalIP"),
-    underlay: (status?.addresses ?? []).map(({ address }) => address).filter(isAddress),
+    internal: addressesOf("InternalIP").slice(0, addressesMax),
+    external: addressesOf("ExternalIP").slice(0, addressesMax),
+    underlay: addressesOf("InternalIP", "ExternalIP"),
     mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isAddress),
     isReady: condition("Ready")?.status === "True",
     network: condition("NetworkUnavailable"),

@@ -53,6 +53,7 @@ it("a Node names only IP addresses to dial, and few", () => {
   expect(factsOf({ metadata: { name: "a" }, status: { addresses } })).toMatchObject({
     internal: internal.slice(0, 4),
     external: ["2001:db8::1"],
+    underlay: ["2001:db8::1", ...internal],
   });
 });
 

@@ -105,9 +105,9 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
   };
   /** What a machine's network configuration does at each boot. */
   const configureNetwork = async (host: string) => {
+    if (layout) return;
     const settings = families === "ipv4" ? ["all.disable_ipv6", "default.disable_ipv6"] : ["all.forwarding"];
     await lab.ok(host, "sysctl", "-qw", ...settings.map((name) => `net.ipv6.conf.${name}=1`));
-    if (layout) return;
     // What pods dial by kube-proxy's addresses needs a route before it is led elsewhere.
     for (const gateway of addressesOf(outside)) await lab.ok(host, "ip", "route", "add", "default", "via", gateway);
   };
