@@ -49,7 +49,10 @@ const podOn = async (node: string) => (await webPods()).find(({ spec }) => spec.
 test("nodes behind NATs join through the server's ExternalIP", { timeout: 900_000 }, async () => {
   expect(await follow(addPublicAddress)).toBe("");
   const file = join(across.folder(), "weave.yaml");
-  const values = [`options.fast-path=trusted=${siteNetwork}`, `controller.nodeSelector.kubernetes\\.io/hostname=${outside}`];
+  const values = [
+    `options.fast-path=trusted=${siteNetwork}`,
+    `controller.nodeSelector.kubernetes\\.io/hostname=${outside}`,
+  ];
   const helm = [join(root, "build/kubernetes-clients/helm"), "template", "weave", join(root, "deploy/helm/weave")];
   await writeFile(file, await lab.ok(outside, ...helm, "--namespace=weave", ...values.map((one) => `--set=${one}`)));
   await kubectl("create", "namespace", "weave");
@@ -109,12 +112,10 @@ test("packets take the fast path within a site, and go directly and encrypted be
 
 test("no router warns of the other sites' addresses", async () => {
   for (const node of all) {
-    const warnings = async () => (await inRouter(node, "weave", "status")).split("\n").filter((line) => line.includes(" ! "));
+    const warnings = async () =>
+      (await inRouter(node, "weave", "status")).split("\n").filter((line) => line.includes(" ! "));
     await expect.poll(warnings, { timeout: patient.timeoutMs, interval: 2_000, message: node }).toEqual([]);
-    console.log(node, await inRouter(node, "sh", "-c", "weave status connections; weave status targets; weave doctor | grep -v '^ *ok'; weave logs | grep -v ' info '; true"));
-    for (const c of ["agent", "router"]) console.log(await kubectl("--namespace=weave", "logs", await routerPodOf(node), `--container=${c}`, "--tail=40")); // DEBUG
   }
-  console.log(await kubectl("--namespace=weave", "logs", "deploy/weave-controller")); // DEBUG
 });
 
 test("full-size packets pass a path between sites that has a small MTU", async () => {

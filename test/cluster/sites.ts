@@ -39,7 +39,11 @@ export const sites: Layout = {
     );
     await ipBatch(["neighbour flush dev eth0"], netnsOf(lab, "h1"));
     await ipBatch(
-      [`address add ${privateAddresses["h3"]}/24 dev eth0`, "link set dev eth0 up", "route add default via 192.168.1.1"],
+      [
+        `address add ${privateAddresses["h3"]}/24 dev eth0`,
+        "link set dev eth0 up",
+        "route add default via 192.168.1.1",
+      ],
       h3,
     );
     // No host has the gateway's address, so the server's packets to private addresses get lost.
