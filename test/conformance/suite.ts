@@ -101,11 +101,21 @@ async function ginkgo(running: Cluster, tests: readonly string[], processes: num
   await mkdir(folder, { recursive: true });
   const [log, report] = [join(folder, "ginkgo.log"), join(folder, "report.json")];
   const command = [
-    ...["env", `KUBECACHEDIR=${join(running.folder(), "kubectl")}`, join(root, "build/go/ginkgo")],
-    ...[`--procs=${Math.min(processes, tests.length)}`, "--timeout=40m", "--no-color", "--silence-skips"],
-    ...[`--output-dir=${folder}`, "--json-report=report.json"],
+    "env",
+    `KUBECACHEDIR=${join(running.folder(), "kubectl")}`,
+    join(root, "build/go/ginkgo"),
+    `--procs=${Math.min(processes, tests.length)}`,
+    "--timeout=40m",
+    "--no-color",
+    "--silence-skips",
+    `--output-dir=${folder}`,
+    "--json-report=report.json",
     ...tests.map((test) => `--focus=${test.replaceAll(/[^\w ]/g, "\\$&")}$`),
-    ...[e2e, "--", `--kubeconfig=${running.kubeconfig()}`, "--provider=skeleton", `--num-nodes=${nodes.length}`],
+    e2e,
+    "--",
+    `--kubeconfig=${running.kubeconfig()}`,
+    "--provider=skeleton",
+    `--num-nodes=${nodes.length}`,
     `--kubectl-path=${join(root, "build/kubernetes-clients/kubectl")}`,
     `--ip-family=${isIPv6(running.addressOf(outside)) ? "ipv6" : "ipv4"}`,
   ];
