@@ -50,6 +50,8 @@ export interface PolicyOptions {
   readonly established: Established;
   /** Somebody will hand objects in, so pods wait for theirs from the first launch on. */
   readonly isExpected: boolean;
+  /** The CIDRs from which the mesh gives addresses, as far as they are known. */
+  readonly podRanges: () => readonly string[];
   /** Called after a burst of changes: memory may be collected now. */
   readonly rest: () => void;
   /** Called after other programs removed the rules of policies, and maybe more. */
@@ -298,6 +300,7 @@ export class HostPolicy {
       here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
     }
     this.#objects.place(here);
+    this.#handedIn.setPodRanges(this.#options.podRanges());
     // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
     if (!this.#isKnown) return;
     try {

@@ -137,8 +137,10 @@ export function podAt({ pods }: Cluster, address: string): Pod | undefined {
   return [...pods.values()].find(({ addresses }) => addresses.some((ip) => ip.text === text));
 }
 
-function matchesPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: IpWithText): boolean {
+function matchesPeer({ namespaces }: Cluster, rule: Rule, pod: Pod | undefined, address: IpWithText): boolean {
+  const { peers } = rule;
+  const hasBlocks = pod === undefined || rule.blocksAreUnknownPods === undefined;
   const names = (peer: Peer) =>
-    peer.kind === "block" ? isOf(peer, address) : pod !== undefined && selectsPod(peer, pod, namespaces);
+    peer.kind === "block" ? hasBlocks && isOf(peer, address) : pod !== undefined && selectsPod(peer, pod, namespaces);
   return peers === undefined || peers.some(names);
 }

@@ -1,6 +1,7 @@
 /** Creates the modules that serve this host's containers, and connects them to each other. `launch.ts` starts them. */
 import type { RunPaths } from "../api/paths.ts";
 import { formatCidr } from "../base/address.ts";
+import { formatIpv6Prefix } from "../base/ipv6.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
 import type { SqliteStore } from "../base/store.ts";
@@ -52,6 +53,10 @@ export function containerModules(parts: ContainerModuleParts) {
       store,
       established: config.policyEstablished,
       isExpected: config.expectPolicy,
+      podRanges: () => {
+        const { range, ipv6Prefix } = ipam();
+        return [...(range ? [formatCidr(range)] : []), ...(ipv6Prefix ? [formatIpv6Prefix(ipv6Prefix)] : [])];
+      },
       rest: restAfterWork,
       // The rules that keep containers from using the addresses of others may be gone as well.
       rulesWereLost: () => containers.sweep({ interfaces: true, rules: true }),

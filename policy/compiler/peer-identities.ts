@@ -9,10 +9,14 @@ import type { Direction, Rule } from "../objects/policy.ts";
 import type { PeerIdentity } from "./classes.ts";
 import { PeerIndex, type PodPeers } from "./peers.ts";
 
+/** A pod that no rule matches, where that differs from being unknown. */
+const otherPod: PeerIdentity = { key: "other pod", isNamedBy: () => false, ports: [] };
+
 export class PeerIdentities {
   readonly #direction: Direction;
   readonly #namespaces: Cluster["namespaces"];
   readonly #index: PeerIndex;
+  readonly #unmatched: PeerIdentity | undefined;
   /** By the numbers of the matching peers, and the pod's named ports. */
   readonly #named = new Map<string, PeerIdentity>();
   /** Peers whose rules changed since the previous rules; undefined: possibly all. */
@@ -27,8 +31,10 @@ export class PeerIdentities {
     this.#direction = direction;
     this.#namespaces = namespaces;
     this.#index = new PeerIndex(rules);
+    this.#unmatched = rules.some((rule) => rule.blocksAreUnknownPods) ? otherPod : undefined;
     const isLike =
       before !== undefined &&
+      before.#unmatched === this.#unmatched &&
       before.#namespaces === namespaces &&
       areSameItems([...before.#index.portNames], [...this.#index.portNames]);
     this.#changed = isLike ? this.#index.changedSince(before.#index) : undefined;
@@ -43,11 +49,11 @@ export class PeerIdentities {
     return this.#changed !== undefined && !this.#changed.anyMatches(pod, this.#namespaces);
   }
 
-  /** Undefined when no rule matches the pod. */
+  /** Undefined when the rules treat the pod as any other address. */
   of(pod: Pod): PeerIdentity | undefined {
     const peers = this.#index.matching(pod, this.#namespaces);
     const ports = this.#direction === "egress" ? pod.ports.filter(({ name }) => this.#index.portNames.has(name)) : [];
-    if (peers.length === 0 && ports.length === 0) return undefined;
+    if (peers.length === 0 && ports.length === 0) return this.#unmatched;
     const portsKey = ports.map(({ name, protocol, port }) => `${name} ${protocol} ${port}`).join();
     const id = `${peers.map(({ text }) => this.#index.numberOf(text)).join()} ${portsKey}`;
     const known = this.#named.get(id);

@@ -14,7 +14,7 @@ import type {
 } from "../../api/policy-types.ts";
 import { recordTag } from "../../host/attachment.ts";
 import type { Cluster } from "./cluster.ts";
-import { readIp } from "./ip.ts";
+import { parseBlock, readIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
@@ -40,6 +40,7 @@ export class Objects implements Cluster {
   /** Uids of the pods that have an object, by `namespace/name`. */
   readonly #uids = new Map<string, string>();
   readonly #sharing = new Map<PodTag, readonly string[]>();
+  #podRanges: readonly string[] = [];
   #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
 
   /** Everything that was handed in. */
@@ -86,24 +87,37 @@ export class Objects implements Cluster {
     for (const pod of set.pods) this.#setPod(pod);
     for (const name of removed.nodes ?? []) this.#nodes.delete(name);
     for (const node of set.nodes ?? []) this.#nodes.set(node.name, node);
+    if ([set.nodes, removed.nodes].some(hasItems)) this.#rereadClusterPolicies();
     return this.#changePolicies({ set, removed });
   }
 
-  #changePolicies({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
-    // Only egress rules can match nodes.
-    const outdated = [set.nodes, removed.nodes].some(hasItems)
-      ? [...this.#clusterPolicyObjects.values()].filter(({ spec }) => spec.egress !== undefined)
-      : [];
-    if (![outdated, set.policies, removed.policies, set.clusterPolicies, removed.clusterPolicies].some(hasItems))
-      return [];
-    const policies = new Map(this.policies);
-    const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  /** Tells from which CIDRs pods get their addresses. */
+  setPodRanges(ranges: readonly string[]): void {
+    if (ranges.join() === this.#podRanges.join()) return;
+    this.#podRanges = ranges;
+    this.#rereadClusterPolicies();
+  }
+
+  #rereadClusterPolicies(): void {
+    if (this.#clusterPolicyObjects.size === 0) return;
+    const [policies, network] = [new Map(this.policies), this.#podNetwork()];
     // Their errors were reported when they arrived.
-    for (const object of outdated)
+    for (const [name, object] of this.#clusterPolicyObjects)
       policies.set(
-        object.metadata.name,
-        readClusterPolicy(object, nodes, () => {}),
+        name,
+        readClusterPolicy(object, network, () => {}),
       );
+    this.policies = policies;
+  }
+
+  #podNetwork() {
+    const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return { nodes, ranges: this.#podRanges.flatMap((text) => parseBlock(text) ?? []) };
+  }
+
+  #changePolicies({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
+    if (![set.policies, removed.policies, set.clusterPolicies, removed.clusterPolicies].some(hasItems)) return [];
+    const policies = new Map(this.policies);
     for (const id of removed.policies) if (this.#policyObjects.delete(id)) policies.delete(id);
     for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) policies.delete(id);
     const refused: RefusedObject[] = [];
@@ -123,7 +137,7 @@ export class Objects implements Cluster {
     }
     for (const object of set.clusterPolicies ?? []) {
       const { name } = object.metadata;
-      if (isTaken("clusterPolicies", name, (tolerate) => readClusterPolicy(object, nodes, tolerate)))
+      if (isTaken("clusterPolicies", name, (tolerate) => readClusterPolicy(object, this.#podNetwork(), tolerate)))
         this.#clusterPolicyObjects.set(name, object);
     }
     this.policies = policies;

@@ -37,6 +37,8 @@ export interface Rule {
   readonly action: "Accept" | "Deny" | "Pass";
   /** Undefined: all peers. */
   readonly peers: readonly Peer[] | undefined;
+  /** Its blocks stand for pods that this host does not know yet, so they do not match the pods that it knows. */
+  readonly blocksAreUnknownPods?: true;
   /** Undefined: whatever is sent, ports or not. */
   readonly ports: readonly Port[] | undefined;
 }

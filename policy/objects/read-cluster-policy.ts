@@ -9,6 +9,7 @@ import { printable } from "../../base/printable.ts";
 import { dnsSubdomainOf, FieldError, fieldsOf, listOf, oneOf, wrong } from "./fields.ts";
 import { type Block, contains, parseBlock, readIp } from "./ip.ts";
 import {
+  type BlockPeer,
   blockPeerOf,
   type Direction,
   type Peer,
@@ -30,8 +31,15 @@ const ruleNameLengthMax = 100;
 
 const unreadable = Symbol("unreadable");
 
+/** What Kubernetes' pods live in. */
+interface PodNetwork {
+  readonly nodes: readonly NodeObject[];
+  /** Where pods get their addresses from. */
+  readonly ranges: readonly Block[];
+}
+
 /** Undefined: without Kubernetes. */
-type Nodes = readonly NodeObject[] | undefined;
+type Network = PodNetwork | undefined;
 
 /**
  * Every pod and node also has a link-local address, which other hosts do not know. So a rule that denies pods or nodes denies all
@@ -39,8 +47,12 @@ type Nodes = readonly NodeObject[] | undefined;
  */
 const linkLocal = blockPeerOf(parseBlock("fe80::/10") as Block);
 
-/** Peers of `nodes` become their addresses, so read the policy again when the nodes change. @throws FieldError */
-export function readClusterPolicy({ metadata, spec }: ClusterPolicyObject, nodes: Nodes, tolerate?: Tolerate): Policy {
+/** Some peers become addresses of the network, so read the policy again when it changes. @throws FieldError */
+export function readClusterPolicy(
+  { metadata, spec }: ClusterPolicyObject,
+  network: Network,
+  tolerate?: Tolerate,
+): Policy {
   const id = dnsSubdomainOf(metadata.name, "metadata.name");
   const forgive = forgiving(tolerate);
   let isUnderstood = true;
@@ -58,7 +70,7 @@ export function readClusterPolicy({ metadata, spec }: ClusterPolicyObject, nodes
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       try {
         if (isUnderstood && value !== unreadable)
-          return { ...place, ...readRule(value, `spec.${direction}[${at}]`, direction, nodes) };
+          return { ...place, ...readRule(value, `spec.${direction}[${at}]`, direction, network) };
       } catch (error) {
         forgive(error);
       }
@@ -81,7 +93,7 @@ function rulesIn(value: unknown, where: string, forgive: Forgive): readonly unkn
   }
 }
 
-function readRule(value: unknown, where: string, direction: Direction, nodes: Nodes): Omit<Rule, "id" | "tier"> {
+function readRule(value: unknown, where: string, direction: Direction, network: Network): Omit<Rule, "id" | "tier"> {
   const end = direction === "ingress" ? "from" : "to";
   const rule = fieldsOf(value, where, ["name", "action", end, "protocols"]);
   const { name = "" } = rule;
@@ -95,15 +107,31 @@ function readRule(value: unknown, where: string, direction: Direction, nodes: No
   const hasAddresses = given.some(([kind]) => kind === "nodes" || kind === "networks");
   if (hasAddresses && ports?.some(({ port }) => typeof port === "string"))
     throw new FieldError(`${where}.protocols`, "nodes and networks have no named ports");
-  const peers = given.flatMap((peer) => readPeer(...peer, nodes));
+  const peers = given.flatMap((peer) => readPeer(...peer, network?.nodes));
   if (action === "Deny" && given.some(([kind]) => kind !== "networks")) peers.push(linkLocal);
-  return { ...(name !== "" && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
+  const read = { ...(name !== "" && { name: printable(name, 4 * ruleNameLengthMax) }), action, peers, ports };
+  if (action !== "Deny" || direction !== "ingress" || !network?.ranges.length) return read;
+  return { ...read, peers: [...peers, ...podBlocksOf(network)], blocksAreUnknownPods: true };
+}
+
+/**
+ * A pod can send before kubelet reports its address, and its owner can delay the report without limit by a `postStart` hook. So a rule
+ * that denies some pods also denies senders in the pods' ranges that are neither known pods nor nodes.
+ */
+function podBlocksOf({ nodes, ranges }: PodNetwork): readonly BlockPeer[] {
+  const ofNodes = blocksAt(nodes.flatMap(({ meshAddresses }) => meshAddresses));
+  return ranges.map((range) => blockPeerOf(range, ofNodes));
 }
 
 const podKinds = ["namespaces", "pods"] as const;
 const peerKinds = [...podKinds, "nodes", "networks", "domainNames"] as const;
 
-function readPeer(kind: (typeof peerKinds)[number], value: unknown, where: string, nodes: Nodes): readonly Peer[] {
+function readPeer(
+  kind: (typeof peerKinds)[number],
+  value: unknown,
+  where: string,
+  nodes?: PodNetwork["nodes"],
+): readonly Peer[] {
   switch (kind) {
     case "namespaces":
     case "pods":
@@ -131,9 +159,13 @@ function readPeer(kind: (typeof peerKinds)[number], value: unknown, where: strin
 }
 
 function peersAt(addresses: readonly string[]): readonly Peer[] {
+  return blocksAt(addresses).map((block) => blockPeerOf(block));
+}
+
+function blocksAt(addresses: readonly string[]): readonly Block[] {
   return addresses
     .flatMap((text) => readIp(text) ?? [])
-    .map(({ family, value }) => blockPeerOf({ family, first: value, last: value }));
+    .map(({ family, value }) => ({ family, first: value, last: value }));
 }
 
 function readPods(kind: (typeof podKinds)[number], value: unknown, where: string): PodPeer {

@@ -93,6 +93,28 @@ test("link-local addresses, by which any pod of the mesh reaches any other, lead
   expect(await answers()).toEqual([false, false]);
 });
 
+test("a pod of another host whose address is not reported yet does not get past a Deny rule", async () => {
+  const target = ground.pods.find(({ host }) => host === "h1")!;
+  const sender = ground.pods.find(({ host }) => host === "h2")!;
+  const podOf = ({ uid }: typeof target, addresses: readonly string[]) => {
+    return { namespace: "n", name: uid, uid, labels: {}, addresses, ports: [] };
+  };
+  const ingress = [{ action: "Deny", from: [{ namespaces: { matchLabels: { tenant: "other" } } }] }] as const;
+  const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} }, ingress } as const;
+  const answersWith = async (reported: readonly string[]) => {
+    await ground.handIn({
+      namespaces: [{ name: "n", labels: {} }],
+      pods: [podOf(target, target.place), podOf(sender, reported)],
+      policies: [],
+      clusterPolicies: [{ metadata: { name: "tenants" }, spec }],
+    });
+    const ping = async (to: string) => (await sender.namespace.run("ping", "-c3", "-i0.3", "-W2", to)).status === 0;
+    return await Promise.all(target.place.map(ping));
+  };
+  expect(await answersWith([])).toEqual([false, false]);
+  expect(await answersWith(sender.place)).toEqual([true, true]);
+});
+
 test("a broadcast does not reach a pod that accepts no traffic", async () => {
   const target = ground.pods.find(({ host }) => host === "h1")!;
   const others = [ground.pods.findLast(({ host }) => host === "h1")!, ground.pods.find(({ host }) => host === "h2")!];

@@ -118,6 +118,9 @@ function atEndsOfBlocks({ policies, nodes = [] }: PolicyObjects): readonly strin
   return [
     "192.0.2.1",
     "2001:db8::1",
+    // In the pods' ranges.
+    "10.32.255.1",
+    "fd00::a20:ff01",
     ...blocks.flatMap(endsOf),
     ...nodes.flatMap(({ addresses, meshAddresses }) => [...addresses, ...meshAddresses]),
   ];

@@ -3,6 +3,7 @@ import type { PolicyChanges, PolicyObjects } from "../../api/policy-types.ts";
 import { recordTag } from "../../host/attachment.ts";
 import type { Cluster } from "../../policy/objects/cluster.ts";
 import { Objects } from "../../policy/objects/objects.ts";
+import { podRanges } from "./judge-tiers.ts";
 
 /** As a router there knows it. */
 export function clusterOnHost(objects: PolicyObjects, host: number, cluster = new Objects()): Cluster {
@@ -14,6 +15,7 @@ export function clusterOnHost(objects: PolicyObjects, host: number, cluster = ne
 
 export function place(cluster: Objects, objects: PolicyObjects, host: number): void {
   const here = objects.pods.filter(({ uid }) => Number.parseInt(recordTag(uid), 16) % 2 === host);
+  cluster.setPodRanges(podRanges);
   cluster.place(new Map(here.map(({ uid, addresses }) => [recordTag(uid), addresses])));
 }
 

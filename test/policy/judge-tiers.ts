@@ -1,6 +1,7 @@
 /**
  * What ClusterNetworkPolicy means (policy.networking.k8s.io/v1alpha2), for the judge: the API's text applied to one packet, rule
- * after rule. Two decisions are weave's own: equal priorities go by name, and a node's addresses on the mesh count as the node.
+ * after rule. Three decisions are weave's own: equal priorities go by name, a node's addresses on the mesh count as the node, and a
+ * sender that may be a pod, but is not known as one, matches every Deny rule.
  */
 import type {
   ClusterPeerObject,
@@ -12,6 +13,9 @@ import type {
 } from "../../api/policy-types.ts";
 import { blockHas, isSameAddress } from "./digits.ts";
 import { selects } from "./judge-labels.ts";
+
+/** Of the drawn clusters. */
+export const podRanges = ["10.32.0.0/16", "fd00::/64"];
 
 interface End {
   readonly address: string;
@@ -39,11 +43,17 @@ export function clusterTierSays(
   for (const { spec } of policies)
     for (const rule of spec[direction] ?? []) {
       const peers: readonly ClusterPeerObject[] = "from" in rule ? rule.from : rule.to;
-      if (!peers.some((peer) => peerHas(objects, peer, other))) continue;
+      const isSuspect = direction === "ingress" && rule.action === "Deny" && mayBeUnknownPod(objects, other);
+      if (!isSuspect && !peers.some((peer) => peerHas(objects, peer, other))) continue;
       if (rule.protocols !== undefined && !rule.protocols.some((one) => protocolHas(one, packet))) continue;
       return rule.action === "Pass" ? undefined : rule.action;
     }
   return undefined;
+}
+
+function mayBeUnknownPod({ nodes = [] }: PolicyObjects, { address, pod }: End): boolean {
+  const isNode = nodes.some(({ meshAddresses }) => meshAddresses.some((own) => isSameAddress(own, address)));
+  return pod === undefined && !isNode && podRanges.some((range) => blockHas(range, address));
 }
 
 function podsHave(objects: PolicyObjects, { namespaces, pods }: ClusterPodsObject, { pod }: End): boolean {
