@@ -22,6 +22,7 @@ const [apiServerFlags = "", kubeletFlags = "", addPublicAddress = "", addMeshAdd
 const across = cluster({
   families: "ipv4",
   layout: sites,
+  proxy: { clusterCIDR: /`clusterCIDR: (\S+)`/.exec(guide)?.[1] },
   flags: {
     "kube-apiserver": apiServerFlags.split("\n"),
     // Every test cluster sets --node-ip.
