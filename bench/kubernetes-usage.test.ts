@@ -1,3 +1,4 @@
+/** The stopwatch around a CNI plugin. */
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";

@@ -68,8 +68,10 @@ test.each([
   [tooMany, denyAll],
 ])("%s fails closed, with one report", (yaml, rule) => {
   const errors: Error[] = [];
-  const { egress } = readClusterPolicy({ metadata: { name: "p" }, spec: specOf(yaml) }, [], (error) =>
-    errors.push(error),
+  const { egress } = readClusterPolicy(
+    { metadata: { name: "p" }, spec: specOf(yaml) },
+    { nodes: [], ranges: [] },
+    (error) => errors.push(error),
   );
   expect(egress).toEqual([{ id: "p egress 1", tier: "Admin", ...rule }]);
   expect(errors).toHaveLength(1);

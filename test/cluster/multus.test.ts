@@ -28,7 +28,8 @@ function besideMultus(program: string): void {
     for (const node of nodes) {
       for (const other of nodes.filter((one) => one !== node))
         await lab.ok(node, "ip", "route", "add", subnetOf(other), "via", addressOf(other));
-      const install = 'cp "$1" /opt/cni/bin/multus && cd /etc/cni && mkdir -p net.d && echo "$2" >new && mv new "$3"';
+      // containerd does not notice a file that is moved into its folder.
+      const install = 'cp "$1" /opt/cni/bin/multus && cd /etc/cni && mkdir -p net.d && echo "$2" >"$3"';
       const configuration = JSON.stringify(multusConfiguration(kubeconfig(), subnetOf(node)));
       await lab.ok(node, "sh", "-c", install, "sh", program, configuration, "net.d/00-multus.conf");
     }

@@ -41,8 +41,13 @@ export async function clusterPolicyTests(running: Cluster): Promise<void> {
   await rm(log, { force: true });
   console.log(`running ${chosen.length} tests of ${suite}; their output is in ${log}`);
   const command = [
-    ...["env", `KUBECONFIG=${running.kubeconfig()}`, await goProgram(program), "-all-features"],
-    ...["-test.v", "-test.timeout=40m", `-test.run=^TestConformance$/^(${chosen.map(({ name }) => name).join("|")})$`],
+    "env",
+    `KUBECONFIG=${running.kubeconfig()}`,
+    await goProgram(program),
+    "-all-features",
+    "-test.v",
+    "-test.timeout=40m",
+    `-test.run=^TestConformance$/^(${chosen.map(({ name }) => name).join("|")})$`,
   ];
   await startDaemon(running.lab, outside, log, ...command).ended;
   const output = await readFile(log, "utf8");

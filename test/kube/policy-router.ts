@@ -84,6 +84,6 @@ export class PolicyRouter {
 }
 
 function nameOf(object: AnyObject): string {
-  const { namespace, name } = { namespace: undefined, ...("metadata" in object ? object.metadata : object) };
+  const { namespace, name }: { namespace?: string; name: string } = "metadata" in object ? object.metadata : object;
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
