@@ -162,7 +162,8 @@ export class Classes {
 
   #makePorts(matching: readonly Rule[], named: readonly NamedPort[]): PortVerdict {
     const counting = new Map<string, RuleGroup>();
-    const countedBy = (rule: Rule) => {
+    const chainOf = (rule: Rule | undefined) => {
+      if (rule === undefined) return unmatched[this.#direction];
       const counter = counterOf(rule);
       // Where forbidden connections are cut their later packets come here, too.
       const count = [match("ct state", "==", "new"), counterNamed(counter)];
@@ -170,9 +171,8 @@ export class Classes {
       counting.set(counter, { counters: [counter], chains: [[counter, chain]] });
       return counter;
     };
-    const rules = portRules(matching, named, countedBy);
-    const last = decidingWithoutPort(matching);
-    const otherwise = last === undefined ? unmatched[this.#direction] : countedBy(last);
+    const rules = portRules(matching, named, chainOf);
+    const otherwise = chainOf(decidingWithoutPort(matching));
     if (rules.length === 0) return { verdict: otherwise, ruleGroups: [...counting] };
     const chain = [...rules, [goto(otherwise)]];
     const name = nameOf(`${this.#direction}_ports`, JSON.stringify(chain));

@@ -8,30 +8,32 @@ import { type Port, portMax, protocols, type Rule } from "../objects/policy.ts";
 import type { Chain } from "./rule-set.ts";
 import { byTier, decidingWithoutPort } from "./tiers.ts";
 
-interface Span {
+interface Span<Of = Rule> {
   readonly first: number;
   readonly last: number;
-  readonly rule: Rule;
+  readonly rule: Of;
 }
 
 const everyPort = { first: 0, last: portMax };
 
 /**
  * Rules for a chain, for the ports on which another rule decides than `decidingWithoutPort`. `named`: ports of the server;
- * `counterOf`: the chain of a rule.
+ * `chainOf`: the chain of a rule, or of connections on which no rule decides.
  */
 export function portRules(
   matching: readonly Rule[],
   named: readonly NamedPort[],
-  counterOf: (rule: Rule) => string,
+  chainOf: (rule: Rule | undefined) => string,
 ): Chain {
   const otherwise = decidingWithoutPort(matching);
   return protocols.flatMap((protocol) => {
-    const spans = decidedPorts(matching, protocol, named).filter(({ rule }) => rule !== otherwise);
+    // A Pass rule can leave some ports undecided, although a later rule of its tier accepts all ports.
+    const all = withoutOverlaps([...decidedPorts(matching, protocol, named), { ...everyPort, rule: undefined }]);
+    const spans = all.filter(({ rule }) => rule !== otherwise);
     if (spans.length === 0) return [];
     const elements = spans.map(({ first, last, rule }) => ({
       key: first === last ? first : { from: first, to: last },
-      data: goto(counterOf(rule)),
+      data: goto(chainOf(rule)),
     }));
     // The server's port as connection tracking has it: the same in both directions, behind every translation.
     return [[match("meta l4proto", "==", protocol.toLowerCase()), decide("ct reply proto-src", elements)]];
@@ -67,10 +69,10 @@ export function spansOf(rule: Rule, protocol: Protocol, named: readonly NamedPor
 }
 
 /** Where spans overlap the first counts. */
-function withoutOverlaps(spans: readonly Span[]): readonly Span[] {
+function withoutOverlaps<Of>(spans: readonly Span<Of>[]): readonly Span<Of>[] {
   const edges = [...new Set(spans.flatMap(({ first, last }) => [first, last + 1]))].sort((a, b) => a - b);
   const places = new Map(edges.map((edge, at) => [edge, at]));
-  const rules = new Map<number, Rule>();
+  const owners = new Map<number, Span<Of>>();
   /** From each edge on, where to look for one whose ports are no rule's yet: what is taken is skipped, however often it is allowed. */
   const next = edges.map((_, at) => at);
   const freeFrom = (start: number) => {
@@ -78,16 +80,17 @@ function withoutOverlaps(spans: readonly Span[]): readonly Span[] {
     while (next[at] !== at) at = next[at] = next[next[at] as number] as number;
     return at;
   };
-  for (const { first, last, rule } of spans)
-    for (let at = freeFrom(places.get(first) as number); (edges[at] as number) <= last; at = freeFrom(at)) {
-      rules.set(at, rule);
+  for (const span of spans)
+    for (let at = freeFrom(places.get(span.first) as number); (edges[at] as number) <= span.last; at = freeFrom(at)) {
+      owners.set(at, span);
       next[at] = at + 1;
     }
-  const cut: Span[] = [];
+  const cut: Span<Of>[] = [];
   for (const [at, first] of edges.entries()) {
-    const rule = rules.get(at);
+    const owner = owners.get(at);
     const end = edges[at + 1];
-    if (rule === undefined || end === undefined) continue;
+    if (owner === undefined || end === undefined) continue;
+    const { rule } = owner;
     const before = cut.at(-1);
     if (before?.last === first - 1 && before.rule === rule) cut[cut.length - 1] = { ...before, last: end - 1 };
     else cut.push({ first, last: end - 1, rule });

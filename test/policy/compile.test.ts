@@ -89,6 +89,28 @@ test.each(conformanceCases())("published case: $name", ({ steps }) => {
   }
 });
 
+test("ports that a Pass rule leaves to a NetworkPolicy are not accepted by a later rule of its tier", () => {
+  const pod = (name: string, address: string) => {
+    return { namespace: "n", name, uid: name, labels: {}, addresses: [address], ports: [] };
+  };
+  const from = [{ namespaces: {} }];
+  const ingress = [
+    { action: "Pass", from, protocols: [{ tcp: { destinationPort: { number: 80 } } }] },
+    { action: "Accept", from },
+  ] as const;
+  const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} }, ingress } as const;
+  const objects: PolicyObjects = {
+    namespaces: [{ name: "n", labels: {} }],
+    pods: [pod("client", "10.32.0.1"), pod("server", "10.32.0.2")],
+    policies: [{ metadata: { namespace: "n", name: "nothing" }, spec: { podSelector: {} } }],
+    clusterPolicies: [{ metadata: { name: "delegate" }, spec }],
+  };
+  const hosts = [0, 1].map((host) => rulesOf(clusterOnHost(objects, host)));
+  const passes = (port: number) =>
+    hosts.every((rules) => lets(rules, { from: "10.32.0.1", to: "10.32.0.2", protocol: "TCP", port }));
+  expect([79, 80, 81].map(passes)).toEqual([true, false, true]);
+});
+
 test("an address that two pods have, as while one of them ends, is the last one's; then the other's again", () => {
   const pod = (name: string, app: string, ...addresses: string[]) => {
     return { namespace: "n", name, uid: name, labels: { app }, addresses, ports: [] };
