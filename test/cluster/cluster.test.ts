@@ -2,12 +2,13 @@
  * A real Kubernetes whose pods are on the mesh by nothing but the manifests: `./test/run --kubernetes`. kube-proxy runs beside
  * it, on one node in its iptables mode and on the others in its nftables mode.
  */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import type { IpamView } from "../../api/status.ts";
 import { until } from "../lab/mesh-lab.ts";
 import { cluster, manifests, nodes, outside, type Pod } from "./cluster.ts";
 import { root } from "./images.ts";
+import { metalLbTests } from "./metallb.ts";
 import { migrateMachine } from "./migration.ts";
 import { hostPort, nodePorts, servicePort, singleObjects, webClient, webObjects } from "./web.ts";
 
@@ -216,3 +217,5 @@ test("a new controller ejects a deleted node, which comes back with a new key", 
   const { members } = await statusOf<MembersView>("members");
   expect(members.filter(({ nickname }) => nickname === "h3").map(({ state }) => state)).toEqual(["member", "ejected"]);
 });
+
+describe("beside MetalLB", () => metalLbTests(running));
