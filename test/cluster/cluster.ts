@@ -2,6 +2,7 @@
  * A cluster of three nodes for one test file, with its kubectl, and a fourth host outside of it, where the control plane runs.
  * Its programs are there once `programs.sh` has made them. Up before the file's tests, down after them whatever happened.
  */
+import { randomUUID } from "node:crypto";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -178,7 +179,7 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     kubectl,
     startKubectl,
     async apply(items) {
-      const file = join(folder, "objects.json");
+      const file = join(folder, `objects-${randomUUID()}.json`);
       await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
       // The first one makes the API server compute its schemas, which can take a busy machine more than kubectl's 32 seconds.
       await kubectl("apply", `--filename=${file}`, "--request-timeout=300s");

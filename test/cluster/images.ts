@@ -1,8 +1,8 @@
 /** Images for a cluster's nodes, as docker archives. Layers that take minutes to make stay in build/layers. */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, readFile, rename, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "../../host/run.ts";
 import { archiveLayers, packLayer } from "../lab/image-archive.ts";
@@ -52,6 +52,16 @@ export async function weaveImage(folder: string): Promise<string> {
   const layers = [base, await packLayer(tree, `${tree}-layer.tar`)];
   return await archiveLayers(`${tree}.tar`, layers, standardPath, {
     "docker.io/library/weave:latest": { Cmd: ["weave"] },
+  });
+}
+
+/** An image with busybox, and static programs in `/`. It runs the first one. `folder` is the cluster's. */
+export async function programImage(folder: string, image: string, ...programs: string[]): Promise<string> {
+  const tree = join(folder, image.replaceAll(/\W/g, "-"));
+  await cp(join(folder, "root"), tree, { recursive: true, verbatimSymlinks: true });
+  for (const program of programs) await cp(program, join(tree, basename(program)), { dereference: true });
+  return await archiveLayers(`${tree}.tar`, [await packLayer(tree, `${tree}-layer.tar`)], standardPath, {
+    [image]: { Entrypoint: [`/${basename(programs[0] ?? "")}`] },
   });
 }
 
