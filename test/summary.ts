@@ -1,23 +1,48 @@
 /**
  * Adds up vitest's JSON reports into the closing line `N passed, N failed`. A report that is missing or ran no test
- * counts as a failure: a green line must mean that tests ran.
+ * counts as a failure: a green line must mean that tests ran. What failed is named before that line, because the end of a
+ * long log may be all that is kept.
  */
 import { existsSync, readFileSync } from "node:fs";
+import { relative } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 
 interface Report {
   readonly numPassedTests: number;
   readonly numFailedTests: number;
   readonly numFailedTestSuites: number;
+  readonly testResults: readonly {
+    readonly name: string;
+    readonly status: string;
+    readonly message: string;
+    readonly assertionResults: readonly {
+      readonly fullName: string;
+      readonly status: string;
+      readonly failureMessages: readonly string[] | null;
+    }[];
+  }[];
+}
+
+function sayFailed(what: string, message = ""): void {
+  const lines = stripVTControlCharacters(message).split("\n");
+  const reason = lines.filter((line) => line.trim() !== "" && !/node_modules|node:internal/.test(line)).slice(0, 4);
+  console.log([`FAILED ${what}`, ...reason.map((line) => line.trim().slice(0, 200))].join("\n  "));
 }
 
 let passed = 0;
 let failed = 0;
 for (const file of process.argv.slice(2)) {
   if (!existsSync(file)) {
+    sayFailed(`${file} is missing`);
     failed++;
     continue;
   }
   const report = JSON.parse(readFileSync(file, "utf8")) as Report;
+  for (const { name, status, message, assertionResults } of report.testResults) {
+    const tests = assertionResults.filter((test) => test.status === "failed");
+    for (const test of tests) sayFailed(`${relative(".", name)}: ${test.fullName}`, test.failureMessages?.[0]);
+    if (status === "failed" && tests.length === 0) sayFailed(relative(".", name), message);
+  }
   passed += report.numPassedTests;
   failed += report.numFailedTests;
   if (report.numFailedTests === 0 && report.numFailedTestSuites > 0) failed += report.numFailedTestSuites;
