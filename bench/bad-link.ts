@@ -6,11 +6,14 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../host/netns.ts";
-import { run, runInBackground } from "../host/run.ts";
+import { runInBackground } from "../host/run.ts";
 import { labDownOrFail } from "../lab/down.ts";
+import { processesOf } from "../lab/host-process.ts";
 import { labSetLine } from "../lab/link.ts";
+import { hostsOf, readLab } from "../lab/state.ts";
 import { labUp } from "../lab/up.ts";
 import { containerMtu } from "./ground.ts";
+import { prioritize, runPrioritized } from "./priority.ts";
 import { tcpReading } from "./readings.ts";
 import { ratioOf, summaryOf } from "./statistics.ts";
 
@@ -50,6 +53,8 @@ export async function compareOverBadLink(options: BadLinkOptions): Promise<reado
   try {
     const request = { name, hosts: 2, containers: 2, topology: "full", encrypt: true } as const;
     const { hosts } = await labUp({ ...request, onProgress: say, signal });
+    for (const host of hostsOf(await readLab(name)))
+      for (const { pid } of await processesOf(host, "datapath")) prioritize(pid);
     const [one, two] = hosts as unknown as readonly [(typeof hosts)[number], (typeof hosts)[number]];
     const between = (index: number): Stream => ({
       from: netnsOfName(one.containers[index]?.netns ?? ""),
@@ -102,10 +107,12 @@ async function compareUnderFlood(flood: Stream, stream: Stream, options: BadLink
 
 /** Datagrams of 1,000 bytes, as many as the container can send, to a closed port. */
 async function besideFlood<T>(flood: Stream, seconds: number, work: () => Promise<T>): Promise<T> {
-  const server = await runInBackground("iperf3", ["--server", "--port", floodPort], { netns: flood.to });
+  const server = prioritize(await runInBackground("iperf3", ["--server", "--port", floodPort], { netns: flood.to }));
   await sleep(300);
   const words = ["--client", flood.address, "--port", floodPort, "--udp", "--length=1000", "--bitrate=0"];
-  const client = await runInBackground("iperf3", [...words, `--time=${seconds + 5}`], { netns: flood.from });
+  const client = prioritize(
+    await runInBackground("iperf3", [...words, `--time=${seconds + 5}`], { netns: flood.from }),
+  );
   try {
     await sleep(1_000);
     return await work();
@@ -124,13 +131,13 @@ function endIfThere(pid: number): void {
 
 /** Mbit/s that arrived; undefined when no stream came about. */
 async function rateOf({ from, to, address }: Stream, seconds: number, congestion: string): Promise<number | undefined> {
-  const server = await runInBackground("iperf3", ["--server", "--one-off"], { netns: to });
+  const server = prioritize(await runInBackground("iperf3", ["--server", "--one-off"], { netns: to }));
   try {
     await sleep(300);
     const words = ["--client", address, "--json", `--time=${seconds}`, `--congestion=${congestion}`];
     words.push(`--set-mss=${segmentBytes}`);
     const options = { netns: from, timeoutMs: 1_000 * (seconds + 20), acceptStatus: anyStatus };
-    const gigabits = tcpReading((await run("iperf3", words, options)).stdout)?.gigabitsPerSecond;
+    const gigabits = tcpReading((await runPrioritized("iperf3", words, options)).stdout)?.gigabitsPerSecond;
     return gigabits === undefined ? undefined : gigabits * 1_000;
   } finally {
     endIfThere(server);

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../host/netns.ts";
 import { run, runInBackground } from "../host/run.ts";
+import { prioritize } from "./priority.ts";
 
 export const containerMtu = 1_376;
 export const underlayMtu = 1_500;
@@ -126,13 +127,13 @@ export class Ground implements AsyncDisposable {
   ): Promise<number> {
     const logFile = `${this.folder}/programs.log`;
     const pid = await runInBackground(program, words, { netns, logFile, environment });
-    this.#processes.push(pid);
+    this.adopt(pid);
     return pid;
   }
 
-  /** Ends with the ground too: a process that something else started. */
+  /** Gives priority to a process, and ends it with the ground. */
   adopt(pid: number): void {
-    this.#processes.push(pid);
+    this.#processes.push(prioritize(pid));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

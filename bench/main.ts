@@ -6,9 +6,11 @@
  * statuses: 0 measured, 1 a row that is there failed in a round, 64 a flag, 69 no iperf3 or ping, 130 ended by a signal, after
  * the row at hand.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
+import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
+import { installCommit } from "../test/previous-release.ts";
 import { badLinkText, compareOverBadLink } from "./bad-link.ts";
 import { type CniWay, cniText, cniWays, measureCni } from "./cni.ts";
 import { footprint } from "./footprint.ts";
@@ -17,7 +19,7 @@ import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.
 import { beforeMlKem, handshakesText, measureHandshakes } from "./handshakes.ts";
 import { measureKubernetes } from "./kubernetes.ts";
 import { kubernetesText } from "./kubernetes-report.ts";
-import { figures } from "./measure.ts";
+import { type Figure, figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
 import { beforeNetworks, compareNetworks } from "./networks.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
@@ -29,6 +31,8 @@ import { rows } from "./rows.ts";
 
 interface Options {
   readonly only?: readonly string[];
+  readonly figures?: readonly Figure[];
+  readonly against?: string;
   readonly seconds: number;
   readonly rounds: number;
   readonly condition: Condition;
@@ -59,12 +63,18 @@ const upTo =
   };
 const whole = upTo(3_600);
 const count = (text: string): number => (text === "0" ? 0 : whole(text));
-const names = (text: string): readonly string[] => {
-  const wanted = text.split(",");
-  const unknown = wanted.find((name) => !rows.some((row) => row.name === name));
-  if (unknown !== undefined) throw new InvalidArgumentError(`there is no row ${unknown}`);
-  return wanted;
-};
+const someOf =
+  (kind: string, known: readonly string[]) =>
+  (text: string): readonly string[] => {
+    const wanted = text.split(",");
+    const unknown = wanted.find((name) => !known.includes(name));
+    if (unknown !== undefined) throw new InvalidArgumentError(`there is no ${kind} ${unknown}`);
+    return wanted;
+  };
+const names = someOf(
+  "row",
+  rows.map(({ name }) => name),
+);
 
 const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
@@ -74,6 +84,8 @@ const list = (entries: Readonly<Record<string, string>>) =>
 const program = new Command("bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
   .option("--only <names>", "these rows, separated by commas (ratios are to vxlan and to wireguard-go)", names)
+  .option("--figures <names>", "only these figures, separated by commas", someOf("figure", Object.keys(figures)))
+  .option("--against <commit|folder>", "measure our rows also at this commit, or in this clone")
   .option("--seconds <n>", "of each figure that takes time", whole, 5)
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .addOption(new Option("--condition <name>", "of the underlay").choices(Object.keys(conditions)).default("veth"))
@@ -122,6 +134,7 @@ from Debian's packages. A row that cannot be had is named below the table with t
 
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick
 look: bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds 3
+The effect of a change: bench/run --only sleeve-aes --against HEAD~ --figures tcp1,rttIdle --seconds 1 --rounds 15
 
 --idle makes a lab of its own: each host has all others as peers. Processor time includes the programs that the router
 starts. An hour under traffic: bench/run --idle --soak 60
@@ -138,6 +151,8 @@ async function main(): Promise<number> {
   program.parse();
   const {
     only,
+    figures: wanted,
+    against,
     seconds,
     rounds,
     condition,
@@ -163,10 +178,21 @@ async function main(): Promise<number> {
   if (ask === true) return measureQuestions(seconds, json);
   if (handshakes !== undefined) return compareHandshakes(handshakes, rounds, json);
   if (networks !== undefined) return measureNetworks(networks, { condition, seconds, rounds });
-  const chosen = rows.filter(({ name }) => only === undefined || only.includes(name));
+  const before = against === undefined ? undefined : await programOf(against);
+  const chosen = rows
+    .filter(({ name }) => only === undefined || only.includes(name))
+    .flatMap((row) => (before === undefined || row.withProgram === undefined ? [row] : [row, row.withProgram(before)]));
   if (lacks(await missingInstruments())) return 69;
   const interrupt = interruption();
-  const results = await playRounds({ rows: chosen, condition, seconds, rounds, say, signal: interrupt.signal });
+  const results = await playRounds({
+    rows: chosen,
+    figures: wanted,
+    condition,
+    seconds,
+    rounds,
+    say,
+    signal: interrupt.signal,
+  });
   const reports = rowReports(chosen, results);
   const congestion = condition === "cubic" ? "cubic" : congestionControl();
   const set = `${condition} (${conditions[condition]}), TCP by ${congestion}, ${rounds} rounds, ${seconds} s a figure`;
@@ -180,6 +206,12 @@ async function main(): Promise<number> {
     );
   if (interrupt.signal.aborted) return 130;
   return reports.some(({ name, trouble }) => trouble !== null && results.readings.has(name)) ? 1 : 0;
+}
+
+/** The `weave` of a clone or of a commit. */
+async function programOf(version: string): Promise<string> {
+  const program = resolve(version, "weave");
+  return existsSync(program) ? program : await installCommit(version);
 }
 
 async function compareHandshakes(commit: string, rounds: number, json: string | undefined): Promise<number> {

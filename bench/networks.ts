@@ -3,13 +3,16 @@
  * and by the kernel's path. A difference of 2 % shows only in many rounds, so each takes two figures only.
  */
 import { installCommit } from "../test/previous-release.ts";
-import { figures, measureThroughput } from "./measure.ts";
+import { figures } from "./measure.ts";
 import { playRounds, type RoundsOptions } from "./rounds.ts";
 import { type OurRow, ours } from "./sleeve.ts";
 import { quantileOf, summaryOf } from "./statistics.ts";
 
 /** The last commit without separate networks. */
 export const beforeNetworks = "2a0e31ef";
+
+/** The cost of a byte and of a packet. */
+const compared = ["tcp1", "udpMax"] as const;
 
 const paths: readonly Omit<OurRow, "what">[] = [
   { name: "sleeve-aes", path: "sleeve", words: ["--fast-path=off", "--cipher=aes-256-gcm"], cipher: "aes-256-gcm" },
@@ -30,8 +33,8 @@ export async function compareNetworks(
     Object.entries(variants).map(([what, variant]) =>
       ours({ ...path, ...variant, what, name: `${path.name}, ${what}` }),
     );
-  const { readings, troubles } = await playRounds({ ...options, rows: paths.flatMap(rowsOf), take: measureThroughput });
-  const tables = (["tcp1", "udpMax"] as const).map((figure) => {
+  const { readings, troubles } = await playRounds({ ...options, rows: paths.flatMap(rowsOf), figures: compared });
+  const tables = compared.map((figure) => {
     const valuesOf = (name: string) => (readings.get(name) ?? []).map((reading) => reading[figure] ?? Number.NaN);
     const lines = paths.flatMap((path) =>
       rowsOf(path).map(({ name }) => lineOf(name, valuesOf(name), valuesOf(`${path.name}, at ${commit}`))),

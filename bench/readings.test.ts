@@ -1,20 +1,20 @@
 /** Numbers out of what iperf3, ping and the kernel print. */
 import { expect, test } from "vitest";
-import { busySeconds, pingTimes, tcpReading, udpReading } from "./readings.ts";
+import { busySeconds, pingTimes, tcpReading, udpBytesPerSecond } from "./readings.ts";
 
 test("iperf3 over TCP: what arrived counts, not what was sent", () => {
   const end = { sum_sent: { bits_per_second: 9e9, bytes: 9 }, sum_received: { bits_per_second: 8e9, bytes: 8 } };
   expect(tcpReading(JSON.stringify({ end }))).toEqual({ gigabitsPerSecond: 8, bytes: 8 });
 });
 
-test("iperf3 over UDP: offered and received packets a second", () => {
-  const sum = { packets: 1_000, lost_packets: 250, seconds: 2 };
-  expect(udpReading(JSON.stringify({ end: { sum } }))).toEqual({ offered: 500, received: 375 });
+test("iperf3 over UDP: the bytes that arrived while the sender ran", () => {
+  const end = { sum_sent: { bytes: 1_000, seconds: 2 }, sum_received: { bytes: 750, seconds: 2.5 } };
+  expect(udpBytesPerSecond(JSON.stringify({ end }))).toBe(375);
 });
 
 test.each(["", "{", '{"error":"unable to connect"}', '{"end":{}}'])("%j holds no figure", (text) => {
   expect(tcpReading(text)).toBeUndefined();
-  expect(udpReading(text)).toBeUndefined();
+  expect(udpBytesPerSecond(text)).toBeUndefined();
 });
 
 test("ping: the time of each answer", () => {
@@ -29,11 +29,11 @@ test("/proc/stat: busy is neither idle nor waiting for disks, and a guest's time
 });
 
 test("a run that iperf3 gave up, or that took no time, has no reading", () => {
-  const end = { sum_received: { bits_per_second: 8e9, bytes: 8 }, sum: { packets: 9, lost_packets: 0, seconds: 1 } };
+  const end = { sum_received: { bits_per_second: 8e9, bytes: 8 }, sum_sent: { seconds: 1 } };
   const error = "the server has terminated";
-  expect([tcpReading(JSON.stringify({ end, error })), udpReading(JSON.stringify({ end, error }))]).toEqual([
+  expect([tcpReading(JSON.stringify({ end, error })), udpBytesPerSecond(JSON.stringify({ end, error }))]).toEqual([
     undefined,
     undefined,
   ]);
-  expect(udpReading(JSON.stringify({ end: { sum: { ...end.sum, seconds: 0 } } }))).toBeUndefined();
+  expect(udpBytesPerSecond(JSON.stringify({ end: { ...end, sum_sent: { seconds: 0 } } }))).toBeUndefined();
 });

@@ -7,13 +7,11 @@ interface IperfSum {
   readonly bits_per_second?: number;
   readonly bytes?: number;
   readonly seconds?: number;
-  readonly packets?: number;
-  readonly lost_packets?: number;
 }
 
 interface IperfReport {
   readonly error?: string;
-  readonly end?: { readonly sum?: IperfSum; readonly sum_received?: IperfSum; readonly sum_sent?: IperfSum };
+  readonly end?: { readonly sum_received?: IperfSum; readonly sum_sent?: IperfSum };
 }
 
 export interface TcpReading {
@@ -28,16 +26,10 @@ export function tcpReading(json: string): TcpReading | undefined {
   return { gigabitsPerSecond: received.bits_per_second / 1e9, bytes: received.bytes };
 }
 
-export interface UdpReading {
-  /** Packets a second that the sender's socket took. */
-  readonly offered: number;
-  readonly received: number;
-}
-
-export function udpReading(json: string): UdpReading | undefined {
-  const sum = reportOf(json)?.end?.sum;
-  if (sum?.packets === undefined || sum.lost_packets === undefined || !sum.seconds) return undefined;
-  return { offered: sum.packets / sum.seconds, received: (sum.packets - sum.lost_packets) / sum.seconds };
+/** As the receiver counted. Its count of lost packets misses those at the end. */
+export function udpBytesPerSecond(json: string): number | undefined {
+  const { sum_received: received, sum_sent: sent } = reportOf(json)?.end ?? {};
+  return received?.bytes === undefined || !sent?.seconds ? undefined : received.bytes / sent.seconds;
 }
 
 function reportOf(json: string): IperfReport | undefined {

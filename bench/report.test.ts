@@ -33,6 +33,11 @@ test("what was measured is not computed", () => {
   expect(old).toMatchObject({ computed: false, trouble: null, figures: { tcp1: { median: 0.3 } } });
 });
 
+test("a row is compared with itself in another version", () => {
+  const readings = new Map([...results.readings, ["ours, before", [{ tcp1: 4 }, { tcp1: 16 }, { tcp1: 1 }]] as const]);
+  expect(tableText(rowReports(rows, { readings, troubles: new Map() }))).toContain("| 0.75 |  | 1.25 |");
+});
+
 test("the table marks what was computed and names what is missing", () => {
   const text = tableText(rowReports(rows, results));
   expect(text).toContain("| old (computed) | 1.20 |");

@@ -1,12 +1,14 @@
 /** The table: a row's median of each figure, and its ratio to the kernel's VXLAN and to wireguard-go in the same rounds. */
 import { type Figure, figures, type Reading } from "./measure.ts";
 import type { Results } from "./rounds.ts";
-import type { Row } from "./row.ts";
+import { nameBefore, type Row } from "./row.ts";
 import { ratioOf, type Summary, summaryOf } from "./statistics.ts";
 
 export interface FigureReport extends Summary {
   readonly toVxlan: number | null;
   readonly toWireguard: number | null;
+  /** To the same row with the `weave` of `--against`. */
+  readonly toBefore: number | null;
 }
 
 export interface RowReport {
@@ -17,8 +19,6 @@ export interface RowReport {
   readonly trouble: string | null;
   readonly figures: Partial<Record<Figure, FigureReport>>;
 }
-
-const references = { toVxlan: "vxlan", toWireguard: "wireguard-go" } as const;
 
 export function rowReports(
   rows: readonly Pick<Row, "name" | "what" | "substitute">[],
@@ -32,7 +32,7 @@ export function rowReports(
       what,
       computed: computed !== undefined,
       trouble: troubles.get(name) ?? null,
-      figures: figuresOf(own ?? computed ?? [], readings),
+      figures: figuresOf(name, own ?? computed ?? [], readings),
     };
   });
 }
@@ -43,7 +43,11 @@ function computedOf(substitute: Row["substitute"], readings: Results["readings"]
   return readings.get(of)?.map(({ tcp1 }): Reading => (tcp1 === undefined ? {} : { tcp1: tcp1 * share }));
 }
 
-function figuresOf(own: readonly Reading[], all: Results["readings"]): Partial<Record<Figure, FigureReport>> {
+function figuresOf(
+  name: string,
+  own: readonly Reading[],
+  all: Results["readings"],
+): Partial<Record<Figure, FigureReport>> {
   const of = (readings: readonly Reading[] | undefined, figure: Figure) =>
     (readings ?? []).map((reading) => reading[figure]);
   const entries = (Object.keys(figures) as Figure[]).flatMap((figure) => {
@@ -51,9 +55,8 @@ function figuresOf(own: readonly Reading[], all: Results["readings"]): Partial<R
     const summary = summaryOf(values.filter((value) => value !== undefined));
     if (summary === undefined) return [];
     const ratio = (to: string) => ratioOf(values, of(all.get(to), figure)) ?? null;
-    return [
-      [figure, { ...summary, toVxlan: ratio(references.toVxlan), toWireguard: ratio(references.toWireguard) }] as const,
-    ];
+    const ratios = { toVxlan: ratio("vxlan"), toWireguard: ratio("wireguard-go"), toBefore: ratio(nameBefore(name)) };
+    return [[figure, { ...summary, ...ratios }] as const];
   });
   return Object.fromEntries(entries);
 }
@@ -72,9 +75,12 @@ export function tableText(reports: readonly RowReport[]): string {
         three(one.median),
         `${three(one.min)}–${three(one.max)}`,
       ];
-      return [`| ${[...cells, ratio(one.toVxlan), ratio(one.toWireguard)].join(" | ")} |`];
+      return [`| ${[...cells, ratio(one.toVxlan), ratio(one.toWireguard), ratio(one.toBefore)].join(" | ")} |`];
     });
-    const head = [`| ${figures[figure]} | median | range | to vxlan | to wireguard-go |`, "|---|---|---|---|---|"];
+    const head = [
+      `| ${figures[figure]} | median | range | to vxlan | to wireguard-go | to before |`,
+      "|---|---|---|---|---|---|",
+    ];
     return [...head, ...body].join("\n");
   });
   const troubles = reports.flatMap(({ name, trouble }) => (trouble === null ? [] : [`${name}: ${trouble}`]));

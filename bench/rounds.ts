@@ -1,7 +1,7 @@
 /** Interleaved rounds: each takes every row once, in another order, so that what else the machine does hits all alike. */
-import { type Condition, Ground } from "./ground.ts";
-import { measure, type Reading } from "./measure.ts";
-import type { Row } from "./row.ts";
+import { Ground } from "./ground.ts";
+import { type MeasureOptions, measure, type Reading, serve } from "./measure.ts";
+import type { Row, Way } from "./row.ts";
 
 export interface Results {
   /** A reading for each round, in order; a row that failed in a round has an empty one. */
@@ -10,46 +10,52 @@ export interface Results {
   readonly troubles: ReadonlyMap<string, string>;
 }
 
-export interface RoundsOptions {
+export interface RoundsOptions extends MeasureOptions {
   readonly rows: readonly Row[];
-  readonly condition: Condition;
-  readonly seconds: number;
   readonly rounds: number;
-  /** Takes the figures of a row; all of them by default. */
-  readonly take?: typeof measure;
   /** A line of progress. */
   readonly say: (line: string) => void;
   /** Ends after the row at hand when aborted. */
   readonly signal: AbortSignal;
 }
 
+/** All rows are up from the first round to the last: to start one takes longer than to measure it. */
 export async function playRounds(options: RoundsOptions): Promise<Results> {
-  const { rows, rounds, say, signal } = options;
+  const { rows, rounds, condition, say, signal } = options;
   const troubles = new Map<string, string>();
   const readings = new Map<string, Reading[]>();
+  const ways: (readonly [name: string, way: Way])[] = [];
+  await using grounds = new AsyncDisposableStack();
   for (const row of rows) {
+    if (signal.aborted) break;
     const missing = await row.missing();
-    if (missing === undefined) readings.set(row.name, []);
-    else troubles.set(row.name, missing);
+    if (missing !== undefined) {
+      troubles.set(row.name, missing);
+      continue;
+    }
+    say(`starting ${row.name}`);
+    readings.set(row.name, []);
+    try {
+      const ground = grounds.use(await Ground.make(condition));
+      const way = await row.start(ground);
+      await serve(way, ground);
+      ways.push([row.name, way]);
+    } catch (error) {
+      troubles.set(row.name, (error as Error).message);
+    }
   }
-  const present = rows.filter(({ name }) => readings.has(name));
   for (let round = 1; round <= rounds; round++) {
-    for (const row of shuffled(present)) {
+    for (const [name, way] of shuffled(ways)) {
       if (signal.aborted) return { readings, troubles };
-      say(`round ${round} of ${rounds}: ${row.name}`);
-      const reading = await readingOf(row, options).catch((error: Error) => {
-        troubles.set(row.name, error.message);
+      say(`round ${round} of ${rounds}: ${name}`);
+      const reading = await measure(way, options).catch((error: Error) => {
+        troubles.set(name, error.message);
         return {};
       });
-      readings.get(row.name)?.push(reading);
+      readings.get(name)?.push(reading);
     }
   }
   return { readings, troubles };
-}
-
-async function readingOf(row: Row, { condition, seconds, take = measure }: RoundsOptions): Promise<Reading> {
-  await using ground = await Ground.make(condition);
-  return await take(await row.start(ground), seconds, condition);
 }
 
 export function shuffled<Item>(items: readonly Item[]): readonly Item[] {

@@ -20,4 +20,9 @@ export interface Row {
   /** Why the row cannot be measured on this machine; undefined when it can. May install what it needs. */
   missing(): Promise<string | undefined>;
   start(ground: Ground): Promise<Way>;
+  /** Only our own rows: the same row with another `weave` program. */
+  readonly withProgram?: (program: string) => Row;
 }
+
+/** The name of a row with the `weave` of `--against`. */
+export const nameBefore = (name: string): string => `${name}, before`;

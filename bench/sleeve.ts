@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import type { StatusView } from "../api/status.ts";
 import { run } from "../host/run.ts";
 import { containerMtu, type Ground } from "./ground.ts";
-import type { Row } from "./row.ts";
+import { nameBefore, type Row } from "./row.ts";
 
 const weave = fileURLToPath(new URL("../weave", import.meta.url));
 const readyMsMax = 30_000;
@@ -31,10 +31,12 @@ export interface OurRow {
   readonly network?: string;
 }
 
-export function ours({ name, what, words, path, cipher, carrier, prepare, program = weave, network }: OurRow): Row {
+export function ours(row: OurRow): Row {
+  const { name, what, words, path, cipher, carrier, prepare, program = weave, network } = row;
   return {
     name,
     what,
+    withProgram: (other) => ours({ ...row, name: nameBefore(name), program: other }),
     async missing() {
       const { stdout } = await run(program, ["launch", "--help"]);
       const unknown = words.find((word) => !stdout.includes(`${word.split("=")[0]} `));
