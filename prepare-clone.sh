@@ -43,6 +43,8 @@ ethtool ethtool
 procps sysctl
 conntrack conntrack
 g++ g++
+clang clang
+libbpf-dev /usr/include/bpf/libbpf.h
 libc6-dev /usr/include/stdio.h
 linux-libc-dev /usr/include/linux/if_tun.h
 nlohmann-json3-dev /usr/include/nlohmann/json.hpp

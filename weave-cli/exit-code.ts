@@ -94,6 +94,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   IPAM_TIMEOUT: "timeout",
   HOST_COMMAND_FAILED: "failed",
   HOST_NFTABLES_REFUSED: "failed",
+  HOST_BPF_REFUSED: "failed",
   HOST_COMMAND_MISSING: "unavailable",
   HOST_INTERFACE_TAKEN: "refused",
   HOST_PORT_TAKEN: "refused",

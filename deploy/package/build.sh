@@ -18,9 +18,10 @@ fi
 
 umask 022
 mkdir -p "$tree/build" "$tree/deploy" "$tree/man"
-for part in datapath.node host.node weave-attach weave-cni weave-line; do
+for part in bpf.node datapath.node host.node weave-attach weave-cni weave-line; do
   install -m 755 "$native/$part" "$tree/build/"
 done
+cp build/*.bpf.o "$tree/build/"
 cp -r deploy/systemd deploy/monitoring "$tree/deploy/"
 cp -r build/map "$tree/build/"
 cp -r README.md CHANGELOG.md LICENSE docs "$tree/"

@@ -8,10 +8,10 @@ command -v aarch64-linux-gnu-g++ >/dev/null && command -v mmdebstrap >/dev/null 
 mkdir -p "$place/bin"
 
 # What the cross compiler lacks of the libraries that we build with.
-if [ ! -d "$place/libraries" ]; then
-  rm -rf "$place/libraries.new"
+if [ ! -d "$place/libraries/usr/include/bpf" ]; then
+  rm -rf "$place/libraries" "$place/libraries.new"
   # shellcheck source=/dev/null
-  mmdebstrap --variant=extract --architectures=arm64 --include=libsodium-dev,libssl-dev,nlohmann-json3-dev \
+  mmdebstrap --variant=extract --architectures=arm64 --include=libbpf-dev,libsodium-dev,libssl-dev,nlohmann-json3-dev \
     "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$place/libraries.new"
   mv "$place/libraries.new" "$place/libraries"
 fi
