@@ -142,7 +142,12 @@ export class Ground implements AsyncDisposable {
       if (!alive.some((pid) => signal(pid, 0))) break;
     }
     for (const pid of alive) signal(pid, "SIGKILL");
-    for (const name of this.#namespaces) await run("ip", ["netns", "del", name], { acceptStatus: [0, 1] });
+    for (const name of this.#namespaces) {
+      // A router that never became ready may have started a datapath process.
+      const { stdout } = await run("ip", ["netns", "pids", name], { acceptStatus: [0, 1, 255] });
+      for (const pid of stdout.match(/\d+/g) ?? []) signal(Number(pid), "SIGKILL");
+      await run("ip", ["netns", "del", name], { acceptStatus: [0, 1] });
+    }
     rmSync(this.folder, { recursive: true, force: true });
   }
 }
