@@ -13,7 +13,6 @@
 #pragma once
 #include <pthread.h>
 
-#include <atomic>
 #include <functional>
 #include <mutex>
 
@@ -114,7 +113,8 @@ class Datapath {
   // loop.cc
   void run();
   void runCommands();
-  bool drainTap();
+  Poller::Ready wait();
+  void drainTap();
   void takeFrame(uint16_t network, VnetHeader &vnet, size_t length);
   bool drainUdp();
 
@@ -301,7 +301,8 @@ class Datapath {
   const DatapathOptions options_;
   const Emit emit_;
   Counters counters_;
-  Taps taps_;
+  Poller poller_;
+  Taps taps_{poller_};
   TapInbox tapInbox_;
   Udp udp_;
   Outbox outbox_;
@@ -312,11 +313,9 @@ class Datapath {
   bool started_ = false;
   int wakeup_ = -1;
   std::mutex commandsLock_;
-  // That there are some, so that a busy thread need not ask the kernel.
-  std::atomic<bool> commandsWaiting_{false};
   std::vector<std::function<void(Datapath &)>> commands_;
   bool stopping_ = false;
-  bool tapGone_ = false;
+  Micros lastFromTap_ = 0;
 
   Micros now_ = 0;
   Micros lastTick_ = 0;

@@ -1,6 +1,6 @@
-// The thread and its event loop. It drains TAP and UDP in turns, so that neither direction starves the other, and runs the
-// router's commands between polls.
-#include <poll.h>
+// The thread and its event loop. Each round waits once, and then does a bounded piece of work for each source, so that
+// neither direction starves the other.
+#include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -9,14 +9,18 @@
 #include <cerrno>
 
 #include "datapath.h"
+#include "time_slice.h"
 
 namespace weave {
 namespace {
 
 // As many as fit in one send, and few enough that the other direction does not wait long.
 constexpr unsigned framesPerRound = 64;
-constexpr size_t bytesPerRound = 512 << 10;
-constexpr unsigned roundsBetweenLooks = 16;
+constexpr size_t bytesPerRound = 128 << 10;
+// A frame after such a pause is probably alone.
+constexpr Micros pauseMin = 200;
+// So many frames in one round may fill a container's socket before its reader runs.
+constexpr uint64_t burstFrames = 16;
 
 }  // namespace
 
@@ -45,6 +49,11 @@ std::string Datapath::start() {
   if (options_.fastPath) packets_.open();
   wakeup_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wakeup_ < 0) return std::string("eventfd: ") + strerror(errno);
+  const bool isWatching = poller_.add(wakeup_, Poller::Kind::commands) && poller_.add(udp_.descriptor(), Poller::Kind::udp) &&
+                          (!packets_.isOpen() || poller_.add(packets_.descriptor(), Poller::Kind::packets));
+  if (!isWatching) return std::string("watch the sockets: ") + strerror(errno);
+  // Here, because the sandbox may be closed before the new thread runs.
+  requestShortSlice();
   const auto enter = [](void *self) -> void * {
     static_cast<Datapath *>(self)->run();
     return nullptr;
@@ -66,21 +75,18 @@ void Datapath::post(std::function<void(Datapath &)> command) {
   {
     std::lock_guard<std::mutex> hold(commandsLock_);
     commands_.push_back(std::move(command));
-    commandsWaiting_ = true;
   }
   const uint64_t one = 1;
   if (write(wakeup_, &one, sizeof one) < 0) return;  // Full means that a wake-up is already under way.
 }
 
 void Datapath::runCommands() {
-  if (!commandsWaiting_) return;
   uint64_t count;
   if (read(wakeup_, &count, sizeof count) < 0) return;
   std::vector<std::function<void(Datapath &)>> commands;
   {
     std::lock_guard<std::mutex> hold(commandsLock_);
     commands.swap(commands_);
-    commandsWaiting_ = false;
   }
   for (auto &command : commands) command(*this);
   outbox_.flush();
@@ -89,63 +95,49 @@ void Datapath::runCommands() {
 void Datapath::run() {
   prctl(PR_SET_NAME, "weave-packets");
   now_ = lastTick_ = lastSecond_ = monotonicMicros();
-  bool tapReady = true, udpReady = true;
   while (!stopping_) {
-    runCommands();
+    const Poller::Ready ready = wait();
+    if (ready.packets) drainFast();
+    if (ready.commands) runCommands();
+    // There may be work from now on.
+    if (ready.commands || taps_.hasFrames()) tickPause_ = tickInterval;
     if (now_ - lastTick_ >= tickPause_) tick();
     recoverDue();
-    for (unsigned round = 0; (tapReady || udpReady) && round < roundsBetweenLooks; round++) {
-      now_ = monotonicMicros();
-      if (tapReady) tapReady = drainTap();
-      if (udpReady) udpReady = drainUdp();
-    }
-    // While busy it only checks for new events.
-    const bool busy = tapReady || udpReady;
-    const Micros sleptFrom = monotonicMicros();
-    const Micros sinceTick = sleptFrom - lastTick_;
-    const int patience =
-        busy || sinceTick >= tickPause_ ? 0 : static_cast<int>((tickPause_ - sinceTick) / 1000) + 1;
-    // Unfinished frames are due soon.
-    const int patienceMs = recovering_.empty() ? patience : std::min(patience, 1);
-    // A negative descriptor is skipped.
-    pollfd ready[4] = {{wakeup_, POLLIN, 0},
-                       {udp_.descriptor(), POLLIN, 0},
-                       {packets_.descriptor(), POLLIN, 0},
-                       {taps_.descriptor(), POLLIN, 0}};
-    const int found = poll(ready, tapGone_ ? 3 : 4, patienceMs);
-    now_ = monotonicMicros();
-    slept_ += now_ - sleptFrom;
-    if (found <= 0) continue;
-    if (ready[0].revents != 0) commandsWaiting_ = true;
-    udpReady = udpReady || ready[1].revents != 0;
-    tapReady = !tapGone_ && (tapReady || ready[3].revents != 0);
-    // There may be work from now on.
-    if (tapReady || commandsWaiting_) tickPause_ = tickInterval;
-    if (ready[2].revents != 0) drainFast();
+    if (taps_.hasFrames()) drainTap();
+    if (ready.udp) drainUdp();
   }
 }
 
-bool Datapath::drainTap() {
-  if (tapGone_) return false;
+// Until there is input or a timer is due.
+Poller::Ready Datapath::wait() {
+  const Micros from = monotonicMicros();
+  const Micros sinceTick = from - lastTick_;
+  int timeoutMs = taps_.hasFrames() || sinceTick >= tickPause_ ? 0 : static_cast<int>((tickPause_ - sinceTick) / 1000) + 1;
+  // Unfinished frames are due soon.
+  if (!recovering_.empty()) timeoutMs = std::min(timeoutMs, 1);
+  const Poller::Ready ready = poller_.wait(timeoutMs, taps_.queues());
+  now_ = monotonicMicros();
+  slept_ += now_ - from;
+  return ready;
+}
+
+void Datapath::drainTap() {
+  const bool isAfterPause = now_ - lastFromTap_ >= pauseMin;
   uint16_t network = defaultNetwork;
   VnetHeader vnet;
   unsigned frames = 0;
   size_t bytes = 0;
-  bool isDry = false;
   while (frames < framesPerRound && bytes < bytesPerRound) {
     prepareSlots();
     const ssize_t length = taps_.read(&network, &vnet, slots_.parts(), slots_.partsTotal());
+    if (length == 0) break;
     if (length < 0 && network != defaultNetwork) {
       removeNetwork(network);
       continue;
     }
     if (length < 0) {
-      tapGone_ = true;
+      taps_.remove(defaultNetwork);
       emitTapGone();
-      return false;
-    }
-    if (length == 0) {
-      isDry = true;
       break;
     }
     frames++;
@@ -153,11 +145,11 @@ bool Datapath::drainTap() {
     counters_.add(Counter::framesFromTap);
     counters_.add(Counter::bytesFromTap, static_cast<uint64_t>(length));
     takeFrame(network, vnet, static_cast<size_t>(length));
-    // Sends while the bytes are in the processor's cache; the next frame reuses the memory.
-    if (outbox_.isClosed()) outbox_.flush();
+    // A full send leaves while its bytes are in the processor's cache, and a lone frame does not wait for the next read.
+    if (outbox_.isClosed() || (frames == 1 && isAfterPause)) outbox_.flush();
   }
   outbox_.flush();
-  return !isDry;
+  lastFromTap_ = monotonicMicros();
 }
 
 // Sends the frame in the slots.
@@ -173,11 +165,14 @@ void Datapath::takeFrame(uint16_t network, VnetHeader &vnet, size_t length) {
 }
 
 bool Datapath::drainUdp() {
+  const auto written = [this] { return counters_.at(static_cast<size_t>(Counter::framesToTap)); };
+  const uint64_t before = written();
   const bool mayHoldMore = udp_.read();
   now_ = monotonicMicros();
   udp_.forEachRecord([this](uint8_t *bytes, size_t length, const Address &from) { receiveRecord(bytes, length, from); });
   endBatch();
   outbox_.flush();
+  if (written() - before >= burstFrames) sched_yield();
   return mayHoldMore;
 }
 

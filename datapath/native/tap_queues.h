@@ -1,48 +1,42 @@
 // Frames wait for us in several queues of each TAP. The kernel drops what finds its queue full, so each container has one of
 // its own (tap_device.cc): a container that floods loses its own frames. The queues of all networks are read in turns.
 #pragma once
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <string>
+#include <vector>
 
 namespace weave {
 
 class TapQueues {
  public:
   struct Queue {
-    int fd = -1;  // Non-blocking.
-    uint16_t network = 0;
+    int fd;  // Non-blocking.
+    uint16_t network;
   };
 
-  // Empty when it worked, else what failed.
-  std::string add(Queue queue);
+  // The queue has frames. It joins the end of the line, unless it is in the line already.
+  void add(Queue queue);
+  // The queue is empty or gone.
   void remove(int fd);
-  // Readable when a frame waits in any of them.
-  int descriptor() const { return ready_; }
+  bool isEmpty() const { return line_.empty(); }
 
-  // The queue whose turn it is; its descriptor is -1 when no frame waits.
-  Queue current() {
-    if (frames_ == 0 || bytes_ == 0) beginTurn();
-    return current_;
-  }
-  // A frame was read from the current one,
+  // The queue whose turn it is. The line must not be empty.
+  Queue current();
+  // A frame was read from that queue.
   void took(size_t bytes) {
-    frames_--;
-    bytes_ -= std::min(bytes_, bytes);
+    frames_++;
+    bytes_ += bytes;
   }
-  // or there was none.
-  void ranDry() { frames_ = 0; }
 
  private:
   // About as long in small frames as in one that is large.
   static constexpr unsigned framesPerTurn = 8;
   static constexpr size_t bytesPerTurn = 64 << 10;
 
-  void beginTurn();
+  std::vector<Queue>::iterator find(int fd);
 
-  int ready_ = -1;  // epoll's.
-  Queue current_;
+  std::vector<Queue> line_;
+  // Read from the first queue in its turn.
   unsigned frames_ = 0;
   size_t bytes_ = 0;
 };

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstring>
 #include <system_error>
 #include <thread>
 
@@ -39,8 +40,9 @@ std::string Taps::add(uint16_t network, const std::vector<int> &queues) {
   if (network >= writers_.size()) writers_.resize(network + 1, -1);
   writers_[network] = queues.front();
   for (int fd : queues) {
-    const std::string problem = queues_.add({fd, network});
-    if (!problem.empty()) return remove(network), problem;
+    if (poller_->add(fd, Poller::Kind::tap, network)) continue;
+    const std::string problem = std::string("watch the TAP's queues: ") + strerror(errno);
+    return remove(network), problem;
   }
   return "";
 }
@@ -48,7 +50,10 @@ std::string Taps::add(uint16_t network, const std::vector<int> &queues) {
 void Taps::remove(uint16_t network) {
   const auto found = devices_.find(network);
   if (found == devices_.end()) return;
-  for (int fd : found->second) queues_.remove(fd);
+  for (int fd : found->second) {
+    poller_->remove(fd);
+    queues_.remove(fd);
+  }
   closeInBackground(found->second);
   devices_.erase(found);
   writers_[network] = -1;
@@ -64,7 +69,8 @@ std::vector<uint16_t> Taps::separateNetworks() const {
 
 ssize_t Taps::read(uint16_t *network, VnetHeader *vnet, iovec *parts, unsigned count) {
   parts[0] = {vnet, sizeof *vnet};
-  for (TapQueues::Queue queue = queues_.current(); queue.fd >= 0; queue = queues_.current()) {
+  while (hasFrames()) {
+    const TapQueues::Queue queue = queues_.current();
     *network = queue.network;
     const ssize_t bytes = readv(queue.fd, parts, static_cast<int>(count));
     if (bytes < 0 && errno != EAGAIN && errno != EINTR && errno != EIO) return -1;
@@ -73,7 +79,7 @@ ssize_t Taps::read(uint16_t *network, VnetHeader *vnet, iovec *parts, unsigned c
       queues_.took(static_cast<size_t>(frame));
       return frame;
     }
-    queues_.ranDry();
+    queues_.remove(queue.fd);
   }
   return 0;
 }

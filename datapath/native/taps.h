@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "offload.h"
+#include "poller.h"
 #include "tap_queues.h"
 
 namespace weave {
@@ -16,6 +17,8 @@ class Taps {
   friend class FuzzGround;  // fuzz/fuzz.cc
 
  public:
+  explicit Taps(Poller &poller) : poller_(&poller) {}
+
   // Opens the default network's. Empty when it worked, else what failed.
   std::string open(const std::string &name, bool allowUso);
   // Takes the descriptors, at least one, in place of those that the network had. Empty when it worked, else what failed.
@@ -25,8 +28,9 @@ class Taps {
   // Ascending, without the default network.
   std::vector<uint16_t> separateNetworks() const;
 
-  // Readable when a frame waits.
-  int descriptor() const { return queues_.descriptor(); }
+  // Those in which the poller found frames. `read` reads no others.
+  TapQueues &queues() { return queues_; }
+  bool hasFrames() const { return !queues_.isEmpty(); }
   // Whether the kernel takes and gives UDP super-frames (6.2 and later).
   bool hasUso() const { return uso_; }
   // Bytes of the frame, which is spread over `parts` but the first (free, for the offload header); 0 when nothing waits,
@@ -37,6 +41,7 @@ class Taps {
   bool write(uint16_t network, const VnetHeader &vnet, iovec *parts, unsigned count);
 
  private:
+  Poller *poller_;
   std::map<uint16_t, std::vector<int>> devices_;
   // The first queue of each device, or -1, indexed by network: every datagram needs it.
   std::vector<int> writers_;

@@ -84,7 +84,8 @@ class Wire {
     return read();
   }
 
-  Taps x;
+  Poller poller;
+  Taps x{poller};
 
  private:
   static ifreq named(const char *name) {

@@ -81,7 +81,7 @@ class FuzzGround {
     for (int fd : {farOne_[0], farOne_[1], farTwo_[0], farTwo_[1]}) close(fd);
     for (const Datapath *end : {&one_, &two_}) {
       for (uint16_t network : networks) close(end->taps_.writers_[network]);
-      for (int fd : {end->taps_.descriptor(), end->udp_.descriptor()}) close(fd);
+      close(end->udp_.descriptor());
     }
   }
 
@@ -177,7 +177,8 @@ class FuzzGround {
   void burst(unsigned framesMost) {
     size_t bytes = 0;
     for (unsigned frames = 1 + below(framesMost); frames > 0 && bytes < burstBytesMax; frames--) bytes += hand(flows_[below(2 * flowsTotal)]);
-    while (one_.drainTap()) continue;
+    one_.poller_.wait(0, one_.taps_.queues());
+    while (one_.taps_.hasFrames()) one_.drainTap();
   }
 
   // Gives a frame of the flow to the first end's TAP.
