@@ -1,7 +1,7 @@
 /**
  * NAT keepalive: the interval at which idle paths are probed. NATs and firewalls forget a mapping after some silence, some after
  * half a minute, others after two. The router measures how long, with one peer at a time that answers only after a silence
- * (native/nat_keepalive.cc). All paths use the longest interval that worked. It grows in steps, and shrinks when a step no longer
+ * (native/nat_keepalive.h). All paths use the longest interval that worked. It grows in steps, and shrinks when a step no longer
  * works or when a peer observes us at another address than before.
  *
  * Pure; the control machine passes the process's reports in and the commands out.

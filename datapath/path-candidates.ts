@@ -1,6 +1,6 @@
 /**
  * All paths to a peer, each with its state and the reason in one sentence, for `weave trace`. A pure view of the control machine's
- * state, made on request; O(hops) for each peer. The packet thread selects the path (native/send.cc: the direct one unless it is
+ * state, made on request; O(hops) for each peer. The packet thread selects the path (native/hop_selector.h: the direct one unless it is
  * dead, else the relay with the lowest cost); this explains its choice.
  *
  * In order of preference: the kernel's own path, the sleeve directly, relays in the order of the routes.

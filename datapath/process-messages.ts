@@ -9,7 +9,7 @@
 import * as v from "valibot";
 import type { DataSuite } from "./suite.ts";
 
-/** Changes with the messages; the router replaces a process that has another one. The same as in native/datapath.h. */
+/** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
 export const processProtocol = 2;
 
 /** A batch of records: two bytes, the length of every record but the last, then the records. Base64 in the JSON. */
@@ -108,7 +108,7 @@ export type ToProcess =
    */
   | { readonly kind: "underlay"; readonly mtu: number; readonly addresses: readonly string[] }
   /**
-   * The kernel's own path (native/fast_path.cc). `devices` when they are there or changed: interface indexes (0: none), the
+   * The kernel's own path (native/fast_path.h). `devices` when they are there or changed: interface indexes (0: none), the
    * MTU of containers' interfaces, and the MAC of our bridge.
    */
   | {
@@ -119,7 +119,7 @@ export type ToProcess =
     }
   /**
    * For a process whose `state` has `multicast`: become the querier of each bridge, and report `groups` now and at each change
-   * (native/multicast.cc). Until then it floods all multicast.
+   * (native/multicast.h). Until then it floods all multicast.
    */
   | { readonly kind: "start-multicast" }
   /** The peer gets the frames of these groups only. Without `networks`, as at first, it gets all. */

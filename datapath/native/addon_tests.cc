@@ -5,6 +5,17 @@
 #include <memory>
 
 #include "addon_values.h"
+#include "address_table.h"
+#include "candidates.h"
+#include "flood_rate_limit.h"
+#include "mac_table.h"
+#include "path_mtu.h"
+#include "pending_frames.h"
+#include "querier.h"
+#include "relay_choice.h"
+#include "relay_rate_limit.h"
+#include "seal.h"
+#include "window.h"
 
 namespace weave {
 namespace {

@@ -3,9 +3,8 @@
 #include <node_api.h>
 
 #include <stdexcept>
+#include <string>
 #include <vector>
-
-#include "datapath.h"
 
 namespace weave {
 

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "bytes.h"
+#include "tap_writer.h"
 
 namespace weave {
 namespace {
@@ -87,7 +88,7 @@ void Coalescer::flush() {
 
 void Coalescer::write(Flow &flow) {
   const size_t bytes = flow.transport.payload + flow.payload;
-  SuperFrame super = {flow.network, {}, flow.parts, flow.count + 1, bytes, flow.count};
+  const unsigned frames = flow.count;
   Offload offload;
   offload.needsChecksum = true;
   if (flow.count > 1) {
@@ -96,7 +97,9 @@ void Coalescer::write(Flow &flow) {
     storeLengths(flow.first, flow.transport, bytes);
   }
   flow.count = 0;
-  if (deriveVnet(offload, flow.first, super.parts[1].iov_len, bytes, &super.vnet)) write_(super);
+  VnetHeader vnet;
+  if (!deriveVnet(offload, flow.first, flow.parts[1].iov_len, bytes, &vnet)) return;
+  tapWriter_.write(flow.network, vnet, flow.parts, frames + 1, frames, bytes);
 }
 
 }  // namespace weave

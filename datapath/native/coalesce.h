@@ -6,27 +6,15 @@
 #pragma once
 #include <sys/uio.h>
 
-#include <functional>
-
 #include "offload.h"
 
 namespace weave {
 
+class TapWriter;
+
 class Coalescer {
  public:
-  // `parts`: `count` of them, the first one free for the offload header; together `bytes` of frame without it, that came
-  // as `frames` frames.
-  struct SuperFrame {
-    uint16_t network;
-    VnetHeader vnet;
-    iovec *parts;
-    unsigned count;
-    size_t bytes;
-    unsigned frames;
-  };
-  using Write = std::function<void(SuperFrame &)>;
-
-  explicit Coalescer(Write write) : write_(std::move(write)) {}
+  explicit Coalescer(TapWriter &tapWriter) : tapWriter_(tapWriter) {}
 
   // Takes a frame whose UDP checksum is still to be made; false when it is none that can be joined, and the caller
   // writes it. What waits and must not be overtaken by it was written then.
@@ -51,7 +39,7 @@ class Coalescer {
   bool continues(const Flow &flow, const uint8_t *frame, const Transport &transport, size_t payload) const;
   void write(Flow &flow);
 
-  const Write write_;
+  TapWriter &tapWriter_;
   Flow flows_[flowsMax];
   unsigned next_ = 0;  // The slot that gives way to a new flow: the oldest one.
 };

@@ -119,9 +119,9 @@ std::unique_ptr<Session> session(const Json &from) {
 
 Command query(const Json &) {
   return [](Datapath &self) {
-    self.emitState();
-    self.emitCounters();
-    self.emitMacs();
+    self.reports.reportState();
+    self.reports.reportCounters();
+    self.macs.reportAll();
   };
 }
 
@@ -131,8 +131,9 @@ Command configure(const Json &from) {
   const uint64_t relayLimit =
       from.contains("relayKbits") ? number(from, "relayKbits", 0, idMax) * 125 : RelayRateLimit::unlimited;
   return [=](Datapath &self) {
-    self.configure(shortId, requireSealed);
-    self.setRelayLimit(relayLimit);
+    self.peers.setOwnId(shortId);
+    self.sessions.requireSealing(requireSealed);
+    self.relay.setLimit(relayLimit);
   };
 }
 
@@ -147,16 +148,16 @@ Command sessions(const Json &from) {
   // Shared, because a command must be copyable.
   const auto set = std::make_shared<std::vector<std::unique_ptr<Session>>>(list(from, "set", entriesMax, session));
   return [set, remove = ids(from, "remove")](Datapath &self) {
-    for (uint32_t localIndex : remove) self.removeSession(localIndex);
-    for (std::unique_ptr<Session> &entry : *set) self.setSession(std::move(entry));
+    for (uint32_t localIndex : remove) self.sessions.remove(localIndex);
+    for (std::unique_ptr<Session> &entry : *set) self.sessions.set(std::move(entry));
   };
 }
 
 Command floods(const Json &from) {
   const auto read = [](const Json &item) { return FloodTable::value_type(id(item, "source"), ids(item, "hops", hopsMax)); };
   return [set = list(from, "set", entriesMax, read), remove = ids(from, "remove")](Datapath &self) {
-    for (uint32_t source : remove) self.removeFlood(source);
-    for (const auto &[source, hops] : set) self.setFlood(source, hops);
+    for (uint32_t source : remove) self.peers.removeFlood(source);
+    for (const auto &[source, hops] : set) self.peers.setFlood(source, hops);
   };
 }
 
@@ -170,12 +171,12 @@ Command addresses(const Json &from) {
     return AddressBlock{start, id(item, "owner"), used};
   };
   return [isWhole, prefix, set = list(from, "set", entriesMax, read)](Datapath &self) {
-    self.setAddresses(isWhole, prefix.data(), set);
+    self.delivery.setAddresses(isWhole, prefix.data(), set);
   };
 }
 
 Command takeTaps(const Json &) {
-  return [](Datapath &self) { self.takeTaps(); };
+  return [](Datapath &self) { self.networks.takeTaps(); };
 }
 
 Command underlay(const Json &from) {
@@ -183,8 +184,8 @@ Command underlay(const Json &from) {
   // The thread knows our port.
   const auto read = [](const Json &item) { return toAddress(item.get<std::string>(), 1); };
   return [mtu, addresses = list(from, "addresses", ownAddressesMax, read)](Datapath &self) {
-    self.setUnderlayMtu(mtu);
-    self.setOwnAddresses(addresses);
+    self.peers.setUnderlayMtu(mtu);
+    self.holePunching.setOwnAddresses(addresses);
   };
 }
 
@@ -204,14 +205,14 @@ Command fastPaths(const Json &from) {
     return FastPathEntry{id(item, "peer"), mac(item, "mac"), truth(item, "busy"), truth(item, "ipv6")};
   };
   return [=, set = list(from, "set", entriesMax, read), remove = ids(from, "remove")](Datapath &self) {
-    if (hasDevices) self.setFastDevices(devices);
-    for (uint32_t shortId : remove) self.removeFastPath(shortId);
-    for (const FastPathEntry &entry : set) self.setFastPath(entry);
+    if (hasDevices) self.fastPaths.setDevices(devices);
+    for (uint32_t shortId : remove) self.fastPaths.remove(shortId);
+    for (const FastPathEntry &entry : set) self.fastPaths.set(entry);
   };
 }
 
 Command startMulticast(const Json &) {
-  return [](Datapath &self) { self.startMulticast(); };
+  return [](Datapath &self) { self.multicast.start(); };
 }
 
 // The addresses are another host's. One that is not valid matches no frame.
@@ -235,28 +236,28 @@ Command groups(const Json &from) {
     std::sort(all->groups.begin(), all->groups.end());
     std::sort(all->networksWithAllGroups.begin(), all->networksWithAllGroups.end());
   }
-  return [shortId = id(from, "peer"), all](Datapath &self) { self.setGroups(shortId, all); };
+  return [shortId = id(from, "peer"), all](Datapath &self) { self.multicast.setGroups(shortId, all); };
 }
 
 Command keepAlive(const Json &from) {
   const Micros interval = number(from, "intervalMs", 0, 600'000) * 1_ms;
-  return [=](Datapath &self) { self.setKeepAlive(interval); };
+  return [=](Datapath &self) { self.keepalive.setInterval(interval); };
 }
 
 Command measureNatTimeout(const Json &from) {
   const uint32_t shortId = id(from, "peer");
   // Whole seconds travel.
   const Micros silence = number(from, "silenceMs", 1'000, 120'000) / 1'000 * 1_s;
-  return [=](Datapath &self) { self.measureNatTimeout(shortId, silence); };
+  return [=](Datapath &self) { self.keepalive.measureTimeout(shortId, silence); };
 }
 
 Command probePath(const Json &from) {
-  return [shortId = id(from, "peer")](Datapath &self) { self.probePath(shortId); };
+  return [shortId = id(from, "peer")](Datapath &self) { self.paths.watch(shortId); };
 }
 
 Command handshake(const Json &from) {
   return [shortId = id(from, "peer"), payload = bytes(from, "payload", 1, handshakeBytesMax)](Datapath &self) {
-    self.sendHandshake(shortId, payload);
+    self.heartbeats.sendHandshake(shortId, payload);
   };
 }
 
@@ -270,7 +271,7 @@ Command tcpFallback(const Json &from) {
                     sodium_base64_VARIANT_ORIGINAL);
   batch.resize(length);
   return [shortId = id(from, "peer"), batch = std::move(batch)](Datapath &self) mutable {
-    self.receiveTcpFallback(shortId, batch);
+    self.receiver.receiveTcpFallback(shortId, batch);
   };
 }
 

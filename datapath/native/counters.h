@@ -3,6 +3,7 @@
 #pragma once
 #include <cstddef>
 #include <cstdint>
+#include <map>
 
 namespace weave {
 
@@ -83,9 +84,17 @@ inline const char *counterName(size_t index) {
   return names[index];
 }
 
+// Dropped packets of one peer, by reason: the session's peer, whether or not the packet is authentic, or the destination.
+using Drops = std::map<Counter, uint64_t>;
+
 class Counters {
  public:
   void add(Counter counter, uint64_t by = 1) { values_[static_cast<size_t>(counter)] += by; }
+  // Counts for the peer as well.
+  void drop(Counter reason, Drops &ofPeer, size_t times = 1) {
+    add(reason, times);
+    if (times > 0) ofPeer[reason] += times;
+  }
   uint64_t at(size_t index) const { return values_[index]; }
 
  private:

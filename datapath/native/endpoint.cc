@@ -1,10 +1,13 @@
-// Which address a peer's datagrams are sent to. The router configures one, which is wrong for a peer behind a NAT and old
-// for one that has moved. So authenticated datagrams from another address, and the candidates in a hole punch
-// (hole_punching.cc), add candidates (candidates.h). A candidate replaces the endpoint only once it answered and the
-// endpoint does not: an attacker who copies a datagram and sends it from his own address first diverts nothing.
-#include <algorithm>
+#include "endpoint.h"
 
-#include "datapath.h"
+#include "counters.h"
+#include "direct_paths.h"
+#include "events.h"
+#include "nat_mappings.h"
+#include "peers.h"
+#include "record.h"
+#include "sender.h"
+#include "udp.h"
 
 namespace weave {
 namespace {
@@ -23,8 +26,7 @@ bool isAnswered(const DirectPath &path, Micros now) { return path.state == PathS
 
 }  // namespace
 
-// The address comes from the router, without proof that the peer is there. It replaces an endpoint that does not answer.
-void Datapath::configureEndpoint(Peer &peer, const Address &configured) {
+void Endpoints::configure(Peer &peer, const Address &configured) {
   peer.configured = configured;
   if (peer.endpoint == configured) return;
   if (peer.path.state == PathState::alive) {
@@ -38,54 +40,42 @@ void Datapath::configureEndpoint(Peer &peer, const Address &configured) {
   peer.endpoint = configured;
   peer.path = DirectPath{};
   peer.mtu.restart();
-  if (configured.isSet() && peer.current != nullptr) sendRequest(peer);
+  if (configured.isSet() && peer.current != nullptr) paths_.sendRequest(peer);
 }
 
-// An authenticated datagram came from an address that is not the endpoint.
-void Datapath::receivedFrom(Peer &peer, const Address &from) {
+void Endpoints::receivedFrom(Peer &peer, const Address &from) {
   if (from == peer.lastFrom && now_ - peer.lastFromAt < consideredAgainAfter) return;
   peer.lastFrom = from;
   peer.lastFromAt = now_;
   addCandidate(peer, from, !isAnswered(peer.path, now_));
 }
 
-// Probes the endpoint as well, so that its silence shows soon if the peer has left it.
-void Datapath::addCandidate(Peer &peer, const Address &address, bool isUrgent) {
-  if (!peer.candidates.add(address, isUrgent, now_)) return;
-  probeCandidates(peer);
-  if (peer.current != nullptr && peer.endpoint.isSet() && peer.path.unansweredSince == 0) sendRequest(peer);
-}
-
-// Called every tick for every peer with a session.
-void Datapath::updateEndpoint(Peer &peer) {
+void Endpoints::update(Peer &peer) {
   const DirectPath &path = peer.path;
   const bool isSilent = path.state == PathState::dead ||
                         (path.unansweredSince != 0 && now_ - path.unansweredSince >= tcpFallbackAfter);
-  if (isSilent && !peer.endpoint.isTcpFallback && isLinked(peer)) {
+  if (isSilent && !peer.endpoint.isTcpFallback && peers_.isLinked(peer)) {
     peer.candidates.add(tcpFallbackTo(peer.shortId), true, now_);
   }
-  const bool isLost = path.state != PathState::alive || peer.endpoint.isTcpFallback;
   // The configured address may have failed for a moment only, and the one found then may be a detour.
   const bool mayReturn = path.isInUse(now_) && now_ - peer.endpointChangedAt >= returnAfter;
-  if (peer.configured.isSet() && peer.endpoint != peer.configured && (isLost || mayReturn)) {
+  if (peer.configured.isSet() && peer.endpoint != peer.configured && (!peer.isReachedByUdp() || mayReturn)) {
     peer.candidates.add(peer.configured, false, now_);
   }
   if (peer.candidates.isEmpty()) return;
   probeCandidates(peer);
-  selectEndpoint(peer);
+  select(peer);
 }
 
-void Datapath::probeCandidates(Peer &peer) {
+void Endpoints::probeCandidates(Peer &peer) {
   if (peer.current == nullptr) return;
   peer.candidates.forEachDue(now_, [&](Candidate &candidate) {
     const bool isAllowed = candidate.address.isTcpFallback || takeProbe(candidate, peer.probeBudget, probeBudget_, now_);
     if (!isAllowed) return counters_.add(Counter::candidateProbesLimited), false;
-    if (candidate.natMapping == 0) candidate.natMapping = countNatMapping(candidate.address);
+    if (candidate.natMapping == 0) candidate.natMapping = natMappings_.add(candidate.address);
     counters_.add(Counter::candidateProbes);
     uint8_t record[headerBytes + heartbeatBytes + tagBytes] = {};
-    record[headerBytes] = heartbeatRequest;
-    store32(record + headerBytes + 4, candidate.id);
-    store64(record + headerBytes + 8, now_);
+    writeRequest(record + headerBytes, candidate.id, now_);
     finishRecord(record, *peer.current, recordHeartbeat, heartbeatBytes);
     // Not through the outbox, which would count an unreachable guess as a drop.
     udp_.send(candidate.address, record, sizeof record, 0);
@@ -93,7 +83,7 @@ void Datapath::probeCandidates(Peer &peer) {
   });
 }
 
-void Datapath::receiveCandidateEcho(Peer &peer, uint32_t id, Micros sent) {
+void Endpoints::receiveEcho(Peer &peer, uint32_t id, Micros sent) {
   Candidate *candidate = id == 0 ? nullptr : peer.candidates.find(id);
   // Removed since it was probed.
   if (candidate == nullptr) return;
@@ -104,24 +94,38 @@ void Datapath::receiveCandidateEcho(Peer &peer, uint32_t id, Micros sent) {
   candidate->validatedAt = now_;
   candidate->roundTrip = static_cast<int64_t>(monotonicMicros() - sent);
   peer.otherEndpoint = candidate->address;
-  selectEndpoint(peer);
+  select(peer);
 }
 
-void Datapath::selectEndpoint(Peer &peer) {
+bool Endpoints::takeBudget(Peer &peer) {
+  if (!peer.probeBudget.isLeft(now_) || !probeBudget_.isLeft(now_)) return false;
+  peer.probeBudget.take();
+  probeBudget_.take();
+  return true;
+}
+
+// Probes the endpoint as well, so that its silence shows soon if the peer has left it.
+void Endpoints::addCandidate(Peer &peer, const Address &address, bool isUrgent) {
+  if (!peer.candidates.add(address, isUrgent, now_)) return;
+  probeCandidates(peer);
+  if (peer.current != nullptr && peer.endpoint.isSet() && peer.path.unansweredSince == 0) paths_.sendRequest(peer);
+}
+
+void Endpoints::select(Peer &peer) {
   const bool isGood = isAnswered(peer.path, now_);
   if (isGood && !peer.endpoint.isTcpFallback) {
     const Candidate *configured =
         now_ - peer.endpointChangedAt < returnAfter ? nullptr : peer.candidates.find(peer.configured);
     const bool isValid =
         configured != nullptr && configured->validatedAt != 0 && now_ - configured->validatedAt < validatedFor;
-    if (isValid && configured->answersInRow >= answersToReturn) changeEndpoint(peer, *configured);
+    if (isValid && configured->answersInRow >= answersToReturn) change(peer, *configured);
     return;
   }
   const Candidate *best = peer.candidates.best(now_ < validatedFor ? 0 : now_ - validatedFor);
-  if (best != nullptr && !(isGood && best->address.isTcpFallback)) changeEndpoint(peer, *best);
+  if (best != nullptr && !(isGood && best->address.isTcpFallback)) change(peer, *best);
 }
 
-void Datapath::changeEndpoint(Peer &peer, Candidate to) {
+void Endpoints::change(Peer &peer, Candidate to) {
   const DirectPath before = peer.path;
   counters_.add(Counter::endpointChanges);
   peer.candidates.remove(to.address);
@@ -148,9 +152,9 @@ void Datapath::changeEndpoint(Peer &peer, Candidate to) {
   path.probesLost = before.probesLost;
   path.state = before.state;
   peer.path = path;
-  emitEndpointChanged(peer);
-  setPathState(peer, PathState::alive);
-  sendPending(peer);
+  events_.endpointChanged(peer.shortId, peer.endpoint);
+  paths_.setState(peer, PathState::alive);
+  sender_.sendPending(peer);
 }
 
 }  // namespace weave

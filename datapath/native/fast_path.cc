@@ -1,14 +1,14 @@
-// The kernel's own path to a peer (VXLAN), if both routers agreed on it. It is probed with sealed, full-size frames through the
-// VXLAN device, the underlay and the peer's bridge. To switch it on or off the thread sends a frame that changes a set of the
-// kernel's rules (host/fast-path.ts), which needs neither the router nor any right.
-//
-// A path is used while our probes are answered and the peer reports that its own are, and left after 1.4 s without an answer.
-// Flap damping as in RFC 2439: each death adds to a penalty that halves in a minute, and the penalty above one death doubles
-// the number of successive answers that are needed before the path is used again.
+#include "fast_path.h"
+
 #include <algorithm>
 #include <cmath>
 
-#include "datapath.h"
+#include "authenticator.h"
+#include "counters.h"
+#include "events.h"
+#include "mac_table.h"
+#include "peers.h"
+#include "record.h"
 
 namespace weave {
 namespace {
@@ -46,13 +46,13 @@ unsigned echoesNeeded(const FastPath &fast, Micros now) {
 
 }  // namespace
 
-void Datapath::setFastDevices(FastDevices devices) {
+void FastPaths::setDevices(FastDevices devices) {
   if (devices.mtu > fastMtuMax) return;
-  fastDevices_ = devices;
+  devices_ = devices;
 }
 
-void Datapath::setFastPath(const FastPathEntry &entry) {
-  Peer *peer = findPeer(entry.peer);
+void FastPaths::set(const FastPathEntry &entry) {
+  Peer *peer = peers_.find(entry.peer);
   if (peer == nullptr) return;
   FastPath &fast = peer->fast;
   fast.agreed = true;
@@ -61,37 +61,21 @@ void Datapath::setFastPath(const FastPathEntry &entry) {
   fast.mac = entry.mac;
 }
 
-// 0: there is none.
-uint32_t Datapath::fastDeviceOf(const FastPath &fast) const {
-  return fast.ipv6 ? fastDevices_.vxlan6 : fastDevices_.vxlan;
-}
-
-void Datapath::removeFastPath(uint32_t shortId) {
-  Peer *peer = findPeer(shortId);
+void FastPaths::remove(uint32_t shortId) {
+  Peer *peer = peers_.find(shortId);
   if (peer == nullptr || !peer->fast.agreed) return;
-  leaveFastPath(*peer);
+  leave(*peer);
   peer->fast = FastPath{};
 }
 
-// Also if this process did not switch it on, because an earlier one may have.
-void Datapath::leaveFastPath(Peer &peer) {
+void FastPaths::beat(Peer &peer) {
   FastPath &fast = peer.fast;
-  flip(peer.shortId, false);
-  fast.flippedAt = now_;
-  if (!fast.live) return;
-  fast.live = false;
-  emitFastPath(peer);
-}
-
-// Called every tick for every peer.
-void Datapath::beatFast(Peer &peer) {
-  FastPath &fast = peer.fast;
-  if (!fast.agreed || !packets_.isOpen() || fastDeviceOf(fast) == 0) return;
+  if (!fast.agreed || !packets_.isOpen() || deviceOf(fast) == 0) return;
   if (peer.current == nullptr) {
     // The path cannot be probed without a session, so its state is unknown. One that an earlier process used may get its
     // session in a moment.
     if (fast.state == PathState::unknown) return;
-    leaveFastPath(peer);
+    leave(peer);
     fast.state = PathState::unknown;
     fast.remoteReady = false;
     fast.unanswered = fast.echoesInRow = 0;
@@ -99,18 +83,30 @@ void Datapath::beatFast(Peer &peer) {
     return;
   }
   const bool overdue = fast.isOverdue(now_);
-  if (fast.hasFailed(now_)) fastDied(peer);
-  decideFast(peer);
-  if (fast.isDue(fastInterval(peer, overdue), now_)) requestFast(peer);
+  if (fast.hasFailed(now_)) noteDeath(peer);
+  decide(peer);
+  if (fast.isDue(intervalOf(peer, overdue), now_)) request(peer);
 }
 
-// How many more successive answers a path needs before it is used again; 0 while it does not answer.
-unsigned Datapath::fastAwaited(const FastPath &fast) const {
+void FastPaths::drain() {
+  for (unsigned frames = 0; frames < framesPerRound; frames++) {
+    const size_t length = packets_.receive(frame_.get(), fastFrameBytesMax);
+    if (length == 0) return;
+    if (length > ethernetBytes) receive(frame_.get() + ethernetBytes, length - ethernetBytes);
+  }
+}
+
+unsigned FastPaths::awaited(const FastPath &fast) const {
   const unsigned needed = echoesNeeded(fast, now_);
   return fast.echoesInRow == 0 || fast.state == PathState::alive || fast.echoesInRow >= needed ? 0 : needed - fast.echoesInRow;
 }
 
-Micros Datapath::fastInterval(const Peer &peer, bool overdue) const {
+// 0: there is none.
+uint32_t FastPaths::deviceOf(const FastPath &fast) const {
+  return fast.ipv6 ? devices_.vxlan6 : devices_.vxlan;
+}
+
+Micros FastPaths::intervalOf(const Peer &peer, bool overdue) const {
   const FastPath &fast = peer.fast;
   // The kernel counts the traffic of this path, and this thread that of the sleeve.
   const bool busy = fast.busy || peer.path.isInUse(now_);
@@ -127,7 +123,7 @@ Micros Datapath::fastInterval(const Peer &peer, bool overdue) const {
 }
 
 // A full-size request that also reports our state to the peer.
-void Datapath::requestFast(Peer &peer) {
+void FastPaths::request(Peer &peer) {
   FastPath &fast = peer.fast;
   fast.lastRequest = now_;
   if (fast.unansweredSince == 0) fast.unansweredSince = now_;
@@ -135,15 +131,15 @@ void Datapath::requestFast(Peer &peer) {
   const Micros patience = std::max(overdueAfter, 2 * knownRoundTrip(fast));
   if (fast.unanswered > 0 && now_ - fast.unansweredSince >= patience) {
     fast.probesLost++;
-    hasNews_ |= fast.state == PathState::alive;
+    if (fast.state == PathState::alive) events_.notePathNews();
     fast.echoesInRow = 0;
   }
   fast.unanswered++;
   fast.probes++;
-  sendFast(peer, *peer.current, heartbeatFastRequest, now_, fastDevices_.mtu - headerBytes - tagBytes);
+  send(peer, *peer.current, heartbeatFastRequest, now_, devices_.mtu - headerBytes - tagBytes);
 }
 
-void Datapath::fastDied(Peer &peer) {
+void FastPaths::noteDeath(Peer &peer) {
   FastPath &fast = peer.fast;
   if (fast.state == PathState::alive) {
     counters_.add(Counter::fastPathsDied);
@@ -152,15 +148,25 @@ void Datapath::fastDied(Peer &peer) {
   }
   fast.state = PathState::dead;
   fast.echoesInRow = 0;
-  leaveFastPath(peer);
+  leave(peer);
+}
+
+// Also if this process did not switch it on, because an earlier one may have.
+void FastPaths::leave(Peer &peer) {
+  FastPath &fast = peer.fast;
+  flip(peer.shortId, false);
+  fast.flippedAt = now_;
+  if (!fast.live) return;
+  fast.live = false;
+  events_.fastPath(peer.shortId, fast.live);
 }
 
 // Switches the path on or off, by our state and the peer's.
-void Datapath::decideFast(Peer &peer) {
+void FastPaths::decide(Peer &peer) {
   FastPath &fast = peer.fast;
   const bool wanted = fast.state == PathState::alive && fast.remoteReady;
   if (!wanted) {
-    if (fast.live) leaveFastPath(peer);
+    if (fast.live) leave(peer);
     return;
   }
   if (now_ - fast.flippedAt < (fast.live ? renewInterval : retryInterval) && fast.flippedAt != 0) return;
@@ -168,26 +174,26 @@ void Datapath::decideFast(Peer &peer) {
   const bool taken = flip(peer.shortId, true);
   if (taken == fast.live) return;
   fast.live = taken;
-  emitFastPath(peer);
+  events_.fastPath(peer.shortId, fast.live);
 }
 
 // True when the kernel's rules took the frame, which is then dropped there.
-bool Datapath::flip(uint32_t shortId, bool live) {
-  if (!packets_.isOpen() || fastDevices_.tap == 0) return false;
+bool FastPaths::flip(uint32_t shortId, bool live) {
+  if (!packets_.isOpen() || devices_.tap == 0) return false;
   uint8_t frame[flipFrameBytes] = {0x03, 0, 0, 0, 0, 0, 0x02, 0, 0, 0, 0, static_cast<uint8_t>(live ? 1 : 2)};
   store16(frame + 12, flipEtherType);
   // In the machine's own order: the rules load it into a mark as it is.
   memcpy(frame + ethernetBytes, &shortId, sizeof shortId);
-  return packets_.send(fastDevices_.tap, frame, sizeof frame) == FrameSent::refused;
+  return packets_.send(devices_.tap, frame, sizeof frame) == FrameSent::refused;
 }
 
 // `content`: bytes of the heartbeat with its padding, so that the frame is as long as any that a container sends.
-void Datapath::sendFast(Peer &peer, Session &session, HeartbeatKind kind, Micros sent, size_t content) {
+void FastPaths::send(Peer &peer, Session &session, HeartbeatKind kind, Micros sent, size_t content) {
   const FastPath &fast = peer.fast;
-  uint8_t *frame = fastFrame_.get();
+  uint8_t *frame = frame_.get();
   memset(frame, 0, ethernetBytes + headerBytes + content + tagBytes);
   storeMac(frame, fast.mac);
-  storeMac(frame + 6, fastDevices_.mac);
+  storeMac(frame + 6, devices_.mac);
   store16(frame + 12, probeEtherType);
   uint8_t *record = frame + ethernetBytes;
   uint8_t *heartbeat = record + headerBytes;
@@ -196,46 +202,37 @@ void Datapath::sendFast(Peer &peer, Session &session, HeartbeatKind kind, Micros
   store64(heartbeat + 8, sent);
   finishRecord(record, session, recordHeartbeat, content);
   counters_.add(Counter::fastProbesOut);
-  packets_.send(fastDeviceOf(fast), frame, ethernetBytes + headerBytes + content + tagBytes);
+  packets_.send(deviceOf(fast), frame, ethernetBytes + headerBytes + content + tagBytes);
 }
 
-// The next poll returns at once if frames are left.
-void Datapath::drainFast() {
-  for (unsigned frames = 0; frames < framesPerRound; frames++) {
-    const size_t length = packets_.receive(fastFrame_.get(), fastFrameBytesMax);
-    if (length == 0) return;
-    if (length > ethernetBytes) receiveFast(fastFrame_.get() + ethernetBytes, length - ethernetBytes);
-  }
-}
-
-void Datapath::receiveFast(uint8_t *record, size_t length) {
-  if (length <= headerBytes || record[1] != recordHeartbeat) return drop(Counter::dropMalformed);
+void FastPaths::receive(uint8_t *record, size_t length) {
+  if (length <= headerBytes || record[1] != recordHeartbeat) return counters_.add(Counter::dropMalformed);
   size_t content = 0;
-  Session *session = openRecord(record, length, nullptr, &content);
+  Session *session = authenticator_.open(record, length, nullptr, &content);
   if (session == nullptr) return;
-  if (content < heartbeatBytes) return drop(Counter::dropMalformed);
+  if (content < heartbeatBytes) return counters_.add(Counter::dropMalformed);
   Peer &peer = *session->owner;
   FastPath &fast = peer.fast;
   // The peer's router may agree a moment before ours.
-  if (!fast.agreed || fastDeviceOf(fast) == 0) return;
+  if (!fast.agreed || deviceOf(fast) == 0) return;
   counters_.add(Counter::fastProbesIn);
   const uint8_t *heartbeat = record + headerBytes;
   fast.remoteReady = (heartbeat[1] & readyFlag) != 0;
   const Micros sent = load64(heartbeat + 8);
   if (heartbeat[0] == heartbeatFastRequest) {
-    sendFast(peer, *session, heartbeatFastEcho, sent, content);
+    send(peer, *session, heartbeatFastEcho, sent, content);
     // One direction works, so ours may work as well.
     const bool asks = fast.state != PathState::alive && peer.current != nullptr;
-    if (asks && fast.isDue(confirmIntervalOf(fast), now_)) requestFast(peer);
+    if (asks && fast.isDue(confirmIntervalOf(fast), now_)) request(peer);
   } else if (heartbeat[0] == heartbeatFastEcho) {
-    receiveFastEcho(peer, sent);
+    receiveEcho(peer, sent);
   } else {
-    return drop(Counter::dropVersion);
+    return counters_.add(Counter::dropVersion);
   }
-  decideFast(peer);
+  decide(peer);
 }
 
-void Datapath::receiveFastEcho(Peer &peer, Micros sent) {
+void FastPaths::receiveEcho(Peer &peer, Micros sent) {
   FastPath &fast = peer.fast;
   if (sent > now_ || now_ - sent > deadAfter) return;
   fast.answered(now_, sent);
@@ -243,7 +240,7 @@ void Datapath::receiveFastEcho(Peer &peer, Micros sent) {
   if (++fast.echoesInRow < echoesNeeded(fast, now_)) return;
   fast.state = PathState::alive;
   // The peer waits for our state.
-  if (peer.current != nullptr) requestFast(peer);
+  if (peer.current != nullptr) request(peer);
 }
 
 }  // namespace weave

@@ -1,14 +1,16 @@
-// UDP hole punching (NAT traversal). Two peers behind NATs can reach each other only after both have sent to the other's
-// outer address at about the same time. So a host with traffic for a peer that does not answer directly sends it a hole
-// punch through a relay: a sealed heartbeat that lists all addresses at which the sender may be reached, as other peers
-// observe them, of its own interfaces, and, for a NAT that counts its ports up, predicted ones. The peer answers with its
-// own list, and both probe all candidates at once (candidates.h). The relay forwards the traffic until one answers; while
-// none does, hole punches become rare.
+#include "hole_punching.h"
+
 #include <algorithm>
 
-#include <sodium.h>
-
-#include "datapath.h"
+#include "counters.h"
+#include "direct_paths.h"
+#include "endpoint.h"
+#include "hop_selector.h"
+#include "nat_mappings.h"
+#include "peers.h"
+#include "record.h"
+#include "record_sender.h"
+#include "udp.h"
 
 namespace weave {
 namespace {
@@ -40,98 +42,101 @@ bool isPlausible(const Address &address) {
 
 }  // namespace
 
-bool Datapath::isHolePunchDue(const Peer &peer) const {
-  const bool isLost = peer.path.state != PathState::alive || peer.endpoint.isTcpFallback;
-  return isLost && peer.path.isInUse(now_) && now_ >= peer.nextPunchAt &&
+void HolePunching::setOwnAddresses(std::vector<Address> addresses) {
+  for (Address &address : addresses) address.port = port_;
+  if (addresses == ownAddresses_) return;
+  ownAddresses_ = std::move(addresses);
+  for (const auto &entry : peers_.all()) {
+    // A peer that never answered may answer now, and one with an idle path must learn our new address.
+    entry.second->resetHolePunching();
+    paths_.watch(entry.first);
+  }
+}
+
+bool HolePunching::isOwnAddress(const Address &address) const {
+  return std::count(ownAddresses_.begin(), ownAddresses_.end(), address) > 0;
+}
+
+bool HolePunching::isDue(const Peer &peer) const {
+  return !peer.isReachedByUdp() && peer.path.isInUse(now_) && now_ >= peer.nextPunchAt &&
          std::count(peer.hops.begin(), peer.hops.end(), peer.shortId) > 0;
 }
 
-// `wantsCandidates`: the peer is to answer with its own.
-void Datapath::punchHole(Peer &peer, bool wantsCandidates) {
+void HolePunching::punch(Peer &peer, bool wantsCandidates) {
   peer.punchedAt = now_;
   if (wantsCandidates) peer.punchInterval = std::min(punchIntervalMax, std::max(punchIntervalMin, 2 * peer.punchInterval));
   // An answer lists as much as a punch of our own.
   peer.nextPunchAt = now_ + std::max(punchIntervalMin, peer.punchInterval);
   const std::vector<Address> candidates = ownCandidates(peer);
   uint8_t heartbeat[heartbeatBytes + 1 + candidatesPerPunchMax * addressBytes] = {};
-  heartbeat[0] = heartbeatRequest;
+  writeRequest(heartbeat, 0, now_);
   heartbeat[1] = static_cast<uint8_t>(heartbeatHasCandidates | (wantsCandidates ? heartbeatWantsCandidates : 0) |
                                       (isHeard(peer) ? heartbeatHears : 0));
-  store64(heartbeat + 8, now_);
   heartbeat[heartbeatBytes] = static_cast<uint8_t>(candidates.size());
   uint8_t *at = heartbeat + heartbeatBytes + 1;
   for (const Address &candidate : candidates) storeAddress(at, candidate), at += addressBytes;
-  if (sendHolePunch(peer, heartbeat, static_cast<size_t>(at - heartbeat))) counters_.add(Counter::holePunchesOut);
+  if (send(peer, heartbeat, static_cast<size_t>(at - heartbeat))) counters_.add(Counter::holePunchesOut);
 }
 
-// Whether its datagrams still arrive although the direct path was lost.
-bool Datapath::isHeard(const Peer &peer) const {
-  const Micros lostAt = peer.endpoint.isTcpFallback ? peer.endpointChangedAt : peer.path.unansweredSince;
-  return lostAt != 0 && peer.datagramAt > lostAt && now_ - peer.datagramAt < heardWithin;
-}
-
-// Sends it through the relay in use, else over the control connection, else through any neighbour: also one that relays
-// nothing passes on hole punches. False when nothing leads to the peer.
-bool Datapath::sendHolePunch(Peer &peer, const uint8_t *heartbeat, size_t length) {
-  if (sendRelayed(peer, *peer.current, heartbeat, length)) return true;
-  if (isLinked(peer)) return sendHeartbeat(*peer.current, tcpFallbackTo(peer.shortId), heartbeat, length), true;
-  for (uint32_t shortId : peer.hops) {
-    Peer *hop = shortId == peer.shortId ? nullptr : findPeer(shortId);
-    if (hop == nullptr || hop->current == nullptr || hop->path.state != PathState::alive) continue;
-    sendHeartbeatBy(*hop, *peer.current, heartbeat, length);
-    return true;
-  }
-  return false;
-}
-
-// A request that came through a relay or over the control connection.
-void Datapath::receiveHolePunch(Session &session, const uint8_t *content, size_t length) {
+void HolePunching::receive(Session &session, const uint8_t *content, size_t length) {
   const uint8_t flags = content[1];
   if ((flags & heartbeatHasCandidates) == 0 || length <= heartbeatBytes) return;
   const size_t count = content[heartbeatBytes];
   if (count > candidatesPerPunchMax || length < heartbeatBytes + 1 + count * addressBytes) {
-    return drop(Counter::dropMalformed);
+    return counters_.add(Counter::dropMalformed);
   }
   counters_.add(Counter::holePunchesIn);
   Peer &peer = *session.owner;
   peer.hearsUsAt = (flags & heartbeatHears) != 0 ? now_ : 0;
   if (peer.current == nullptr) return;
-  if (peer.path.state != PathState::alive || peer.endpoint.isTcpFallback) {
+  if (!peer.isReachedByUdp()) {
     for (size_t i = 0; i < count; i++) {
       const Address candidate = loadAddress(content + heartbeatBytes + 1 + i * addressBytes);
       // Behind another NAT the peer may have the same private address as we.
-      const bool isOurs = std::count(ownAddresses_.begin(), ownAddresses_.end(), candidate) > 0;
+      const bool isOurs = isOwnAddress(candidate);
       if (isPlausible(candidate) && !isOurs && candidate != peer.endpoint) peer.candidates.add(candidate, false, now_);
     }
   }
   // Before the probes, because the answer predicts the ports from which they will come.
-  if ((flags & heartbeatWantsCandidates) != 0 && now_ - peer.punchedAt >= answerAfter) punchHole(peer, false);
-  probeCandidates(peer);
+  if ((flags & heartbeatWantsCandidates) != 0 && now_ - peer.punchedAt >= answerAfter) punch(peer, false);
+  endpoints_.probeCandidates(peer);
 }
 
-// Numbers the destinations as a NAT does that gives a port to each; 0 for IPv6, which passes no such NAT.
-uint64_t Datapath::countNatMapping(const Address &to) { return isMapped(to) ? ++natMappings_ : 0; }
-
-void Datapath::countEndpointMapping(Peer &peer) {
-  if (peer.path.natMapping == 0) peer.path.natMapping = countNatMapping(peer.endpoint);
+bool HolePunching::isHeard(const Peer &peer) const {
+  const Micros lostAt = peer.endpoint.isTcpFallback ? peer.endpointChangedAt : peer.path.unansweredSince;
+  return lostAt != 0 && peer.datagramAt > lostAt && now_ - peer.datagramAt < heardWithin;
 }
 
-void Datapath::observedAs(Peer &peer, const Address &address) {
+void HolePunching::observedAs(Peer &peer, const Address &address) {
   // The NAT had forgotten us and opened a new mapping.
   if (peer.observedAddress.isSet() && peer.observedAddress != address) {
-    peer.path.natMapping = countNatMapping(peer.endpoint);
+    peer.path.natMapping = natMappings_.add(peer.endpoint);
   }
   peer.observedAddress = address;
 }
 
+// Sends it through the relay in use, else over the control connection, else through any neighbour: also one that relays
+// nothing passes on hole punches. False when nothing leads to the peer.
+bool HolePunching::send(Peer &peer, const uint8_t *heartbeat, size_t length) {
+  if (hops_.sendRelayed(peer, *peer.current, heartbeat, length)) return true;
+  if (peers_.isLinked(peer)) return records_.sendHeartbeat(*peer.current, tcpFallbackTo(peer.shortId), heartbeat, length), true;
+  for (uint32_t shortId : peer.hops) {
+    Peer *hop = shortId == peer.shortId ? nullptr : peers_.find(shortId);
+    if (hop == nullptr || hop->current == nullptr || hop->path.state != PathState::alive) continue;
+    records_.sendHeartbeatBy(*hop, *peer.current, heartbeat, length);
+    return true;
+  }
+  return false;
+}
+
 // Our addresses as peers observe them. Sets `prediction` unless the NAT keeps one port for all destinations.
-std::vector<Address> Datapath::observedAddresses(PortPrediction *prediction) const {
+std::vector<Address> HolePunching::observedAddresses(PortPrediction *prediction) const {
   std::vector<Address> addresses;
   bool isSameForSome = false;
-  for (const auto &entry : peers_) {
+  for (const auto &entry : peers_.all()) {
     const Peer &peer = *entry.second;
     const Address &observed = peer.observedAddress;
-    if (peer.path.state != PathState::alive || peer.endpoint.isTcpFallback || !observed.isSet()) continue;
+    if (!peer.isReachedByUdp() || !observed.isSet()) continue;
     const bool isNew = std::find(addresses.begin(), addresses.end(), observed) == addresses.end();
     isSameForSome |= !isNew && isMapped(observed);
     if (isNew && addresses.size() < observedMax) addresses.push_back(observed);
@@ -147,20 +152,18 @@ std::vector<Address> Datapath::observedAddresses(PortPrediction *prediction) con
 // Uses up the ports that were predicted for an earlier punch and did not work. The peer may have probed them from ports
 // that it predicted in vain; its NAT would continue with these, and the two would miss each other for good. So the next
 // attempt is about new ports on both sides. An empty datagram to an unused port of the witness uses up one port.
-void Datapath::burnPredictedPorts(Peer &peer, const PortPrediction &prediction) {
-  while (natMappings_ < peer.predictedUntil && peer.probeBudget.isLeft(now_) && probeBudget_.isLeft(now_)) {
-    peer.probeBudget.take();
-    probeBudget_.take();
+void HolePunching::burnPredictedPorts(Peer &peer, const PortPrediction &prediction) {
+  while (natMappings_.count() < peer.predictedUntil && endpoints_.takeBudget(peer)) {
     Address unused = prediction.witness;
     unused.port = static_cast<uint16_t>(1024 + randombytes_uniform(64512));
-    countNatMapping(unused);
+    natMappings_.add(unused);
     udp_.send(unused, nullptr, 0, 0);
   }
-  peer.predictedUntil = natMappings_ + predictedPorts;
+  peer.predictedUntil = natMappings_.count() + predictedPorts;
 }
 
 // The addresses at which `peer` may reach us.
-std::vector<Address> Datapath::ownCandidates(Peer &peer) {
+std::vector<Address> HolePunching::ownCandidates(Peer &peer) {
   std::vector<Address> candidates;
   const auto add = [&](const Address &address) {
     const bool isNew = std::find(candidates.begin(), candidates.end(), address) == candidates.end();
@@ -171,7 +174,7 @@ std::vector<Address> Datapath::ownCandidates(Peer &peer) {
   if (prediction.natMapping != 0) burnPredictedPorts(peer, prediction);
   // First and in this order, because the peer probes them one by one. If its NAT counts as well, it predicted its ports in
   // the same order: our first new port probes its first one, and each finds the other's NAT open.
-  for (uint64_t next = 1; next <= predictedPorts; next++) add(prediction.predict(natMappings_ + next));
+  for (uint64_t next = 1; next <= predictedPorts; next++) add(prediction.predict(natMappings_.count() + next));
   for (const Address &address : observed) add(address);
   for (const Address &own : ownAddresses_) add(own);
   // The ports from which we probed it before.

@@ -1,4 +1,4 @@
-// Failure detection for direct paths (heartbeat.cc) and the kernel's own (fast_path.cc): a request is overdue after 300 ms, and
+// Failure detection for direct paths (direct_paths.h) and the kernel's own (fast_path.h): a request is overdue after 300 ms, and
 // the path has failed when three requests stayed unanswered and the last answer is 1.4 s old. With ticks every 100 ms that is
 // noticed within 1.5 s.
 #pragma once
@@ -10,7 +10,7 @@ namespace weave {
 
 constexpr Micros busyInterval = 400_ms;
 constexpr Micros idleInterval = 2_s;
-// The longest interval that the router may set for direct paths that are alive (nat_keepalive.cc).
+// The longest interval that the router may set for direct paths that are alive (nat_keepalive.h).
 constexpr Micros keepAliveMax = 120_s;
 constexpr Micros inUseFor = 60_s;
 // After the router asked for the state of a path.

@@ -24,33 +24,17 @@ constexpr uint64_t burstFrames = 16;
 
 }  // namespace
 
-Datapath::Datapath(DatapathOptions options, Emit emit)
-    : options_(std::move(options)),
-      emit_(std::move(emit)),
-      udp_(counters_, [this](auto... what) { return sendTcpFallback(what...); }),
-      outbox_(udp_, counters_),
-      coalescer_([this](Coalescer::SuperFrame &super) {
-        noteWritten(taps_.write(super.network, super.vnet, super.parts, super.count), super.frames, super.bytes);
-      }),
-      underlayMtu_(options_.underlayMtu),
-      body_(new uint8_t[bodyBytesMax]),
-      fastFrame_(new uint8_t[fastFrameBytesMax]),
-      scratch_(new uint8_t[bodyBytesMax]) {
-  nextFrame_ = randombytes_random();
-  floodEpoch_ = randombytes_random();
-}
-
 std::string Datapath::start() {
-  std::string problem = taps_.open(options_.tap, options_.allowUso);
-  if (problem.empty()) problem = udp_.open(options_.port);
+  std::string problem = taps.open(options.tap, options.allowUso);
+  if (problem.empty()) problem = udp.open(options.port);
   // After the port, which a second process does not get.
-  if (problem.empty()) problem = tapInbox_.open(options_.tapSocket);
+  if (problem.empty()) problem = networks.open(options.tapSocket);
   if (!problem.empty()) return problem;
-  if (options_.fastPath) packets_.open();
+  if (options.fastPath) fastPaths.open();
   wakeup_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wakeup_ < 0) return std::string("eventfd: ") + strerror(errno);
-  const bool isWatching = poller_.add(wakeup_, Poller::Kind::commands) && poller_.add(udp_.descriptor(), Poller::Kind::udp) &&
-                          (!packets_.isOpen() || poller_.add(packets_.descriptor(), Poller::Kind::packets));
+  const bool isWatching = poller.add(wakeup_, Poller::Kind::commands) && poller.add(udp.descriptor(), Poller::Kind::udp) &&
+                          (fastPaths.descriptor() < 0 || poller.add(fastPaths.descriptor(), Poller::Kind::packets));
   if (!isWatching) return std::string("watch the sockets: ") + strerror(errno);
   // Here, because the sandbox may be closed before the new thread runs.
   requestShortSlice();
@@ -89,21 +73,21 @@ void Datapath::runCommands() {
     commands.swap(commands_);
   }
   for (auto &command : commands) command(*this);
-  outbox_.flush();
+  outbox.flush();
 }
 
 void Datapath::run() {
   prctl(PR_SET_NAME, "weave-packets");
-  now_ = lastTick_ = lastSecond_ = monotonicMicros();
+  now = lastTick_ = lastSecond_ = monotonicMicros();
   while (!stopping_) {
     const Poller::Ready ready = wait();
-    if (ready.packets) drainFast();
+    if (ready.packets) fastPaths.drain();
     if (ready.commands) runCommands();
     // There may be work from now on.
-    if (ready.commands || taps_.hasFrames()) tickPause_ = tickInterval;
-    if (now_ - lastTick_ >= tickPause_) tick();
-    recoverDue();
-    if (taps_.hasFrames()) drainTap();
+    if (ready.commands || taps.hasFrames()) tickPause_ = tickInterval;
+    if (now - lastTick_ >= tickPause_) tick();
+    recovery.recoverDue();
+    if (taps.hasFrames()) drainTap();
     if (ready.udp) drainUdp();
   }
 }
@@ -112,66 +96,54 @@ void Datapath::run() {
 Poller::Ready Datapath::wait() {
   const Micros from = monotonicMicros();
   const Micros sinceTick = from - lastTick_;
-  int timeoutMs = taps_.hasFrames() || sinceTick >= tickPause_ ? 0 : static_cast<int>((tickPause_ - sinceTick) / 1000) + 1;
+  int timeoutMs = taps.hasFrames() || sinceTick >= tickPause_ ? 0 : static_cast<int>((tickPause_ - sinceTick) / 1000) + 1;
   // Unfinished frames are due soon.
-  if (!recovering_.empty()) timeoutMs = std::min(timeoutMs, 1);
-  const Poller::Ready ready = poller_.wait(timeoutMs, taps_.queues());
-  now_ = monotonicMicros();
-  slept_ += now_ - from;
+  if (recovery.isWaiting()) timeoutMs = std::min(timeoutMs, 1);
+  const Poller::Ready ready = poller.wait(timeoutMs, taps.queues());
+  now = monotonicMicros();
+  slept_ += now - from;
   return ready;
 }
 
 void Datapath::drainTap() {
-  const bool isAfterPause = now_ - lastFromTap_ >= pauseMin;
+  const bool isAfterPause = now - lastFromTap_ >= pauseMin;
   uint16_t network = defaultNetwork;
   VnetHeader vnet;
   unsigned frames = 0;
   size_t bytes = 0;
   while (frames < framesPerRound && bytes < bytesPerRound) {
-    prepareSlots();
-    const ssize_t length = taps_.read(&network, &vnet, slots_.parts(), slots_.partsTotal());
+    sender.prepareSlots();
+    const ssize_t length = taps.read(&network, &vnet, sender.slots().parts(), sender.slots().partsTotal());
     if (length == 0) break;
     if (length < 0 && network != defaultNetwork) {
-      removeNetwork(network);
+      networks.remove(network);
       continue;
     }
     if (length < 0) {
-      taps_.remove(defaultNetwork);
-      emitTapGone();
+      taps.remove(defaultNetwork);
+      events.tapGone();
       break;
     }
     frames++;
     bytes += static_cast<size_t>(length);
-    counters_.add(Counter::framesFromTap);
-    counters_.add(Counter::bytesFromTap, static_cast<uint64_t>(length));
-    takeFrame(network, vnet, static_cast<size_t>(length));
+    counters.add(Counter::framesFromTap);
+    counters.add(Counter::bytesFromTap, static_cast<uint64_t>(length));
+    forwarder.forwardSlots(network, vnet, static_cast<size_t>(length));
     // A full send leaves while its bytes are in the processor's cache, and a lone frame does not wait for the next read.
-    if (outbox_.isClosed() || (frames == 1 && isAfterPause)) outbox_.flush();
+    if (outbox.isClosed() || (frames == 1 && isAfterPause)) outbox.flush();
   }
-  outbox_.flush();
+  outbox.flush();
   lastFromTap_ = monotonicMicros();
 }
 
-// Sends the frame in the slots.
-void Datapath::takeFrame(uint16_t network, VnetHeader &vnet, size_t length) {
-  if (length >= ethernetBytes && sendZeroCopy(network, vnet, length)) return;
-  uint8_t *body = body_.get();
-  uint8_t *frame = body + bodyHeaderBytes;
-  slots_.gather(body, length);
-  Offload offload;
-  if (length < ethernetBytes || !describeOffload(vnet, frame, length, length, &offload)) return drop(Counter::dropOffload);
-  storeOffload(offload, body);
-  sendFrame(network, body, bodyHeaderBytes + length);
-}
-
 bool Datapath::drainUdp() {
-  const auto written = [this] { return counters_.at(static_cast<size_t>(Counter::framesToTap)); };
+  const auto written = [this] { return counters.at(static_cast<size_t>(Counter::framesToTap)); };
   const uint64_t before = written();
-  const bool mayHoldMore = udp_.read();
-  now_ = monotonicMicros();
-  udp_.forEachRecord([this](uint8_t *bytes, size_t length, const Address &from) { receiveRecord(bytes, length, from); });
-  endBatch();
-  outbox_.flush();
+  const bool mayHoldMore = udp.read();
+  now = monotonicMicros();
+  udp.forEachRecord([this](uint8_t *bytes, size_t length, const Address &from) { receiver.receive(bytes, length, from); });
+  assembler.endBatch();
+  outbox.flush();
   if (written() - before >= burstFrames) sched_yield();
   return mayHoldMore;
 }

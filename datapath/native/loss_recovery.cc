@@ -1,11 +1,9 @@
-// Loss recovery: when a frame with lost fragments is delivered in part (partial_frames.h). TCP: as soon as the source's next
-// frame begins (fragments on one path come in order, so the missing ones are lost or late), when no fragment came for 1 ms, or
-// after 5 ms, so that segments on a slow path do not wait for each other. UDP loses datagrams that are cut, so it waits longer.
-// Fragments that come later are delivered one by one, like single segments.
-#include <algorithm>
+#include "loss_recovery.h"
 
-#include "datapath.h"
+#include "counters.h"
+#include "delivery.h"
 #include "partial_frames.h"
+#include "peers.h"
 
 namespace weave {
 namespace {
@@ -16,19 +14,18 @@ constexpr Micros recoverUdpAfter = 50_ms;
 
 }  // namespace
 
-// Checks the source's unfinished frames again until they are complete or recovered.
-void Datapath::scheduleRecovery(Peer &source) {
+void LossRecovery::schedule(Peer &source) {
   if (source.isRecovering) return;
   source.isRecovering = true;
   if (recovering_.empty()) recoverAt_ = now_ + recoverTcpAfter;
   recovering_.push_back(source.shortId);
 }
 
-void Datapath::recoverDue() {
+void LossRecovery::recoverDue() {
   if (recovering_.empty() || now_ < recoverAt_) return;
   std::vector<uint32_t> waiting;
   for (uint32_t shortId : recovering_) {
-    Peer *source = findPeer(shortId);
+    Peer *source = peers_.find(shortId);
     if (source == nullptr) continue;
     source->isRecovering = source->reassembly.recover([&](Body &body) { return recoverBody(*source, body, false); });
     if (source->isRecovering) waiting.push_back(shortId);
@@ -37,15 +34,29 @@ void Datapath::recoverDue() {
   recoverAt_ = now_ + recoverTcpAfter;
 }
 
-// Delivers the source's earlier frames, as far as they came, before the one that begins now.
-void Datapath::recoverEarlier(Peer &source) {
-  if (run_.isOpen() && run_.source() == &source) breakRun();
-  if (source.reassembly.isIdle()) return;
+void LossRecovery::recoverEarlier(Peer &source) {
   source.reassembly.recover([&](Body &body) { return recoverBody(source, body, true); });
 }
 
+void LossRecovery::deliverLateFragment(Peer &source, Body &body, const Fragment &fragment) {
+  if (!body.matches(fragment)) return counters_.drop(Counter::dropMalformed, source.drops);
+  if (body.seen[fragment.index]) return;
+  body.seen[fragment.index] = true;
+  SuperHeaders headers;
+  if (!readSuperHeaders(body, body.bytes.get(), body.stride, &headers)) return;
+  if (headers.offload.kind == offloadUdp) return counters_.drop(Counter::dropReassemblyTimeout, source.drops);
+  const size_t at = fragment.index * fragment.stride;
+  const PayloadRange range = payloadOf(headers, at, at + fragment.length);
+  if (range.from >= range.to) return;
+  const size_t headerLength = headers.transport.payload;
+  memcpy(scratch_.get(), body.bytes.get() + bodyHeaderBytes, headerLength);
+  memcpy(scratch_.get() + headerLength, fragment.bytes + (range.from + bodyHeaderBytes - at), range.to - range.from);
+  counters_.add(Counter::framesRecovered);
+  delivery_.deliverFrame(source, body.network, headers.offload, scratch_.get(), narrowHeaders(scratch_.get(), headers, range));
+}
+
 // False when the frame stays as it is, because it is too young or cannot be cut. `overtaken`: the source's next frame begins.
-bool Datapath::recoverBody(Peer &source, Body &body, bool overtaken) {
+bool LossRecovery::recoverBody(Peer &source, Body &body, bool overtaken) {
   SuperHeaders headers;
   if (!readSuperHeaders(body, body.bytes.get(), body.stride, &headers)) return body.isPlain = true, false;
   const Micros silence = now_ - body.latest;
@@ -64,27 +75,10 @@ bool Datapath::recoverBody(Peer &source, Body &body, bool overtaken) {
     uint8_t *part = frame + range.from - headerLength;
     memcpy(part, saved, headerLength);
     counters_.add(Counter::framesRecovered);
-    deliverFrame(source, body.network, headers.offload, part, narrowHeaders(part, headers, range));
+    delivery_.deliverFrame(source, body.network, headers.offload, part, narrowHeaders(part, headers, range));
   }
   memcpy(frame, saved, headerLength);
   return true;
-}
-
-void Datapath::deliverLateFragment(Peer &source, Body &body, const Fragment &fragment) {
-  if (!body.matches(fragment)) return drop(Counter::dropMalformed, &source);
-  if (body.seen[fragment.index]) return;
-  body.seen[fragment.index] = true;
-  SuperHeaders headers;
-  if (!readSuperHeaders(body, body.bytes.get(), body.stride, &headers)) return;
-  if (headers.offload.kind == offloadUdp) return drop(Counter::dropReassemblyTimeout, &source);
-  const size_t at = fragment.index * fragment.stride;
-  const PayloadRange range = payloadOf(headers, at, at + fragment.length);
-  if (range.from >= range.to) return;
-  const size_t headerLength = headers.transport.payload;
-  memcpy(scratch_.get(), body.bytes.get() + bodyHeaderBytes, headerLength);
-  memcpy(scratch_.get() + headerLength, fragment.bytes + (range.from + bodyHeaderBytes - at), range.to - range.from);
-  counters_.add(Counter::framesRecovered);
-  deliverFrame(source, body.network, headers.offload, scratch_.get(), narrowHeaders(scratch_.get(), headers, range));
 }
 
 }  // namespace weave

@@ -1,6 +1,10 @@
-// Path MTU discovery: the probes (path_mtu.h selects their sizes). A probe is a heartbeat request that is padded and sent with
-// "don't fragment"; the echo has the length that arrived. Probes do not count for liveness, which only short requests measure.
-#include "datapath.h"
+#include "mtu_probe.h"
+
+#include "counters.h"
+#include "events.h"
+#include "outbox.h"
+#include "peer.h"
+#include "record.h"
 
 namespace weave {
 namespace {
@@ -12,8 +16,7 @@ size_t headersTo(const Address &address) { return isMapped(address) ? ipv4Header
 
 }  // namespace
 
-// Called every tick for every peer with an address and a session.
-void Datapath::probeMtu(Peer &peer) {
+void MtuProber::probe(Peer &peer) {
   const DirectPath &path = peer.path;
   if (path.state != PathState::alive) return;
   const bool busy = path.lastUse != 0 && now_ - path.lastUse < busyFor;
@@ -25,33 +28,32 @@ void Datapath::probeMtu(Peer &peer) {
     break;
   }
   counters_.add(Counter::mtuBlackHoles, peer.mtu.blackHoles() - blackHoles);
-  noteMtu(peer);
+  report(peer);
+}
+
+void MtuProber::receiveEcho(Peer &peer, size_t datagramBytes, Micros sent) {
+  peer.mtu.echoed(datagramBytes + headersTo(peer.endpoint), sent, now_);
+  report(peer);
 }
 
 // `size`: of the whole IP packet. False when our own interface does not send it.
-bool Datapath::sendPadded(Peer &peer, size_t size) {
+bool MtuProber::sendPadded(Peer &peer, size_t size) {
   const size_t datagram = size - headersTo(peer.endpoint);
   const size_t content = datagram - headerBytes - tagBytes;
   outbox_.flush();
   uint8_t *record = outbox_.reserve(peer.endpoint, datagram);
   uint8_t *heartbeat = record + headerBytes;
   memset(heartbeat, 0, content);
-  heartbeat[0] = heartbeatRequest;
-  store64(heartbeat + 8, now_);
+  writeRequest(heartbeat, 0, now_);
   finishRecord(record, *peer.current, recordHeartbeat, content);
   return outbox_.flushUnfragmented();
 }
 
-void Datapath::receiveMtuEcho(Peer &peer, size_t datagramBytes, Micros sent) {
-  peer.mtu.echoed(datagramBytes + headersTo(peer.endpoint), sent, now_);
-  noteMtu(peer);
-}
-
 // Reports a new path MTU to the router.
-void Datapath::noteMtu(Peer &peer) {
+void MtuProber::report(Peer &peer) {
   if (peer.mtu.state() != MtuState::complete || peer.mtu.size() == peer.mtuReported) return;
   peer.mtuReported = peer.mtu.size();
-  emitPathMtu(peer);
+  events_.pathMtu(peer.shortId, peer.mtuReported);
 }
 
 }  // namespace weave

@@ -1,5 +1,5 @@
 // Selects the relay for frames to one peer, among those that the routes name: the one with the lowest cost to the peer and
-// back, from its round trip, load and losses. relay.cc sends the probes.
+// back, from its round trip, load and losses. hop_selector.h sends the probes.
 //
 // - A relay that answers is kept. If it stops answering, the best one that answers replaces it at once.
 // - Another relay replaces it also if that is a quarter cheaper for a while. The next such change must wait, twice as long if
@@ -7,7 +7,6 @@
 // - While none answers the relay in use stays; the order of the routes decides on the first.
 #pragma once
 #include <array>
-#include <random>
 #include <vector>
 
 #include "liveness.h"
@@ -85,7 +84,7 @@ struct RelayWay : Liveness {
 class RelayChoice {
  public:
   // `seed`: different for each pair of hosts.
-  explicit RelayChoice(uint32_t seed) : random_(seed) {}
+  explicit RelayChoice(uint32_t seed) : seed_(seed) {}
 
   const std::vector<RelayWay> &ways() const { return ways_; }
 
@@ -159,7 +158,7 @@ class RelayChoice {
     // It may be another one by now, but there was a cheaper one all the time.
     if (betterSince_ == 0) {
       betterSince_ = now;
-      betterFor_ = std::uniform_int_distribution<Micros>(betterForMin, betterForMax)(random_);
+      betterFor_ = drawBetterFor();
     }
     if (now - betterSince_ < betterFor_) return;
     wait_ = changedAt_ != 0 && now - changedAt_ < 4 * wait_ ? std::min(2 * wait_, waitMax) : waitMin;
@@ -184,6 +183,8 @@ class RelayChoice {
   }
 
  private:
+  Micros drawBetterFor();
+
   RelayWay *find(uint32_t hop) {
     for (RelayWay &way : ways_) {
       if (way.hop == hop) return &way;
@@ -221,7 +222,7 @@ class RelayChoice {
   // For the better, and how long the next such change waits.
   Micros changedAt_ = 0;
   Micros wait_ = 0;
-  std::minstd_rand random_;
+  uint32_t seed_;
 };
 
 }  // namespace weave

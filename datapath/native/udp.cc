@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstdlib>
 
+#include "tcp_fallback.h"
+
 namespace weave {
 namespace {
 
@@ -29,8 +31,8 @@ std::string failure(const char *what) { return std::string(what) + ": " + strerr
 
 }  // namespace
 
-Udp::Udp(Counters &counters, TcpFallback carry)
-    : counters_(counters), tcpFallback_(std::move(carry)), inbox_(new uint8_t[batch * receiveBytes]) {}
+Udp::Udp(Counters &counters, TcpFallback &tcpFallback)
+    : counters_(counters), tcpFallback_(tcpFallback), inbox_(new uint8_t[batch * receiveBytes]) {}
 
 std::string Udp::open(uint16_t port) {
   const int on = 1, off = 0;
@@ -80,7 +82,7 @@ void Udp::limitFragments(const Address &to, size_t mtu) {
 }
 
 bool Udp::send(const Address &to, const uint8_t *bytes, size_t length, size_t segment) {
-  if (to.isTcpFallback) return tcpFallback_(load32(to.ip + 12), bytes, length, segment > 0 ? segment : length);
+  if (to.isTcpFallback) return tcpFallback_.send(load32(to.ip + 12), bytes, length, segment > 0 ? segment : length), true;
   if (!dualStack_ && !isMapped(to)) {
     errno = EAFNOSUPPORT;
     return false;

@@ -5,7 +5,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <functional>
 #include <memory>
 #include <string>
 
@@ -15,12 +14,12 @@
 
 namespace weave {
 
+class TcpFallback;
+
 class Udp {
  public:
-  // Sends records for a TCP fallback address.
-  using TcpFallback = std::function<bool(uint32_t peer, const uint8_t *bytes, size_t length, size_t segment)>;
-
-  Udp(Counters &counters, TcpFallback carry);
+  // `tcpFallback` takes the records for its addresses.
+  Udp(Counters &counters, TcpFallback &tcpFallback);
   // Empty when it worked, else what failed.
   std::string open(uint16_t port);
   int descriptor() const { return fd_; }
@@ -69,7 +68,7 @@ class Udp {
   void setFragmenting(int four, int six);
 
   Counters &counters_;
-  const TcpFallback tcpFallback_;
+  TcpFallback &tcpFallback_;
   int fd_ = -1;
   bool dualStack_ = true;
 

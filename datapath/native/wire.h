@@ -64,7 +64,7 @@ inline bool isRelayedHeartbeat(const uint8_t *content, size_t length) {
   return length == relayedHeartbeatBytes && content[0] == hopRelay && content[hopRelayBytes + 1] == recordHeartbeat;
 }
 
-// A hole punch is a heartbeat through a relay that lists addresses (hole_punching.cc).
+// A hole punch is a heartbeat through a relay that lists addresses (hole_punching.h).
 constexpr size_t addressBytes = 18;
 constexpr size_t candidatesPerPunchMax = 16;
 constexpr size_t holePunchBytesMax = relayedHeartbeatBytes + 1 + candidatesPerPunchMax * addressBytes;

@@ -24,23 +24,22 @@ constexpr size_t datagramV6Max = 65527;
 class FuzzGround {
  public:
   explicit FuzzGround(uint64_t seed) : random_(seed), datapath_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
-    datapath_.now_ = monotonicMicros();
-    datapath_.taps_.writers_.assign(networksTotal, nothing_);
-    datapath_.taps_.uso_ = oneOf(4) ? false : true;
-    datapath_.lastTick_ = datapath_.lastSecond_ = datapath_.now_;
+    datapath_.taps.writers_.assign(networksTotal, nothing_);
+    datapath_.taps.uso_ = oneOf(4) ? false : true;
     for (uint32_t peer = 0; peer < peersTotal; peer++) pushPeer(2 + peer);
     std::vector<uint32_t> everyPeer = {2, 3, 4, 5};
-    for (uint32_t source = ourId; source < 2 + peersTotal; source++) datapath_.setFlood(source, everyPeer);
+    for (uint32_t source = ourId; source < 2 + peersTotal; source++) datapath_.peers.setFlood(source, everyPeer);
     for (uint32_t peer = 0; peer < peersTotal; peer++) pushSession(2 + peer);
-    datapath_.configure(ourId, false);
-    datapath_.startMulticast();
+    datapath_.peers.setOwnId(ourId);
+    datapath_.sessions.requireSealing(false);
+    datapath_.multicast.start();
   }
 
   ~FuzzGround() { close(nothing_); }
 
   void step() {
     const unsigned what = below(1000);
-    datapath_.now_ += below(2000);
+    datapath_.now += below(2000);
     if (what >= 600) endBatch();
     if (what < 600) {
       receive();
@@ -51,14 +50,14 @@ class FuzzGround {
     } else {
       changeTables();
     }
-    if (what % 16 == 0) datapath_.outbox_.flush();
+    if (what % 16 == 0) datapath_.outbox.flush();
     checkSums();
   }
 
   void report() const {
     for (size_t i = 0; i < countersTotal; i++) {
-      if (datapath_.counters_.at(i) > 0) {
-        printf("  %s %llu\n", counterName(i), static_cast<unsigned long long>(datapath_.counters_.at(i)));
+      if (datapath_.counters.at(i) > 0) {
+        printf("  %s %llu\n", counterName(i), static_cast<unsigned long long>(datapath_.counters.at(i)));
       }
     }
   }
@@ -104,7 +103,7 @@ class FuzzGround {
     session->sending = !oneOf(4);
     session->peerMtu = oneOf(2) ? 0 : 576 + below(1000);
     session->lifetime = oneOf(8) ? 100_ms : 1000_s;
-    datapath_.setSession(std::move(session));
+    datapath_.sessions.set(std::move(session));
   }
 
   void changeTables() {
@@ -114,22 +113,22 @@ class FuzzGround {
         datapath_.removePeer(peer);
         break;
       case 1:
-        datapath_.removeSession(peer * 16 + below(2));
+        datapath_.sessions.remove(peer * 16 + below(2));
         break;
       case 2:
-        datapath_.configure(ourId, oneOf(4));
+        datapath_.sessions.requireSealing(oneOf(4));
         break;
       case 3:
         // Its unfinished frames stay.
-        datapath_.taps_.writers_.back() = oneOf(2) ? -1 : nothing_;
-        datapath_.removeNetwork(networksTotal - 1);
+        datapath_.taps.writers_.back() = oneOf(2) ? -1 : nothing_;
+        datapath_.networks.remove(networksTotal - 1);
         break;
       default:
         break;
     }
     pushPeer(peer);
     pushSession(peer);
-    if (!oneOf(4)) datapath_.setGroups(peer, PeerGroups{{}, {static_cast<uint16_t>(below(networksTotal))}});
+    if (!oneOf(4)) datapath_.multicast.setGroups(peer, PeerGroups{{}, {static_cast<uint16_t>(below(networksTotal))}});
   }
 
   // Makes it a frame to a group, mostly an IGMP or MLD message. Its lengths and counts sometimes lie.
@@ -282,7 +281,7 @@ class FuzzGround {
       if (bytes.size() > heartbeatBytes && oneOf(2)) bytes[heartbeatBytes] = static_cast<uint8_t>(below(18));
       bytes[0] = static_cast<uint8_t>(1 + below(3));
       bytes[1] = static_cast<uint8_t>(below(8));
-      store64(&bytes[8], datapath_.now_ - below(3000000));
+      store64(&bytes[8], datapath_.now - below(3000000));
       return bytes;
     }
     bytes[1] = static_cast<uint8_t>(below(20));
@@ -329,15 +328,15 @@ class FuzzGround {
     }
     std::unique_ptr<uint8_t[]> exact(new uint8_t[bytes.size()]);
     if (!bytes.empty()) memcpy(exact.get(), bytes.data(), bytes.size());
-    datapath_.receiveRecord(exact.get(), bytes.size(), oneOf(10) ? addressOf(9) : addressOf(peer));
+    datapath_.receiver.receive(exact.get(), bytes.size(), oneOf(10) ? addressOf(9) : addressOf(peer));
     batch_.push_back(std::move(exact));
     if (oneOf(8)) endBatch();
   }
 
   // Records stay until here, as in the inbox.
   void endBatch() {
-    datapath_.recoverDue();
-    datapath_.endBatch();
+    datapath_.recovery.recoverDue();
+    datapath_.assembler.endBatch();
     batch_.clear();
   }
 
@@ -354,35 +353,35 @@ class FuzzGround {
       vnet.checksumOffset = static_cast<uint16_t>(oneOf(6) ? random_() : oneOf(2) ? 16 : 6);
     }
     if (oneOf(2)) {
-      datapath_.prepareSlots();
-      iovec *part = datapath_.slots_.parts();
+      datapath_.sender.prepareSlots();
+      iovec *part = datapath_.sender.slots().parts();
       for (size_t at = 0; at < bytes.size();) {
         part++;
         const size_t length = std::min(part->iov_len, bytes.size() - at);
         memcpy(part->iov_base, bytes.data() + at, length);
         at += length;
       }
-      return datapath_.takeFrame(network(), vnet, bytes.size());
+      return datapath_.forwarder.forwardSlots(network(), vnet, bytes.size());
     }
     const std::unique_ptr<uint8_t[]> exact(new uint8_t[bodyHeaderBytes + bytes.size()]);
     memcpy(exact.get() + bodyHeaderBytes, bytes.data(), bytes.size());
     Offload offload;
     if (!describeOffload(vnet, exact.get() + bodyHeaderBytes, bytes.size(), bytes.size(), &offload)) return;
     storeOffload(offload, exact.get());
-    datapath_.sendFrame(network(), exact.get(), bodyHeaderBytes + bytes.size());
+    datapath_.forwarder.forward(network(), exact.get(), bodyHeaderBytes + bytes.size());
   }
 
   // What is counted for all peers together is the sum of what each has.
   void checkSums() {
     size_t waiting = 0;
-    for (const auto &entry : datapath_.peers_) {
+    for (const auto &entry : datapath_.peers.all()) {
       const Peer &peer = *entry.second;
       if (peer.pending.bytes() > pendingBytesMax || peer.pending.size() > pendingFramesMax) abort();
       waiting += peer.pending.bytes();
-      if (peer.current != nullptr && datapath_.requireSealed_ && peer.current->suite == Suite::none) abort();
+      if (peer.current != nullptr && datapath_.sessions.isSealingRequired() && peer.current->suite == Suite::none) abort();
     }
-    if (waiting != datapath_.pendingTotal_.bytes || waiting > pendingBytesTotalMax) abort();
-    if (datapath_.unfinishedBytes_ > unfinishedBytesMax) abort();
+    if (waiting != datapath_.peers.pendingBytes() || waiting > pendingBytesTotalMax) abort();
+    if (datapath_.peers.unfinishedBytes() > unfinishedBytesMax) abort();
   }
 
   std::mt19937_64 random_;

@@ -122,10 +122,10 @@ class FuzzGround {
  public:
   FuzzGround(Wire &wire, uint64_t seed)
       : wire_(wire), random_(seed), datapath_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
-    datapath_.now_ = monotonicMicros();
-    datapath_.taps_ = wire.x;
+    datapath_.taps = wire.x;
     datapath_.setPeer({2, "peer", parseAddress("127.0.0.1", 6783), {2}});
-    datapath_.configure(1, false);
+    datapath_.peers.setOwnId(1);
+    datapath_.sessions.requireSealing(false);
   }
 
   void step() {
@@ -214,7 +214,7 @@ class FuzzGround {
   }
 
   void take(Bytes &fragment) {
-    datapath_.receiveFragment(*datapath_.findPeer(2), defaultNetwork, fragment.data(), fragment.size(), false);
+    datapath_.assembler.addUnicast(*datapath_.peers.find(2), defaultNetwork, fragment.data(), fragment.size());
   }
 
   // In this order; what the TAP got, as the kernel passes it on.
@@ -223,7 +223,7 @@ class FuzzGround {
     const uint32_t frame = nextFrame_++;
     for (size_t index : order) fragments.push_back(fragmentOf(body, stride, index, frame));
     for (Bytes &fragment : fragments) take(fragment);
-    datapath_.endBatch();
+    datapath_.assembler.endBatch();
     return wire_.read();
   }
 
@@ -267,7 +267,7 @@ class FuzzGround {
     }
     const uint64_t writes = sent.size();
     for (Bytes &fragment : fragments) take(fragment);
-    datapath_.endBatch();
+    datapath_.assembler.endBatch();
     Packets got = wire_.read();
     require(got.size() == writes, "as many datagrams come out as went in");
     require(byFlow(got) == byFlow(sent), "joined datagrams come out as they went in, in order");
@@ -318,8 +318,8 @@ class FuzzGround {
     const uint32_t frame = nextFrame_;
     Packets got = receive(body, stride, order);
     require(got.empty(), "nothing is cut at once");
-    datapath_.now_ += 60_ms;
-    datapath_.recoverDue();
+    datapath_.now += 60_ms;
+    datapath_.recovery.recoverDue();
     got = wire_.read();
     for (size_t index : late) {
       Bytes fragment = fragmentOf(body, stride, index, frame);

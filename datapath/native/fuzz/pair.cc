@@ -64,7 +64,7 @@ class FuzzGround {
     introduce(two_, 2, one_, 1);
     // A relay that never gets a session.
     one_.setPeer({3, "three", parseAddress(host_, 9), {3}});
-    for (uint16_t network : networks) one_.macs_.learn(macIn(network, 0x020000000002), 2, one_.now_);
+    for (uint16_t network : networks) one_.macs.learn(macIn(network, 0x020000000002), 2);
     for (unsigned i = 0; i < flowsTotal; i++) {
       const Kind kind = static_cast<Kind>(below(3));
       const uint32_t sequence = static_cast<uint32_t>(random_());
@@ -80,8 +80,8 @@ class FuzzGround {
   ~FuzzGround() {
     for (int fd : {farOne_[0], farOne_[1], farTwo_[0], farTwo_[1]}) close(fd);
     for (const Datapath *end : {&one_, &two_}) {
-      for (uint16_t network : networks) close(end->taps_.writers_[network]);
-      close(end->udp_.descriptor());
+      for (uint16_t network : networks) close(end->taps.writers_[network]);
+      close(end->udp.descriptor());
     }
   }
 
@@ -100,9 +100,8 @@ class FuzzGround {
 
   static void openEnd(Datapath &end, int (&far)[2]) {
     for (unsigned side : {0, 1}) far[side] = addTap(end, networks[side]);
-    end.taps_.uso_ = true;
-    if (!end.udp_.open(0).empty()) abort();
-    end.now_ = end.lastTick_ = end.lastSecond_ = monotonicMicros();
+    end.taps.uso_ = true;
+    if (!end.udp.open(0).empty()) abort();
   }
 
   // Returns the far end of the TAP.
@@ -114,21 +113,22 @@ class FuzzGround {
     for (int fd : fds) {
       if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room) < 0) abort();
     }
-    if (!end.taps_.add(network, {fds[0]}).empty()) abort();
+    if (!end.taps.add(network, {fds[0]}).empty()) abort();
     return fds[1];
   }
 
   static uint16_t portOf(const Datapath &end) {
     sockaddr_in6 name = {};
     socklen_t length = sizeof name;
-    if (getsockname(end.udp_.descriptor(), reinterpret_cast<sockaddr *>(&name), &length) < 0) abort();
+    if (getsockname(end.udp.descriptor(), reinterpret_cast<sockaddr *>(&name), &length) < 0) abort();
     return ntohs(name.sin6_port);
   }
 
   void introduce(Datapath &self, uint32_t own, const Datapath &other, uint32_t its) {
-    self.configure(own, false);
+    self.peers.setOwnId(own);
+    self.sessions.requireSealing(false);
     self.setPeer({its, "peer", parseAddress(host_, portOf(other)), {its, 3}});
-    self.setFlood(own, {its});
+    self.peers.setFlood(own, {its});
   }
 
   void join() {
@@ -146,24 +146,24 @@ class FuzzGround {
       if (!session->sendKey.set(suite, Direction::sealing, keys[end])) abort();
       if (!session->receiveKey.set(suite, Direction::opening, keys[1 - end])) abort();
       session->lifetime = 1000_s;
-      (end == 0 ? one_ : two_).setSession(std::move(session));
+      (end == 0 ? one_ : two_).sessions.set(std::move(session));
     }
   }
 
   void setMtu() {
-    PathMtu &mtu = one_.findPeer(2)->mtu;
+    PathMtu &mtu = one_.peers.find(2)->mtu;
     mtu.restart();
     mtu.setCeiling(underlayMtuMin + below(oneOf(3) ? underlayMtuMax - underlayMtuMin + 1 : 1000));
     if (mtu.size() < PathMtu::base) return;
-    for (size_t size : mtu.due({one_.now_, true, 0, -1})) mtu.echoed(size, one_.now_, one_.now_);
+    for (size_t size : mtu.due({one_.now, true, 0, -1})) mtu.echoed(size, one_.now, one_.now);
   }
 
   // Frames wait: for a session, or for a hop. Those that come next, come after them.
   void interrupt() {
-    Peer &peer = *one_.findPeer(2);
+    Peer &peer = *one_.peers.find(2);
     if (oneOf(2)) {
       const std::vector<Session *> sessions = peer.sessions;
-      for (const Session *session : sessions) one_.removeSession(session->localIndex);
+      for (const Session *session : sessions) one_.sessions.remove(session->localIndex);
       burst(8);
       join();
       setMtu();
@@ -177,8 +177,8 @@ class FuzzGround {
   void burst(unsigned framesMost) {
     size_t bytes = 0;
     for (unsigned frames = 1 + below(framesMost); frames > 0 && bytes < burstBytesMax; frames--) bytes += hand(flows_[below(2 * flowsTotal)]);
-    one_.poller_.wait(0, one_.taps_.queues());
-    while (one_.taps_.hasFrames()) one_.drainTap();
+    one_.poller.wait(0, one_.taps.queues());
+    while (one_.taps.hasFrames()) one_.drainTap();
   }
 
   // Gives a frame of the flow to the first end's TAP.
@@ -299,8 +299,8 @@ class FuzzGround {
   // From the first end's socket to the second one's TAP.
   void sendTcpFallback() {
     // As the next tick does.
-    one_.sendPending(*one_.findPeer(2));
-    one_.outbox_.flush();
+    one_.sender.sendPending(*one_.peers.find(2));
+    one_.outbox.flush();
     if (!isLossy_) {
       while (two_.drainUdp()) continue;
     } else {
@@ -327,19 +327,19 @@ class FuzzGround {
     bool isDry;
     do {
       isDry = true;
-      two_.udp_.read();
-      two_.now_ = monotonicMicros();
-      two_.udp_.forEachRecord([&](uint8_t *bytes, size_t length, const Address &from) {
+      two_.udp.read();
+      two_.now = monotonicMicros();
+      two_.udp.forEachRecord([&](uint8_t *bytes, size_t length, const Address &from) {
         isDry = false;
-        if (!oneOf(20)) two_.receiveRecord(bytes, length, from);
+        if (!oneOf(20)) two_.receiver.receive(bytes, length, from);
       });
-      two_.endBatch();
-      two_.outbox_.flush();
+      two_.assembler.endBatch();
+      two_.outbox.flush();
     } while (!isDry);
     if (!oneOf(4)) return;
     usleep(2000);
-    two_.now_ = monotonicMicros();
-    two_.recoverDue();
+    two_.now = monotonicMicros();
+    two_.recovery.recoverDue();
   }
 
   void check(Flow &flow) {

@@ -1,0 +1,48 @@
+#include "authenticator.h"
+
+#include "counters.h"
+#include "endpoint.h"
+#include "nat_keepalive.h"
+#include "peer.h"
+#include "sessions.h"
+
+namespace weave {
+
+Session *Authenticator::open(uint8_t *record, size_t length, const Address *from, size_t *content) {
+  if (length <= headerBytes) return counters_.add(Counter::dropMalformed), nullptr;
+  const uint8_t type = record[1];
+  if (record[0] != wireVersion || (type != recordData && type != recordHeartbeat)) {
+    return counters_.add(Counter::dropVersion), nullptr;
+  }
+  Session *found = sessions_.find(load32(record + 4));
+  if (found == nullptr || now_ >= found->expires) return counters_.add(Counter::dropUnknownSession), nullptr;
+  Session &session = *found;
+  if (type == recordData && session.suite == Suite::none) {
+    if (sessions_.isSealingRequired()) return counters_.drop(Counter::dropUnsealed, session.owner->drops), nullptr;
+    const Peer &peer = *session.owner;
+    if (from != nullptr && (!from->isSet() || (*from != peer.endpoint && *from != peer.otherEndpoint))) {
+      return counters_.drop(Counter::dropWrongAddress, session.owner->drops), nullptr;
+    }
+    *content = length - headerBytes;
+    return &session;
+  }
+  if (length <= headerBytes + tagBytes) return counters_.add(Counter::dropMalformed), nullptr;
+  const uint64_t counter = load64(record + 8);
+  if (!session.window.isFresh(counter)) return counters_.drop(Counter::dropReplayed, session.owner->drops), nullptr;
+  *content = length - headerBytes - tagBytes;
+  if (!session.receiveKey.open(record, *content)) return counters_.drop(Counter::dropBadTag, session.owner->drops), nullptr;
+  session.window.accept(counter);
+  noteAuthentic(session, from);
+  return &session;
+}
+
+void Authenticator::noteAuthentic(Session &session, const Address *from) {
+  Peer &peer = *session.owner;
+  if (from != nullptr) peer.path.heard = now_;
+  if (from != nullptr) keepalive_.noteHeard(peer);
+  if (from != nullptr && !from->isTcpFallback) peer.datagramAt = now_;
+  if (!session.heard) sessions_.confirm(session);
+  if (from != nullptr && *from != peer.endpoint) endpoints_.receivedFrom(peer, *from);
+}
+
+}  // namespace weave

@@ -1,0 +1,85 @@
+// What concerns several parts: a peer comes or goes, and the timers. A tick every 100 ms, or every 500 ms while there is
+// nothing to do.
+#include "datapath.h"
+
+namespace weave {
+namespace {
+
+// If the thread was not scheduled for so much longer than it wanted to sleep, missing answers do not count against peers.
+constexpr Micros starvedAfter = 150_ms;
+
+}  // namespace
+
+void Datapath::setPeer(PeerEntry entry) {
+  Peer *peer = peers.add(entry.shortId);
+  if (peer == nullptr) return;
+  if (peer->name != entry.name) {
+    macs.rename(*peer, entry.name);
+    peer->name = std::move(entry.name);
+  }
+  peer->hops = std::move(entry.hops);
+  peer->relays.setHops(peer->hops, peer->shortId);
+  if (peer->configured != entry.endpoint) endpoints.configure(*peer, entry.endpoint);
+}
+
+void Datapath::removePeer(uint32_t shortId) {
+  const Peer *peer = peers.find(shortId);
+  if (peer == nullptr) return;
+  fastPaths.remove(shortId);
+  sessions.forget(*peer);
+  macs.forget(*peer);
+  sender.forget(*peer);
+  peers.remove(shortId);
+}
+
+void Datapath::tick() {
+  const Micros late = now - lastTick_ > tickPause_ + starvedAfter ? now - lastTick_ - tickPause_ : 0;
+  lastTick_ = now;
+  for (const auto &entry : peers.all()) {
+    Peer &peer = *entry.second;
+    peer.path.pardon(late, now);
+    peer.fast.pardon(late, now);
+    peer.relays.pardon(late, now);
+    heartbeats.beat(peer);
+    hops.probeRelays(peer);
+    fastPaths.beat(peer);
+    // Waiting frames whose hop had no session.
+    sender.sendPending(peer);
+    assembler.expire(peer);
+    sender.expirePending(peer);
+  }
+  keepalive.tick();
+  multicast.tick();
+  sessions.tick();
+  outbox.flush();
+  tickPause_ = isAtRest() ? restInterval : tickInterval;
+  reports.reportNews();
+  if (now - lastSecond_ >= 1_s) beginSecond();
+}
+
+void Datapath::beginSecond() {
+  relay.measureLoad(now - lastSecond_, slept_);
+  multicast.reportRates(now - lastSecond_);
+  lastSecond_ = now;
+  slept_ = 0;
+  events.beginSecond();
+  forwarder.beginSecond();
+  if (++seconds_ % 10 == 0) macs.expire();
+  reports.reportCounters();
+}
+
+// Whether nothing is due before the next request on an idle path.
+bool Datapath::isAtRest() const {
+  if (peers.unfinishedBytes() > 0 || peers.pendingBytes() > 0) return false;
+  for (const auto &entry : peers.all()) {
+    const Peer &peer = *entry.second;
+    if (peer.fast.agreed || peer.candidates.isProbing()) return false;
+    if (peer.current == nullptr || !peer.endpoint.isSet()) continue;
+    const DirectPath &path = peer.path;
+    const bool isAnswered = path.state == PathState::alive && path.unansweredSince == 0;
+    if (!isAnswered || path.isWatched(now) || peer.mtu.state() == MtuState::searching) return false;
+  }
+  return true;
+}
+
+}  // namespace weave

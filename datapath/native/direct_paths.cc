@@ -1,0 +1,79 @@
+#include "direct_paths.h"
+
+#include "counters.h"
+#include "events.h"
+#include "nat_mappings.h"
+#include "peers.h"
+#include "record.h"
+#include "record_sender.h"
+#include "relay.h"
+
+namespace weave {
+namespace {
+
+constexpr unsigned echoesToRevive = 2;
+
+}  // namespace
+
+void DirectPaths::sendRequest(Peer &peer) {
+  DirectPath &path = peer.path;
+  path.lastRequest = now_;
+  if (path.unansweredSince == 0) path.unansweredSince = now_;
+  // A request that left a moment ago, because the router asked for it, may still be answered.
+  if (path.isOverdue(now_)) {
+    path.probesLost++;
+    if (path.state == PathState::alive) events_.notePathNews();
+  }
+  path.probes++;
+  path.unanswered++;
+  if (path.unanswered > 1) path.echoesInRow = path.state == PathState::dead ? 0 : path.echoesInRow;
+  while (path.id == 0) path.id = randombytes_random();
+  natMappings_.addEndpoint(peer);
+  uint8_t heartbeat[heartbeatBytes] = {};
+  writeRequest(heartbeat, path.id, now_);
+  records_.sendHeartbeat(*peer.current, peer.endpoint, heartbeat, heartbeatBytes);
+}
+
+void DirectPaths::watch(uint32_t shortId) {
+  Peer *peer = peers_.find(shortId);
+  if (peer == nullptr || peer->current == nullptr || !peer->endpoint.isSet()) return;
+  if (!peer->path.isWatched(now_)) sendRequest(*peer);
+  peer->path.watchedAt = now_;
+}
+
+void DirectPaths::sendEcho(Session &session, const uint8_t *request, size_t length, const Address &to) {
+  uint8_t echo[heartbeatBytes + 1 + addressBytes] = {};
+  echo[0] = heartbeatEcho;
+  echo[1] = relay_.load();
+  store16(echo + 2, static_cast<uint16_t>(headerBytes + length + tagBytes));
+  memcpy(echo + 4, request + 4, heartbeatBytes - 4);
+  if (to.isTcpFallback) return records_.sendHeartbeat(session, to, echo, heartbeatBytes);
+  echo[heartbeatBytes] = 1;
+  storeAddress(echo + heartbeatBytes + 1, to);
+  records_.sendHeartbeat(session, to, echo, sizeof echo);
+}
+
+void DirectPaths::noteEcho(Peer &peer, Micros sent) {
+  DirectPath &path = peer.path;
+  path.answered(now_, sent);
+  path.echoesInRow = path.echoesInRow < echoesToRevive ? path.echoesInRow + 1 : echoesToRevive;
+  if (path.state == PathState::unknown || (path.state == PathState::dead && path.echoesInRow >= echoesToRevive)) {
+    setState(peer, PathState::alive);
+  }
+}
+
+void DirectPaths::setState(Peer &peer, PathState state) {
+  if (peer.path.state == state) return;
+  peer.path.state = state;
+  events_.notePathNews();
+  peer.path.echoesInRow = 0;
+  peer.resetHolePunching();
+  if (state == PathState::dead) {
+    counters_.add(Counter::pathsDied);
+    peer.mtu.restart();
+    peer.candidates.restart();
+  }
+  events_.path(peer.shortId, state == PathState::alive);
+}
+
+}  // namespace weave

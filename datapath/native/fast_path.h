@@ -1,0 +1,90 @@
+// The kernel's own path to a peer (VXLAN), if both routers agreed on it. It is probed with sealed, full-size frames through the
+// VXLAN device, the underlay and the peer's bridge. To switch it on or off the thread sends a frame that changes a set of the
+// kernel's rules (host/fast-path.ts), which needs neither the router nor any right.
+//
+// A path is used while our probes are answered and the peer reports that its own are, and left after 1.4 s without an answer.
+// Flap damping as in RFC 2439: each death adds to a penalty that halves in a minute, and the penalty above one death doubles
+// the number of successive answers that are needed before the path is used again.
+#pragma once
+#include <memory>
+
+#include "bytes.h"
+#include "packet_socket.h"
+#include "wire.h"
+
+namespace weave {
+
+class Authenticator;
+class Counters;
+class Events;
+class Peers;
+struct FastPath;
+struct Peer;
+struct Session;
+
+constexpr size_t fastMtuMax = 9216;
+constexpr size_t fastFrameBytesMax = ethernetBytes + fastMtuMax + 64;
+
+// Devices of the kernel's own path, by interface index; 0: there is none.
+struct FastDevices {
+  uint32_t vxlan = 0;
+  uint32_t vxlan6 = 0;
+  uint32_t tap = 0;
+  // Of containers' interfaces, and of probes.
+  size_t mtu = 0;
+  // Of our bridge.
+  uint64_t mac = 0;
+};
+
+// A peer with which the routers agreed on the kernel's own path.
+struct FastPathEntry {
+  uint32_t peer;
+  uint64_t mac;
+  bool busy;
+  bool ipv6;
+};
+
+class FastPaths {
+ public:
+  FastPaths(const Micros &now, Counters &counters, Events &events, const Peers &peers, Authenticator &authenticator)
+      : now_(now), counters_(counters), events_(events), peers_(peers), authenticator_(authenticator) {}
+
+  // Opens the packet socket. Without it no path is used.
+  void open() { packets_.open(); }
+  // Readable when a probe waits; negative without the socket.
+  int descriptor() const { return packets_.descriptor(); }
+  void setDevices(FastDevices devices);
+  void set(const FastPathEntry &entry);
+  void remove(uint32_t shortId);
+
+  // Call it every tick for every peer.
+  void beat(Peer &peer);
+  // Reads probes. The next poll returns at once if some are left.
+  void drain();
+  // How many more successive answers a path needs before it is used again; 0 while it does not answer.
+  unsigned awaited(const FastPath &fast) const;
+
+ private:
+  uint32_t deviceOf(const FastPath &fast) const;
+  Micros intervalOf(const Peer &peer, bool overdue) const;
+  void request(Peer &peer);
+  void noteDeath(Peer &peer);
+  void leave(Peer &peer);
+  void decide(Peer &peer);
+  bool flip(uint32_t shortId, bool live);
+  void send(Peer &peer, Session &session, HeartbeatKind kind, Micros sent, size_t content);
+  void receive(uint8_t *record, size_t length);
+  void receiveEcho(Peer &peer, Micros sent);
+
+  const Micros &now_;
+  Counters &counters_;
+  Events &events_;
+  const Peers &peers_;
+  Authenticator &authenticator_;
+  PacketSocket packets_;
+  FastDevices devices_;
+  // A probe that comes or goes.
+  std::unique_ptr<uint8_t[]> frame_{new uint8_t[fastFrameBytesMax]};
+};
+
+}  // namespace weave

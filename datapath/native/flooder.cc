@@ -1,0 +1,49 @@
+#include "flooder.h"
+
+#include <algorithm>
+
+#include "counters.h"
+#include "fragmentation.h"
+#include "mac_table.h"
+#include "peers.h"
+#include "sender.h"
+
+namespace weave {
+
+void Flooder::send(uint16_t network, const uint8_t *body, size_t length) {
+  const std::vector<uint32_t> *hops = peers_.floodHops(peers_.ownId());
+  if (hops == nullptr) return;
+  const Micros began = monotonicMicros();
+  const uint64_t mac = loadMac(body + bodyHeaderBytes + 6);
+  if (!limit_.admits(mac, length, hops->size(), floodTime_.isLeft(began), began)) {
+    return counters_.add(Counter::dropFloodLimited);
+  }
+  counters_.add(Counter::floodsOut);
+  size_t mtu = peers_.underlayMtu();
+  const bool isRelayed = hops->size() < peers_.size();
+  for (uint32_t shortId : *hops) {
+    const Peer *hop = peers_.find(shortId);
+    if (hop != nullptr && hop->endpoint.isSet()) mtu = std::min(mtu, isRelayed ? relayedMtu(hop->mtu) : hop->mtu.size());
+  }
+  const Fragmentation fragments(length, mtu - floodOverhead);
+  const uint32_t frame = sender_.takeFrameId();
+  for (size_t i = 0; i < fragments.count; i++) {
+    const size_t bytes = fragments.bytesOf(i);
+    uint8_t *content = content_.get();
+    store32(content, static_cast<uint32_t>(hopFlood) << 24 | static_cast<uint32_t>(hopLimitStart) << 16);
+    store16(content + hopNetworkAt, network);
+    store32(content + 4, peers_.ownId());
+    store32(content + 8, epoch_);
+    store32(content + 12, count_);
+    if (++count_ == 0) epoch_ = randombytes_random();
+    writeFragmentHeader(content + hopFloodBytes, frame, i, fragments);
+    memcpy(content + hopFloodBytes + fragmentHeaderBytes, body + i * fragments.stride, bytes);
+    for (uint32_t shortId : *hops) {
+      Peer *hop = peers_.find(shortId);
+      if (hop != nullptr) sender_.sendFloodFragment(*hop, content, hopFloodBytes + fragmentHeaderBytes + bytes, now_);
+    }
+  }
+  floodTime_.spend(began, monotonicMicros());
+}
+
+}  // namespace weave

@@ -1,0 +1,60 @@
+// Decides when heartbeats are sent, and hands those that arrive to the part that they are for. The interval is 400 ms while
+// there is traffic (and a minute longer), while the router watches the path, and while an echo is overdue; otherwise 2 s or
+// what nat_keepalive.h allows. None of this needs the router.
+//
+// Heartbeats also transport handshakes between routers that no control connection joins.
+#pragma once
+#include <vector>
+
+#include "bytes.h"
+
+namespace weave {
+
+class Counters;
+class DirectPaths;
+class Endpoints;
+class Events;
+class HolePunching;
+class MtuProber;
+class NatKeepalive;
+class Peers;
+class RecordSender;
+struct Address;
+struct Peer;
+struct Session;
+
+class Heartbeats {
+ public:
+  Heartbeats(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records,
+             DirectPaths &paths, Endpoints &endpoints, HolePunching &holePunching, NatKeepalive &keepalive,
+             MtuProber &mtuProber)
+      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), paths_(paths),
+        endpoints_(endpoints), holePunching_(holePunching), keepalive_(keepalive), mtuProber_(mtuProber) {}
+
+  // Call it every tick for every peer.
+  void beat(Peer &peer);
+  // For one that came directly.
+  void receive(Session &session, const uint8_t *content, size_t length, const Address &from);
+  // For one that `via` relayed to us. The answer takes the same way. It says nothing about the direct path.
+  void receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length);
+  // Does nothing unless the direct path is alive.
+  void sendHandshake(uint32_t shortId, const std::vector<uint8_t> &payload);
+
+ private:
+  void beatDirectly(Peer &peer);
+  void receiveEcho(Peer &peer, const uint8_t *content);
+  void receiveHandshake(const Peer &peer, const uint8_t *payload, size_t length);
+
+  const Micros &now_;
+  Counters &counters_;
+  Events &events_;
+  const Peers &peers_;
+  RecordSender &records_;
+  DirectPaths &paths_;
+  Endpoints &endpoints_;
+  HolePunching &holePunching_;
+  NatKeepalive &keepalive_;
+  MtuProber &mtuProber_;
+};
+
+}  // namespace weave

@@ -1,0 +1,66 @@
+// UDP hole punching (NAT traversal). Two peers behind NATs can reach each other only after both have sent to the other's
+// outer address at about the same time. So a host with traffic for a peer that does not answer directly sends it a hole
+// punch through a relay: a sealed heartbeat that lists all addresses at which the sender may be reached, as other peers
+// observe them, of its own interfaces, and, for a NAT that counts its ports up, predicted ones. The peer answers with its
+// own list, and both probe all candidates at once (candidates.h). The relay forwards the traffic until one answers; while
+// none does, hole punches become rare.
+#pragma once
+#include <vector>
+
+#include "bytes.h"
+#include "candidates.h"
+
+namespace weave {
+
+class Counters;
+class DirectPaths;
+class Endpoints;
+class HopSelector;
+class NatMappings;
+class Peers;
+class RecordSender;
+class Udp;
+struct Peer;
+struct Session;
+
+class HolePunching {
+ public:
+  HolePunching(const Micros &now, Counters &counters, const Peers &peers, Udp &udp, RecordSender &records,
+               HopSelector &hops, NatMappings &natMappings, DirectPaths &paths, Endpoints &endpoints, uint16_t port)
+      : now_(now), counters_(counters), peers_(peers), udp_(udp), records_(records), hops_(hops), natMappings_(natMappings),
+        paths_(paths), endpoints_(endpoints), port_(port) {}
+
+  // The addresses of this host's interfaces towards other hosts.
+  void setOwnAddresses(std::vector<Address> addresses);
+  // With our port.
+  bool isOwnAddress(const Address &address) const;
+  bool isDue(const Peer &peer) const;
+  // `wantsCandidates`: the peer is to answer with its own.
+  void punch(Peer &peer, bool wantsCandidates);
+  // For a request that came through a relay or over the control connection.
+  void receive(Session &session, const uint8_t *content, size_t length);
+  // Whether the peer's datagrams still arrive although the direct path was lost.
+  bool isHeard(const Peer &peer) const;
+  // The peer reports that our datagrams come from `address`.
+  void observedAs(Peer &peer, const Address &address);
+
+ private:
+  bool send(Peer &peer, const uint8_t *heartbeat, size_t length);
+  std::vector<Address> observedAddresses(PortPrediction *prediction) const;
+  void burnPredictedPorts(Peer &peer, const PortPrediction &prediction);
+  std::vector<Address> ownCandidates(Peer &peer);
+
+  const Micros &now_;
+  Counters &counters_;
+  const Peers &peers_;
+  Udp &udp_;
+  RecordSender &records_;
+  HopSelector &hops_;
+  NatMappings &natMappings_;
+  DirectPaths &paths_;
+  Endpoints &endpoints_;
+  const uint16_t port_;
+  std::vector<Address> ownAddresses_;
+};
+
+}  // namespace weave

@@ -1,0 +1,41 @@
+// Path selection: which neighbour gets the records for a peer. While the direct path does not work, this host measures the
+// round trip through each relay by sealed requests, and relay_choice.h selects one.
+#pragma once
+#include "bytes.h"
+
+namespace weave {
+
+class Events;
+class Peers;
+class RecordSender;
+struct Peer;
+struct RelaySigns;
+struct Session;
+
+class HopSelector {
+ public:
+  HopSelector(const Micros &now, Events &events, const Peers &peers, RecordSender &records)
+      : now_(now), events_(events), peers_(peers), records_(records) {}
+
+  // The first working hop in the order of the routes, or null; never `except`, which the record came from. `isComing` is set
+  // when a hop lacks a session and one was asked for.
+  Peer *choose(Peer &destination, const Peer *except, bool *isComing);
+  // Asks the router for a session with the peer, at most once a second.
+  void wantSession(Peer &peer);
+  // Sends a heartbeat through the peer's relay. False when the peer needs no relay, or has none.
+  bool sendRelayed(Peer &peer, Session &session, const uint8_t *heartbeat, size_t length);
+  // Call it every tick for every peer. Probes no relay while the direct path works.
+  void probeRelays(Peer &peer);
+
+ private:
+  RelaySigns relaySigns(uint32_t shortId) const;
+  Peer *relayTo(Peer &destination, Peer &first);
+  bool mayRelay(const Peer &destination);
+
+  const Micros &now_;
+  Events &events_;
+  const Peers &peers_;
+  RecordSender &records_;
+};
+
+}  // namespace weave

@@ -1,0 +1,84 @@
+#include "mac_learning.h"
+
+#include "counters.h"
+#include "events.h"
+#include "peers.h"
+
+namespace weave {
+namespace {
+
+// The MAC that a peer's name is; 0 if it is none.
+uint64_t macNamed(const std::string &name) {
+  uint8_t bytes[6];
+  size_t length = 0;
+  const bool isHex = sodium_hex2bin(bytes, sizeof bytes, name.data(), name.size(), ":", &length, nullptr) == 0;
+  return isHex && length == sizeof bytes ? loadMac(bytes) : 0;
+}
+
+}  // namespace
+
+void MacLearning::learn(uint64_t mac, uint32_t owner, bool isAnnounced) {
+  const Lesson lesson = table_.learn(mac, owner, now_, isAnnounced);
+  if (lesson.flaps) {
+    counters_.add(Counter::macsFlapping);
+    events_.macFlapping(mac, lesson.before, owner);
+  }
+  switch (lesson.what) {
+    case Learned::damped:
+      return counters_.add(Counter::macsDamped);
+    case Learned::fresh:
+      counters_.add(Counter::macsLearned);
+      return events_.mac(mac, owner);
+    case Learned::moved:
+      counters_.add(Counter::macsMoved);
+      return events_.mac(mac, owner);
+    case Learned::full:
+    case Learned::held:
+      return counters_.add(Counter::macsRefused);
+    case Learned::known:
+    case Learned::invalid:
+      return;
+  }
+}
+
+// A peer's bridge has the peer's name as MAC in every network, so frames from others cannot move that MAC.
+int64_t MacLearning::ownerOf(uint64_t mac) const {
+  auto named = names_.find(withoutNetwork(mac));
+  return named == names_.end() ? table_.ownerOf(mac) : static_cast<int64_t>(named->second);
+}
+
+void MacLearning::rename(const Peer &peer, const std::string &name) {
+  names_.erase(macNamed(peer.name));
+  if (const uint64_t mac = macNamed(name)) names_[mac] = peer.shortId;
+}
+
+void MacLearning::forget(const Peer &peer) {
+  table_.forgetOwner(peer.shortId);
+  auto named = names_.find(macNamed(peer.name));
+  if (named != names_.end() && named->second == peer.shortId) names_.erase(named);
+}
+
+void MacLearning::forgetNetwork(uint16_t network) {
+  std::vector<std::pair<uint64_t, uint32_t>> forgotten;
+  table_.forEach([&](uint64_t mac, uint32_t) {
+    if (networkOf(mac) == network) forgotten.emplace_back(mac, 0);
+  });
+  table_.forgetNetwork(network);
+  events_.macs(forgotten);
+}
+
+void MacLearning::expire() {
+  table_.expire(now_, [this](uint32_t owner) {
+    // The kernel receives the frames of such a peer.
+    const Peer *peer = peers_.find(owner);
+    return peer != nullptr && peer->fast.live;
+  });
+}
+
+void MacLearning::reportAll() {
+  std::vector<std::pair<uint64_t, uint32_t>> macs;
+  table_.forEach([&](uint64_t mac, uint32_t owner) { macs.emplace_back(mac, owner); });
+  events_.macs(macs);
+}
+
+}  // namespace weave

@@ -1,0 +1,48 @@
+// Which host each MAC is behind. It learns from frames (mac_table.h has the rules), and reports changes to the router.
+// A MAC here includes its network (`macIn`).
+#pragma once
+#include <string>
+#include <unordered_map>
+
+#include "bytes.h"
+#include "mac_table.h"
+
+namespace weave {
+
+class Counters;
+class Events;
+class Peers;
+struct Peer;
+
+class MacLearning {
+ public:
+  MacLearning(const Micros &now, Counters &counters, Events &events, const Peers &peers)
+      : now_(now), counters_(counters), events_(events), peers_(peers) {}
+
+  // `owner`: the peer that the frame came from, or 0 for our own bridge. `isAnnounced`: the frame announces a move.
+  void learn(uint64_t mac, uint32_t owner, bool isAnnounced = false);
+  // The owner's short id (0: our own bridge), or -1.
+  int64_t ownerOf(uint64_t mac) const;
+  // Whether it sent from our own bridge just now.
+  bool isHere(uint64_t mac) const { return table_.isHere(mac, now_); }
+  size_t size() const { return table_.size(); }
+
+  // Call it before the peer gets this name.
+  void rename(const Peer &peer, const std::string &name);
+  void forget(const Peer &peer);
+  // The MACs may be elsewhere when the network returns, so the router forgets them as well.
+  void forgetNetwork(uint16_t network);
+  void expire();
+  // Reports the whole table, for a router that just connected.
+  void reportAll();
+
+ private:
+  const Micros &now_;
+  Counters &counters_;
+  Events &events_;
+  const Peers &peers_;
+  MacTable table_;
+  std::unordered_map<uint64_t, uint32_t> names_;  // Peers by the MAC that is their name.
+};
+
+}  // namespace weave

@@ -1,0 +1,34 @@
+// The networks that this host has: takes the TAP devices of separate networks from the router (tap_handover.h), and forgets a
+// network whose device is gone.
+#pragma once
+#include <string>
+
+#include "tap_handover.h"
+
+namespace weave {
+
+class Events;
+class MacLearning;
+class Multicast;
+class Taps;
+
+class Networks {
+ public:
+  Networks(Events &events, Taps &taps, MacLearning &macs, Multicast &multicast)
+      : events_(events), taps_(taps), macs_(macs), multicast_(multicast) {}
+
+  // Opens the socket that takes the devices. Empty when it worked, else what failed.
+  std::string open(const std::string &socketPath) { return inbox_.open(socketPath); }
+  // Takes the devices that wait there. Always reports, because the router waits for the result.
+  void takeTaps();
+  void remove(uint16_t network);
+
+ private:
+  Events &events_;
+  Taps &taps_;
+  MacLearning &macs_;
+  Multicast &multicast_;
+  TapInbox inbox_;
+};
+
+}  // namespace weave

@@ -1,0 +1,157 @@
+// What the packet thread knows about one peer: a plain record, so that one lookup serves all parts on a packet's way.
+// Its fields are grouped by the part that has their rules.
+#pragma once
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "address.h"
+#include "candidates.h"
+#include "counters.h"
+#include "flood_rate_limit.h"
+#include "groups.h"
+#include "liveness.h"
+#include "path_mtu.h"
+#include "pending_frames.h"
+#include "reassembly.h"
+#include "relay_choice.h"
+#include "relay_rate_limit.h"
+#include "session.h"
+#include "window.h"
+
+namespace weave {
+
+struct DirectPath : Liveness {
+  Micros lastUse = 0;
+  Micros heard = 0;
+  // The id in all requests to this address; 0: none was sent yet.
+  uint32_t id = 0;
+  // See PortPrediction.
+  uint64_t natMapping = 0;
+  // The peer's load as a relay, in 1/255, as it reports.
+  uint8_t load = 0;
+  // When it was last needed as a relay.
+  Micros relayAt = 0;
+  // When the router last asked for its state.
+  Micros watchedAt = 0;
+
+  bool isInUse(Micros now) const { return lastUse != 0 && now - lastUse < inUseFor; }
+  bool isWatched(Micros now) const { return isInUse(now) || (watchedAt != 0 && now - watchedAt < watchedFor); }
+};
+
+// An echo that the peer wants later (nat_keepalive.h). `at` 0: none.
+struct DelayedEcho {
+  Micros at = 0;
+  Address to;
+  uint8_t request[heartbeatBytes] = {};
+};
+
+// The kernel's own path (fast_path.h), by VXLAN.
+struct FastPath : Liveness {
+  // Both routers agreed to use it while it works.
+  bool agreed = false;
+  // It transported container traffic lately.
+  bool busy = true;
+  // The underlay address is IPv6.
+  bool ipv6 = false;
+  // The MAC of the peer's bridge.
+  uint64_t mac = 0;
+  // The peer reports that its probes are answered.
+  bool remoteReady = false;
+  // The kernel sends the peer's unicast this way.
+  bool live = false;
+  // Grows with each death, as of `penaltyAt`.
+  double penalty = 0;
+  Micros penaltyAt = 0;
+  Micros flippedAt = 0;
+};
+
+struct PeerTraffic {
+  uint64_t framesOut = 0, bytesOut = 0, framesIn = 0, bytesIn = 0, relayed = 0;
+  // Bytes of records that we relayed to the peer, and for the peer. The rate is of the last second.
+  uint64_t relayedBytes = 0, relayedFor = 0, relayedForBefore = 0, relayedForRate = 0;
+};
+
+struct Peer {
+  Peer(size_t &unfinishedBytes, PendingTotal &pendingTotal);  // peers.cc
+
+  // Whether the direct path is alive, and not by the TCP fallback.
+  bool isReachedByUdp() const { return path.state == PathState::alive && !endpoint.isTcpFallback; }
+
+  // --- From the router
+  uint32_t shortId = 0;
+  std::string name;
+  std::vector<uint32_t> hops;
+  // Unset: it gets the frames of all groups.
+  std::optional<PeerGroups> groups;
+
+  // --- Sessions
+  std::vector<Session *> sessions;
+  // The newest session for sending; never an unsealed one while sealing is required.
+  Session *current = nullptr;
+
+  // --- Endpoints
+  // The underlay address that the router configured.
+  Address configured;
+  // Where its datagrams are sent: `configured`, until a candidate replaced it.
+  Address endpoint;
+  // Another address that was validated. Unsealed frames are accepted from here and from `endpoint` only.
+  Address otherEndpoint;
+  // Where its last authenticated datagram came from that came from neither, and when.
+  Address lastFrom;
+  Micros lastFromAt = 0;
+  Candidates candidates;
+  ProbeBudget probeBudget{peerProbesBurst, peerProbesPerSecond};
+  // When a candidate last replaced `endpoint`; 0 never.
+  Micros endpointChangedAt = 0;
+
+  // --- HolePunching
+  // Our address as the peer observes it.
+  Address observedAddress;
+  // When its last authenticated datagram came, from any address, but not over TCP; 0 never.
+  Micros datagramAt = 0;
+  // When it last reported that our datagrams arrive; 0 never.
+  Micros hearsUsAt = 0;
+  // Since the direct path was lost: when the last punch was sent, also one that was an answer, the interval,
+  // and when the next is due.
+  Micros punchedAt = 0;
+  Micros punchInterval = 0;
+  Micros nextPunchAt = 0;
+  // The first NAT mapping after those whose ports were predicted to the peer.
+  uint64_t predictedUntil = 0;
+  void resetHolePunching() { punchInterval = 0, nextPunchAt = 0; }
+
+  // --- DirectPaths, NatKeepalive, MtuProber, FastPaths
+  DirectPath path;
+  DelayedEcho delayedEcho;
+  PathMtu mtu;
+  // The path MTU that the router knows; 0 none.
+  size_t mtuReported = 0;
+  FastPath fast;
+
+  // --- HopSelector
+  Micros lastWanted = 0;
+  RelayChoice relays{randombytes_random()};
+
+  // --- Sender
+  PendingFrames pending;
+  // The hop that the last frame took; 0 when none worked.
+  uint32_t hopInUse = 0;
+
+  // --- Receiver, Relay
+  FloodWindow floods;
+  FloodRateLimit floodLimit{peerFloodRates, randombytes_random()};
+  RelayShare relayShare;
+
+  // --- Assembler, LossRecovery
+  Reassembly reassembly;
+  Reassembly floodReassembly;
+  // It is in the list of peers with incomplete frames.
+  bool isRecovering = false;
+
+  // --- For reports
+  PeerTraffic traffic;
+  Drops drops;
+};
+
+}  // namespace weave

@@ -1,0 +1,48 @@
+#include "peers.h"
+
+#include <algorithm>
+
+namespace weave {
+
+Peer::Peer(size_t &unfinishedBytes, PendingTotal &pendingTotal)
+    : pending(pendingTotal), reassembly(unfinishedBytes), floodReassembly(unfinishedBytes) {}
+
+void Peers::setUnderlayMtu(size_t mtu) {
+  underlayMtu_ = mtu;
+  for (const auto &entry : peers_) entry.second->mtu.setCeiling(mtu);
+}
+
+Peer *Peers::find(uint32_t shortId) const {
+  auto found = peers_.find(shortId);
+  return found == peers_.end() ? nullptr : found->second.get();
+}
+
+Peer *Peers::add(uint32_t shortId) {
+  if (Peer *known = find(shortId)) return known;
+  if (peers_.size() >= peersMax) return nullptr;
+  std::unique_ptr<Peer> &peer = peers_[shortId] = std::make_unique<Peer>(unfinishedBytes_, pendingTotal_);
+  peer->shortId = shortId;
+  peer->mtu.setCeiling(underlayMtu_);
+  return peer.get();
+}
+
+void Peers::remove(uint32_t shortId) { peers_.erase(shortId); }
+
+void Peers::setFlood(uint32_t source, std::vector<uint32_t> hops) {
+  if (floods_.size() > peersMax && floods_.count(source) == 0) return;
+  floods_[source] = std::move(hops);
+}
+
+void Peers::removeFlood(uint32_t source) { floods_.erase(source); }
+
+const std::vector<uint32_t> *Peers::floodHops(uint32_t source) const {
+  const auto found = floods_.find(source);
+  return found == floods_.end() ? nullptr : &found->second;
+}
+
+bool Peers::isLinked(const Peer &peer) const {
+  const std::vector<uint32_t> *hops = floodHops(ownId_);
+  return hops != nullptr && std::count(hops->begin(), hops->end(), peer.shortId) > 0;
+}
+
+}  // namespace weave

@@ -1,0 +1,123 @@
+#include "receiver.h"
+
+#include "assembler.h"
+#include "authenticator.h"
+#include "counters.h"
+#include "flood_rate_limit.h"
+#include "heartbeat.h"
+#include "hop_selector.h"
+#include "mac_table.h"
+#include "peers.h"
+#include "relay.h"
+#include "sender.h"
+#include "sessions.h"
+#include "tcp_fallback.h"
+
+namespace weave {
+namespace {
+
+// The source MAC of the frame that begins in this fragment, for the rate limit; 0: none.
+uint64_t sourceMacOf(const uint8_t *content, size_t length) {
+  constexpr size_t at = hopFloodBytes + fragmentHeaderBytes + bodyHeaderBytes + 6;
+  return length < at + 6 ? 0 : loadMac(content + at);
+}
+
+}  // namespace
+
+void Receiver::receive(uint8_t *record, size_t length, const Address &from) {
+  size_t content = 0;
+  Session *session = authenticator_.open(record, length, &from, &content);
+  if (session == nullptr) return;
+  uint8_t *at = record + headerBytes;
+  if (record[1] == recordHeartbeat) return heartbeats_.receive(*session, at, content, from);
+  receiveHop(*session, at, content);
+}
+
+void Receiver::receiveTcpFallback(uint32_t shortId, std::vector<uint8_t> &batch) {
+  const bool isValid = TcpFallback::forEachRecord(batch, [&](uint8_t *record, size_t length) {
+    const Session *session = length <= headerBytes ? nullptr : sessions_.find(load32(record + 4));
+    if (session == nullptr || session->peer != shortId) return counters_.add(Counter::dropUnknownSession);
+    counters_.add(Counter::tcpFallbackIn);
+    receive(record, length, tcpFallbackTo(shortId));
+  });
+  if (!isValid) return counters_.add(Counter::dropMalformed);
+  assembler_.endBatch();
+}
+
+void Receiver::receiveHop(Session &session, uint8_t *content, size_t length) {
+  if (length < hopDirectBytes) return counters_.add(Counter::dropMalformed);
+  if (peers_.ownId() == 0) return counters_.add(Counter::dropNotConfigured);
+  if (!isRelayedHeartbeat(content, length)) session.owner->path.lastUse = now_;
+  switch (content[0]) {
+    case hopDirect:
+      return receiveDirect(*session.owner, content, length);
+    case hopRelay:
+      return receiveRelay(session, content, length);
+    case hopFlood:
+      return receiveFlood(session, content, length);
+    default:
+      return counters_.add(Counter::dropVersion);
+  }
+}
+
+void Receiver::receiveDirect(Peer &source, const uint8_t *content, size_t length) {
+  assembler_.addUnicast(source, load16(content + hopNetworkAt), content + hopDirectBytes, length - hopDirectBytes);
+}
+
+void Receiver::receiveRelay(Session &session, uint8_t *content, size_t length) {
+  if (length < hopRelayBytes) return counters_.add(Counter::dropMalformed);
+  const uint32_t source = load32(content + 4);
+  const uint32_t destination = load32(content + 8);
+  if (source == peers_.ownId()) return counters_.add(Counter::dropOwnSource);
+  Peer &from = *session.owner;
+  if (destination == peers_.ownId()) return receiveInner(source, from, content + hopRelayBytes, length - hopRelayBytes);
+  relay_.forward(from, destination, content, length);
+}
+
+// A record that came through a relay, sealed end to end. If the source uses a session that we lack, we ask for a new one. The
+// source would not notice by itself: we flood frames for its MACs until we learn them from its frames.
+void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *record, size_t length) {
+  size_t content = 0;
+  Session *session = authenticator_.open(record, length, nullptr, &content);
+  if (session == nullptr) {
+    Peer *peer = peers_.find(source);
+    if (peer != nullptr && peer->current == nullptr) hops_.wantSession(*peer);
+    return;
+  }
+  uint8_t *at = record + headerBytes;
+  if (record[1] == recordHeartbeat) return heartbeats_.receiveRelayed(*session, via, at, content);
+  if (content < hopDirectBytes) return counters_.add(Counter::dropMalformed);
+  if (at[0] != hopDirect) return counters_.add(Counter::dropVersion);
+  receiveDirect(*session->owner, at, content);
+}
+
+void Receiver::receiveFlood(Session &session, uint8_t *content, size_t length) {
+  if (length < hopFloodBytes) return counters_.add(Counter::dropMalformed);
+  const uint32_t source = load32(content + 4);
+  if (source == peers_.ownId()) return counters_.add(Counter::dropOwnSource);
+  Peer *peer = peers_.find(source);
+  if (peer == nullptr) return counters_.add(Counter::dropUnknownPeer);
+  if (!peer->floods.accept(load64(content + 8))) return counters_.add(Counter::dropFloodRepeated);
+  const std::vector<uint32_t> *hops = peers_.floodHops(source);
+  const size_t copies = 1 + (hops == nullptr ? 0 : hops->size());
+  const Micros began = monotonicMicros();
+  if (!peer->floodLimit.admits(sourceMacOf(content, length), length, copies, floodTime_.isLeft(began), began)) {
+    return counters_.drop(Counter::dropFloodLimited, peer->drops);
+  }
+  counters_.add(Counter::floodsIn);
+  if (hops != nullptr && content[1] > 1) {
+    content[1]--;
+    for (uint32_t shortId : *hops) {
+      if (shortId == session.peer || shortId == source) continue;
+      Peer *hop = peers_.find(shortId);
+      if (hop == nullptr) continue;
+      relay_.countFlood(*session.owner, *hop, length);
+      sender_.sendFloodFragment(*hop, content, length, now_);
+    }
+  }
+  const uint16_t network = load16(content + hopNetworkAt);
+  assembler_.addFlooded(*peer, session.peer, network, content + hopFloodBytes, length - hopFloodBytes);
+  floodTime_.spend(began, monotonicMicros());
+}
+
+}  // namespace weave

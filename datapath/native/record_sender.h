@@ -1,0 +1,32 @@
+// Seals single records and puts them into the outbox: heartbeats, and what this host passes on for other hosts.
+#pragma once
+#include "bytes.h"
+
+namespace weave {
+
+class Counters;
+class Outbox;
+class Peers;
+struct Address;
+struct Peer;
+struct Session;
+
+class RecordSender {
+ public:
+  RecordSender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox)
+      : now_(now), counters_(counters), peers_(peers), outbox_(outbox) {}
+
+  // Sends a data record to a neighbour. A relayed record may be longer than the path's MTU.
+  void sendData(Peer &hop, const uint8_t *content, size_t length);
+  void sendHeartbeat(Session &session, const Address &to, const uint8_t *heartbeat, size_t length);
+  // Seals the heartbeat for the session's peer, and then for the relay.
+  void sendHeartbeatBy(Peer &relay, Session &session, const uint8_t *heartbeat, size_t length);
+
+ private:
+  const Micros &now_;
+  Counters &counters_;
+  const Peers &peers_;
+  Outbox &outbox_;
+};
+
+}  // namespace weave

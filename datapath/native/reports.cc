@@ -1,0 +1,133 @@
+#include "reports.h"
+
+#include <unistd.h>
+
+#include <nlohmann/json.hpp>
+
+#include "counters.h"
+#include "events.h"
+#include "fast_path.h"
+#include "hole_punching.h"
+#include "mac_learning.h"
+#include "peers.h"
+#include "relay.h"
+#include "sessions.h"
+#include "taps.h"
+
+namespace weave {
+namespace {
+
+using Json = nlohmann::json;
+
+// Changes of paths are reported sooner than after a second.
+constexpr Micros newsInterval = 300_ms;
+
+const char *nameOf(PathState state) {
+  return state == PathState::alive ? "alive" : state == PathState::dead ? "dead" : "unknown";
+}
+
+// -1: never.
+int64_t millisSince(Micros at, Micros now) { return at == 0 ? -1 : static_cast<int64_t>((now - at) / 1_ms); }
+
+// The relays that were probed, with the round trip from end to end.
+Json relaysOf(const RelayChoice &relays) {
+  Json list = Json::array();
+  for (const RelayWay &way : relays.ways()) {
+    if (way.probes == 0) continue;
+    const int64_t roundTrip = way.lastEcho == 0 ? -1 : static_cast<int64_t>(way.smoothed);
+    list.push_back({{"hop", way.hop}, {"state", nameOf(way.state)}, {"rttMicros", roundTrip}, {"load", way.load}});
+  }
+  return list;
+}
+
+}  // namespace
+
+void Reports::reportState() {
+  Json sessions = Json::array(), peers = Json::array(), floods = Json::array();
+  for (const auto &[localIndex, session] : sessions_.all()) {
+    sessions.push_back({{"localIndex", localIndex}, {"peer", session->peer}, {"sending", session->sending}});
+  }
+  for (const auto &[shortId, peer] : peers_.all()) {
+    Json entry = {{"shortId", shortId}, {"name", peer->name}, {"hops", peer->hops}};
+    if (peer->configured.isSet()) entry["endpoint"] = toJson(peer->configured);
+    peers.push_back(std::move(entry));
+  }
+  for (const auto &[source, hops] : peers_.floods()) floods.push_back({{"source", source}, {"hops", hops}});
+  Json state = {{"kind", "state"},
+                {"protocol", processProtocol},
+                {"pid", getpid()},
+                {"tap", options_.tap},
+                {"networks", taps_.separateNetworks()},
+                {"port", options_.port},
+                {"fastPath", options_.fastPath},
+                {"multicast", true},
+                {"underlayMtu", peers_.underlayMtu()},
+                {"shortId", peers_.ownId()},
+                {"sessions", std::move(sessions)},
+                {"peers", std::move(peers)},
+                {"floods", std::move(floods)}};
+  if (relay_.limit() != RelayRateLimit::unlimited) state["relayKbits"] = relay_.limit() / 125;
+  events_.send(std::move(state));
+}
+
+void Reports::reportCounters() {
+  lastCounters_ = now_;
+  events_.clearPathNews();
+  Json totals = Json::object(), peers = Json::array();
+  for (size_t i = 0; i < countersTotal; i++) totals[counterName(i)] = counters_.at(i);
+  for (const auto &entry : peers_.all()) peers.push_back(countersOf(*entry.second));
+  events_.send({{"kind", "counters"}, {"totals", std::move(totals)}, {"peers", std::move(peers)}, {"macs", macs_.size()}});
+}
+
+void Reports::reportNews() {
+  if (events_.hasPathNews() && now_ - lastCounters_ >= newsInterval) reportCounters();
+}
+
+nlohmann::json Reports::countersOf(const Peer &peer) const {
+  const PeerTraffic &traffic = peer.traffic;
+  Json drops = Json::object();
+  for (const auto &[reason, count] : peer.drops) drops[counterName(static_cast<size_t>(reason))] = count;
+  Json counters = {{"peer", peer.shortId},
+                   {"framesOut", traffic.framesOut},
+                   {"bytesOut", traffic.bytesOut},
+                   {"framesIn", traffic.framesIn},
+                   {"bytesIn", traffic.bytesIn},
+                   {"relayed", traffic.relayed},
+                   {"relayedBytes", traffic.relayedBytes},
+                   {"relayedFor", traffic.relayedFor},
+                   {"relayedForRate", traffic.relayedForRate},
+                   {"relays", relaysOf(peer.relays)},
+                   {"hop", peer.hopInUse},
+                   {"rttMicros", peer.path.roundTrip},
+                   {"path", nameOf(peer.path.state)},
+                   {"heardMs", millisSince(peer.path.heard, now_)},
+                   {"echoMs", millisSince(peer.path.lastEcho, now_)},
+                   {"mtu", peer.mtu.size()},
+                   {"mtuState", mtuStateName(peer.mtu.state())},
+                   {"probes", peer.path.probes},
+                   {"probesLost", peer.path.probesLost},
+                   {"drops", std::move(drops)},
+                   {"isTcpFallback", peer.endpoint.isTcpFallback},
+                   {"isHeard", holePunching_.isHeard(peer)},
+                   {"hearsUsMs", millisSince(peer.hearsUsAt, now_)}};
+  if (peer.endpoint.isSet() && !peer.endpoint.isTcpFallback && peer.endpoint != peer.configured) {
+    const Candidate *configured = peer.candidates.find(peer.configured);
+    counters["endpoint"] = toJson(peer.endpoint);
+    counters["configuredAnswers"] = configured != nullptr && configured->answersInRow > 0;
+  }
+  if (peer.observedAddress.isSet()) {
+    counters["observedAddress"] = toJson(peer.observedAddress);
+    counters["isBehindNat"] = !holePunching_.isOwnAddress(peer.observedAddress);
+  }
+  if (peer.groups.has_value()) counters["hasGroups"] = true;
+  const FastPath &fast = peer.fast;
+  if (fast.agreed) {
+    counters["fast"] = {{"state", nameOf(fast.state)},   {"live", fast.live},
+                        {"remoteReady", fast.remoteReady}, {"rttMicros", fast.roundTrip},
+                        {"probes", fast.probes},         {"probesLost", fast.probesLost},
+                        {"awaited", fastPaths_.awaited(fast)}};
+  }
+  return counters;
+}
+
+}  // namespace weave

@@ -1,0 +1,55 @@
+// Describes the other parts to the router, as datapath/process-messages.ts says: the tables that it pushed, and counters. It
+// changes none of those parts.
+#pragma once
+#include <nlohmann/json_fwd.hpp>
+
+#include "bytes.h"
+#include "options.h"
+
+namespace weave {
+
+class Counters;
+class Events;
+class FastPaths;
+class HolePunching;
+class MacLearning;
+class Peers;
+class Relay;
+class Sessions;
+class Taps;
+struct Peer;
+
+// Changes with the messages of datapath/process-messages.ts: a router replaces a process that has another one.
+constexpr unsigned processProtocol = 2;
+
+class Reports {
+ public:
+  Reports(const Micros &now, const Counters &counters, Events &events, const Peers &peers, const Taps &taps,
+          const MacLearning &macs, const Relay &relay, const Sessions &sessions, const HolePunching &holePunching,
+          const FastPaths &fastPaths, const DatapathOptions &options)
+      : now_(now), counters_(counters), events_(events), peers_(peers), taps_(taps), macs_(macs), relay_(relay),
+        sessions_(sessions), holePunching_(holePunching), fastPaths_(fastPaths), options_(options) {}
+
+  void reportState();
+  void reportCounters();
+  // Reports the counters early if a path changed since the last report.
+  void reportNews();
+
+ private:
+  nlohmann::json countersOf(const Peer &peer) const;
+
+  const Micros &now_;
+  const Counters &counters_;
+  Events &events_;
+  const Peers &peers_;
+  const Taps &taps_;
+  const MacLearning &macs_;
+  const Relay &relay_;
+  const Sessions &sessions_;
+  const HolePunching &holePunching_;
+  const FastPaths &fastPaths_;
+  const DatapathOptions &options_;
+  Micros lastCounters_ = 0;
+};
+
+}  // namespace weave

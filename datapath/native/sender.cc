@@ -1,0 +1,138 @@
+#include "sender.h"
+
+#include "counters.h"
+#include "fragmentation.h"
+#include "hop_selector.h"
+#include "outbox.h"
+#include "peers.h"
+#include "record.h"
+#include "record_sender.h"
+
+namespace weave {
+namespace {
+
+// Whether the peer's direct path is the preferred one and works.
+bool isZeroCopyPossible(const Peer &peer) {
+  return peer.current != nullptr && !peer.hops.empty() && peer.hops.front() == peer.shortId && peer.endpoint.isSet() &&
+         !peer.endpoint.isTcpFallback && peer.path.state != PathState::dead;
+}
+
+void noteUnicast(Peer &peer, size_t bytes) {
+  peer.traffic.framesOut++;
+  peer.traffic.bytesOut += bytes;
+}
+
+}  // namespace
+
+void Sender::send(Peer &peer, uint16_t network, const uint8_t *body, size_t length) {
+  noteUnicast(peer, length - bodyHeaderBytes);
+  sendUnicast(peer, network, body, length, now_);
+}
+
+void Sender::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since) {
+  if (hop.current == nullptr) {
+    hops_.wantSession(hop);
+    return queueFrame(hop, load16(content + hopNetworkAt), content, length, true, since);
+  }
+  if (!hop.endpoint.isSet()) return counters_.drop(Counter::dropNoRoute, hop.drops);
+  records_.sendData(hop, content, length);
+}
+
+void Sender::sendPending(Peer &peer) {
+  if (peer.current == nullptr || peer.pending.isEmpty()) return;
+  for (const PendingFrame &frame : peer.pending.take()) {
+    if (frame.flood) {
+      sendFloodFragment(peer, frame.bytes.data(), frame.bytes.size(), frame.since);
+    } else {
+      sendUnicast(peer, frame.network, frame.bytes.data(), frame.bytes.size(), frame.since);
+    }
+  }
+}
+
+void Sender::expirePending(Peer &peer) {
+  counters_.drop(Counter::dropQueueExpired, peer.drops, peer.pending.expire(now_));
+  counters_.drop(Counter::dropQueueFull, peer.drops, peer.pending.displaced());
+}
+
+void Sender::prepareSlots() {
+  if (zeroCopyPeer_ != nullptr && !isZeroCopyPossible(*zeroCopyPeer_)) zeroCopyPeer_ = nullptr;
+  if (zeroCopyPeer_ == nullptr) return slots_.lay(outbox_.room(), bodyBytesMax, 0);
+  const size_t tag = zeroCopyPeer_->current->suite == Suite::none ? 0 : tagBytes;
+  slots_.lay(outbox_.room(), zeroCopyPeer_->mtu.size() - directOverhead, tag);
+}
+
+void Sender::sendSlots(uint16_t network, size_t length) {
+  Peer &peer = *zeroCopyPeer_;
+  Session &session = *peer.current;
+  noteUnicast(peer, length);
+  peer.hopInUse = peer.shortId;
+  peer.path.lastUse = now_;
+  const Fragmentation fragments(bodyHeaderBytes + length, slots_.stride());
+  const uint32_t id = nextFrame_++;
+  size_t bytes = 0;
+  for (size_t i = 0; i < fragments.count; i++) {
+    writeFragment(slots_.record(i) + headerBytes, network, id, i, fragments);
+    bytes = fragments.bytesOf(i);
+    finishRecord(slots_.record(i), session, recordData, hopDirectBytes + fragmentHeaderBytes + bytes);
+  }
+  const size_t segment = slots_.recordBytes(slots_.stride());
+  outbox_.take(peer.endpoint, segment, (fragments.count - 1) * segment + slots_.recordBytes(bytes));
+}
+
+void Sender::forget(const Peer &peer) {
+  if (zeroCopyPeer_ == &peer) zeroCopyPeer_ = nullptr;
+}
+
+// `since`: when the frame came, for one that waited.
+void Sender::sendUnicast(Peer &peer, uint16_t network, const uint8_t *body, size_t length, Micros since) {
+  Session *session = peer.current;
+  if (session == nullptr) {
+    hops_.wantSession(peer);
+    return queueFrame(peer, network, body, length, false, since);
+  }
+  // Marks the direct path as used, so it is probed often, and hole punching goes on, while a relay replaces it.
+  peer.path.lastUse = now_;
+  bool isComing = false;
+  Peer *hop = hops_.choose(peer, nullptr, &isComing);
+  peer.hopInUse = hop == nullptr ? 0 : hop->shortId;
+  if (hop == nullptr && isComing) return queueFrame(peer, network, body, length, false, since);
+  if (hop == nullptr) return counters_.drop(Counter::dropNoRoute, peer.drops);
+  // Frames that waited for this hop's session or path go first.
+  sendPending(peer);
+  hop->path.lastUse = now_;
+  const bool direct = hop == &peer;
+  if (direct) zeroCopyPeer_ = &peer;
+  const Fragmentation fragments(length, direct ? hop->mtu.size() - directOverhead : relayedMtu(hop->mtu) - relayOverhead);
+  const uint32_t frame = nextFrame_++;
+  for (size_t i = 0; i < fragments.count; i++) {
+    const size_t bytes = fragments.bytesOf(i);
+    const size_t content = hopDirectBytes + fragmentHeaderBytes + bytes;
+    const size_t inner = recordBytes(*session, recordData, content);
+    const size_t outerContent = hopRelayBytes + inner;
+    uint8_t *record;
+    uint8_t *outer = nullptr;
+    if (direct) {
+      record = outbox_.reserve(peer.endpoint, inner);
+    } else {
+      outer = outbox_.reserve(hop->endpoint, recordBytes(*hop->current, recordData, outerContent));
+      record = outer + headerBytes + hopRelayBytes;
+    }
+    uint8_t *at = record + headerBytes;
+    writeFragment(at, network, frame, i, fragments);
+    memcpy(at + hopDirectBytes + fragmentHeaderBytes, body + i * fragments.stride, bytes);
+    finishRecord(record, *session, recordData, content);
+    if (direct) continue;
+    uint8_t *relay = outer + headerBytes;
+    store32(relay, static_cast<uint32_t>(hopRelay) << 24 | static_cast<uint32_t>(hopLimitStart) << 16);
+    store32(relay + 4, peers_.ownId());
+    store32(relay + 8, peer.shortId);
+    finishRecord(outer, *hop->current, recordData, outerContent);
+  }
+}
+
+void Sender::queueFrame(Peer &peer, uint16_t network, const uint8_t *bytes, size_t length, bool flood, Micros since) {
+  PendingFrame frame{{bytes, bytes + length}, flood, since, network};
+  if (!peer.pending.add(std::move(frame))) counters_.drop(Counter::dropQueueFull, peer.drops);
+}
+
+}  // namespace weave

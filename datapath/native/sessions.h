@@ -1,0 +1,68 @@
+// The sessions that the router pushes: finds them by index, selects the one that each peer is sent with, and removes those that
+// expired.
+#pragma once
+#include <memory>
+#include <unordered_map>
+
+#include "bytes.h"
+#include "session.h"
+#include "used_keys.h"
+
+namespace weave {
+
+class Counters;
+class DirectPaths;
+class Events;
+class HopSelector;
+class NatMappings;
+class Peers;
+class RecordSender;
+class Sender;
+struct Peer;
+
+using SessionTable = std::unordered_map<uint32_t, std::unique_ptr<Session>>;
+
+class Sessions {
+ public:
+  Sessions(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records,
+           HopSelector &hops, Sender &sender, NatMappings &natMappings, DirectPaths &paths)
+      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), hops_(hops), sender_(sender),
+        natMappings_(natMappings), paths_(paths) {}
+
+  // A session that is known keeps its keys and counters.
+  void set(std::unique_ptr<Session> session);
+  void remove(uint32_t localIndex);
+  // Removes the sessions of a peer that is about to be removed.
+  void forget(const Peer &peer);
+  // Null when it is unknown.
+  Session *find(uint32_t localIndex);
+  const SessionTable &all() const { return sessions_; }
+
+  bool isSealingRequired() const { return requireSealed_; }
+  void requireSealing(bool isRequired);
+  // The first authenticated record came on it.
+  void confirm(Session &session);
+  void tick();
+
+ private:
+  void startSending(Session &session);
+  void chooseCurrent(Peer &peer);
+  void probe(Session &session);
+
+  const Micros &now_;
+  Counters &counters_;
+  Events &events_;
+  const Peers &peers_;
+  RecordSender &records_;
+  HopSelector &hops_;
+  Sender &sender_;
+  NatMappings &natMappings_;
+  DirectPaths &paths_;
+  SessionTable sessions_;
+  Session *lastSession_ = nullptr;
+  uint64_t order_ = 0;
+  UsedKeys usedKeys_;
+  bool requireSealed_ = true;
+};
+
+}  // namespace weave
