@@ -1,7 +1,8 @@
 #!/bin/sh
-# prepare-clone.sh NODE FLAGS [dev|map]: brings what weave needs and this machine lacks: Debian packages (as root, through
+# prepare-clone.sh NODE FLAGS [dev|map|boringssl]: brings what weave needs and this machine lacks: Debian packages (as root, through
 # apt-get), npm packages by lock file with the pinned Node among them, the native parts, and what Node (run with FLAGS) keeps
 # of our sources. Idempotent; `dev` adds what tests need, `map` builds the page that `weave launch --map` serves, and nothing else.
+# `boringssl` adds the faster encryption that packages have; the clone keeps it from then on.
 set -eu
 
 cd "$(dirname "$0")"
@@ -139,6 +140,11 @@ install_npm() {
   [ -x "$node" ] || stop "npm did not bring $node" "is 'omit=optional' set in your npm configuration? Node comes as an optional package"
 }
 
+build_boringssl() {
+  say "building BoringSSL (only if it changed)"
+  quietly sh datapath/native/boringssl.sh
+}
+
 build_native() {
   for script in */native/build.sh; do
     [ -e "$script" ] || continue
@@ -191,6 +197,7 @@ fi
 install_debian
 [ "$kind" != dev ] || unpack_debian
 install_npm
+[ "$kind" != boringssl ] || build_boringssl
 build_native
 prepare_router
 [ "$kind" != dev ] || build_map

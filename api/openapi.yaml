@@ -1516,6 +1516,9 @@ components:
           type: array
           items: {type: string}
           description: The ciphers that this host accepts, best first.
+        cryptoLibrary:
+          anyOf: [{type: string}, {type: "null"}]
+          description: "The library for AES-256-GCM and ChaCha20-Poly1305: BoringSSL or OpenSSL; null: the process does not run."
         relayKbits:
           anyOf: [{type: integer}, {type: "null"}]
           description: "The limit for relayed traffic, in kilobits a second; 0: no relaying; null: no limit."
@@ -1534,6 +1537,7 @@ components:
           stormed,
           fastPath,
           suites,
+          cryptoLibrary,
           relayKbits,
           totals,
           peers

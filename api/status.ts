@@ -276,6 +276,10 @@ export const DatapathView = v.object({
     "Dropped VXLAN packets; null: the fast path is off.",
   ),
   suites: about(v.array(v.string()), "The ciphers that this host accepts, best first."),
+  cryptoLibrary: about(
+    v.nullable(v.string()),
+    "The library for AES-256-GCM and ChaCha20-Poly1305: BoringSSL or OpenSSL; null: the process does not run.",
+  ),
   relayKbits: about(
     v.nullable(integer),
     "The limit for relayed traffic, in kilobits a second; 0: no relaying; null: no limit.",

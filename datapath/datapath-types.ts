@@ -126,6 +126,8 @@ export interface DatapathProcessStatus {
   readonly port: number;
   /** Bytes of the largest datagram that it sends, with IP header. */
   readonly underlayMtu: number;
+  /** Computes AES-256-GCM and ChaCha20-Poly1305. */
+  readonly cryptoLibrary: string;
   /** Since its packet thread last told its counters, which it does every second; undefined: not yet. */
   readonly answeredMs: number | undefined;
 }

@@ -277,6 +277,8 @@ const event = v.variant("kind", [
     fastPath: v.boolean(),
     /** It knows the commands `start-multicast` and `groups`. */
     multicast: v.optional(v.boolean()),
+    /** Absent: the process is of a release that always uses OpenSSL. */
+    cryptoLibrary: v.optional(text(/^\w{1,32}$/)),
     /** As in `configure`. */
     shortId: idOrNone,
     relayKbits: v.optional(count),

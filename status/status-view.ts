@@ -293,6 +293,7 @@ function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key
     stormed: facts.portDrops?.stormed ?? null,
     fastPath: facts.fastPath && { strangers: facts.fastPath.strangers, unconsented: facts.fastPath.unconsented },
     suites: datapath.suites,
+    cryptoLibrary: datapath.process?.cryptoLibrary ?? null,
     relayKbits: datapath.relayKbits ?? null,
     totals: datapath.totals,
     peers: datapath.peers.map((peer) => datapathPeerView(peer, datapath, facts, named)),

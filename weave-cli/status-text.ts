@@ -117,6 +117,7 @@ function datapathSummary(datapath: DatapathView, mode?: IpamView["mode"]): strin
       ["ByRelay", relayedByText(datapath)],
       ["Relaying", relayingText(datapath)],
       ["Ciphers", datapath.suites.join(", ")],
+      ["Crypto", datapath.cryptoLibrary ?? undefined],
       ["MACs", datapath.running ? String(datapath.macs) : undefined],
       [
         "Spoofed",

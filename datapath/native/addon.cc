@@ -81,10 +81,10 @@ napi_value prepare(napi_env env, const Values &) {
     uint8_t record[headerBytes + tagBytes] = {};
     RecordKey sealing, opening;
     if (!sealing.set(suite, Direction::sealing, zeros) || !opening.set(suite, Direction::opening, zeros)) {
-      return toText(env, "OpenSSL lacks a cipher");
+      return toText(env, std::string(Aead::library()) + " lacks a cipher");
     }
     sealing.seal(record, 0);
-    if (!opening.open(record, 0)) return toText(env, "OpenSSL does not open what it sealed");
+    if (!opening.open(record, 0)) return toText(env, std::string(Aead::library()) + " does not open what it sealed");
   }
   return toText(env, prepareSandbox());
 }

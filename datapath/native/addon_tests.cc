@@ -89,6 +89,44 @@ napi_value openRecord(napi_env env, const Values &values) {
   return toHex(env, record);
 }
 
+// Keys that last for many calls, as those of a session do.
+std::unique_ptr<Aead> sealingAead, openingAead;
+
+// setAead(key in hex, suite): the name of the library.
+napi_value setAead(napi_env env, const Values &values) {
+  const std::vector<uint8_t> key = recordOf(env, values.at(0), keyBytes);
+  const auto cipher = suiteOf(env, values.at(1)) == Suite::aes256Gcm ? Aead::Cipher::aes256Gcm : Aead::Cipher::chacha20Poly1305;
+  sealingAead = std::make_unique<Aead>();
+  openingAead = std::make_unique<Aead>();
+  if (!sealingAead->set(cipher, Direction::sealing, key.data()) || !openingAead->set(cipher, Direction::opening, key.data())) {
+    throw std::invalid_argument("not a valid key");
+  }
+  return toText(env, Aead::library());
+}
+
+std::pair<uint8_t *, size_t> bufferOf(napi_env env, napi_value value, size_t bytesMin) {
+  void *bytes = nullptr;
+  size_t length = 0;
+  check(napi_get_buffer_info(env, value, &bytes, &length));
+  if (length < bytesMin) throw std::invalid_argument("too short");
+  return {static_cast<uint8_t *>(bytes), length};
+}
+
+// sealInPlace and openInPlace(nonce, associated data, content and tag): whether it succeeded. The arguments are Buffers.
+template <Direction direction>
+napi_value cryptInPlace(napi_env env, const Values &values) {
+  if (openingAead == nullptr) throw std::invalid_argument("call setAead first");
+  const uint8_t *nonce = bufferOf(env, values.at(0), Aead::nonceBytes).first;
+  const auto [associated, associatedBytes] = bufferOf(env, values.at(1), 0);
+  const auto [content, bytes] = bufferOf(env, values.at(2), tagBytes);
+  const bool succeeded = direction == Direction::sealing
+                             ? sealingAead->seal(nonce, associated, associatedBytes, content, bytes - tagBytes)
+                             : openingAead->open(nonce, associated, associatedBytes, content, bytes - tagBytes);
+  napi_value result;
+  check(napi_get_boolean(env, succeeded, &result));
+  return result;
+}
+
 // A search of its own, in the caller's time (milliseconds).
 PathMtu searched;
 
@@ -294,6 +332,9 @@ void defineTests(napi_env env, napi_value exports) {
   define<acceptAll, 2>(env, exports, "acceptAll");
   define<sealRecord, 3>(env, exports, "sealRecord");
   define<openRecord, 3>(env, exports, "openRecord");
+  define<setAead, 2>(env, exports, "setAead");
+  define<cryptInPlace<Direction::sealing>, 3>(env, exports, "sealInPlace");
+  define<cryptInPlace<Direction::opening>, 3>(env, exports, "openInPlace");
   define<searchMtu, 2>(env, exports, "searchMtu");
   define<mtuDue, 4>(env, exports, "mtuDue");
   define<mtuEchoed, 3>(env, exports, "mtuEchoed");

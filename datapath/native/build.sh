@@ -1,7 +1,8 @@
 #!/bin/sh
 # Builds build/datapath.node when a source of it changed. Needs g++, nlohmann-json3-dev, libsodium-dev, libssl-dev (its
 # headers), linux-libc-dev, and the npm package node-api-headers; nothing is downloaded. libsodium is linked in, bound inside the
-# module (-Bsymbolic). OpenSSL is not linked: its calls bind to the one inside Node.
+# module (-Bsymbolic). So is BoringSSL, if boringssl.sh has built it. Otherwise the calls of aead_openssl.cc bind to the OpenSSL
+# inside Node. build/datapath-openssl.node always uses OpenSSL, for tests.
 #
 # build.sh sanitized   builds build/sanitized/build/datapath.node for AddressSanitizer and UndefinedBehaviorSanitizer,
 # and puts the process that loads it beside it. Preload the sanitizers' libraries to load it
@@ -25,7 +26,13 @@ mkdir -p build
 # Tests that run beside each other each ask for it.
 exec 9>build/datapath.lock
 flock 9
-stamp=$(cat datapath/native/*.cc datapath/native/*.h datapath/native/build.sh | sha256sum | cut -d' ' -f1)
+boringssl=
+if [ -e build/boringssl ]; then
+  # The pinned version may have changed.
+  sh datapath/native/boringssl.sh
+  boringssl=build/boringssl/boringssl.o
+fi
+stamp=$(cat datapath/native/*.cc datapath/native/*.h datapath/native/build.sh $boringssl | sha256sum | cut -d' ' -f1)
 if [ -e "$output" ] && [ "$(cat "$output.stamp" 2>/dev/null)" = "$stamp" ]; then
   exit 0
 fi
@@ -35,17 +42,34 @@ mkdir -p "$objects"
 compile() {
   # shellcheck disable=SC2086
   g++ -std=c++17 $compiling -fPIC -Wall -Wextra -Werror -fvisibility=hidden \
-    -DNAPI_VERSION=9 -Inode_modules/node-api-headers/include -c "$1" -o "$objects/$(basename "$1" .cc).o"
+    -DNAPI_VERSION=9 -Inode_modules/node-api-headers/include -c "$@" -o "$objects/$(basename "$1" .cc).o"
 }
 for source in datapath/native/*.cc; do
-  compile "$source" &
+  case $source in
+    */aead_boringssl.cc) [ -z "$boringssl" ] || compile "$source" -isystem build/boringssl/include ;;
+    *) compile "$source" ;;
+  esac &
   jobs="${jobs:-} $!"
 done
 for job in $jobs; do
   wait "$job"
 done
-# shellcheck disable=SC2086
-g++ -shared $linking -Wl,-Bsymbolic -Wl,-z,relro,-z,now -Wl,--exclude-libs,ALL "$objects"/*.o -l:libsodium.a -lpthread \
-  -o "$output.new"
-mv "$output.new" "$output"
+
+mkdir "$objects/aead"
+mv "$objects"/aead_*.o "$objects/aead"
+# link_addon FILE OBJECT...: with these objects for aead.h.
+link_addon() {
+  file=$1
+  shift
+  # shellcheck disable=SC2086
+  g++ -shared $linking -Wl,-Bsymbolic -Wl,-z,relro,-z,now -Wl,--exclude-libs,ALL -Wl,--gc-sections "$objects"/*.o "$@" \
+    -l:libsodium.a -lpthread -o "$file.new"
+  mv "$file.new" "$file"
+}
+link_addon "${output%.node}-openssl.node" "$objects/aead/aead_openssl.o"
+if [ -n "$boringssl" ]; then
+  link_addon "$output" "$objects/aead/aead_boringssl.o" "$boringssl"
+else
+  link_addon "$output" "$objects/aead/aead_openssl.o"
+fi
 echo "$stamp" >"$output.stamp"

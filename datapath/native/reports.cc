@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "aead.h"
 #include "counters.h"
 #include "events.h"
 #include "fast_path.h"
@@ -61,6 +62,7 @@ void Reports::reportState() {
                 {"port", options_.port},
                 {"fastPath", options_.fastPath},
                 {"multicast", true},
+                {"cryptoLibrary", Aead::library()},
                 {"underlayMtu", peers_.underlayMtu()},
                 {"shortId", peers_.ownId()},
                 {"sessions", std::move(sessions)},

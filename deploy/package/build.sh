@@ -6,6 +6,7 @@ set -eu
 tree=$(readlink -f "$1")
 architecture=$2
 cd "$(dirname "$0")/../.."
+./weave --install boringssl >&2
 ./weave --install dev >&2
 
 # The installation has compiled the native parts for this machine.

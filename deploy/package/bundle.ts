@@ -8,7 +8,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, RUNTIME_MODULE_ID } from "rolldown";
-import { linkedParts, npmPart, pageParts, writeInventory } from "./inventory.ts";
+import { boringSslPart, linkedParts, npmPart, pageParts, writeInventory } from "./inventory.ts";
 
 /** Whatever is started by its path. What they share is one folder below the root as well, as `host/program.ts` expects. */
 const programs = [
@@ -40,7 +40,7 @@ const bundled = [...(await bundle())].map((name) => npmPart(name));
 writeManifest();
 const packages = join(tree, "node_modules");
 const installed = existsSync(packages) ? readdirSync(packages).map((name) => npmPart(name, packages)) : [];
-writeInventory(tree, manifest.version, [...bundled, ...installed, ...pageParts(), ...linkedParts()]);
+writeInventory(tree, manifest.version, [...bundled, ...installed, ...pageParts(), ...linkedParts(), boringSslPart()]);
 
 /** Writes the programs; the npm packages whose code is in them. */
 async function bundle(): Promise<ReadonlySet<string>> {

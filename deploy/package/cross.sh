@@ -25,4 +25,4 @@ chmod +x "$place/bin/g++"
 # Each script changes to the folder two above it, so these copies work in $place.
 rm -rf "$place"/*/native
 tar -c ./*/native node_modules/node-api-headers | tar -x -C "$place"
-for script in "$place"/*/native/build.sh; do PATH=$place/bin:$PATH sh "$script"; done
+for script in "$place"/datapath/native/boringssl.sh "$place"/*/native/build.sh; do PATH=$place/bin:$PATH sh "$script"; done

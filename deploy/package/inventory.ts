@@ -15,8 +15,8 @@ export interface Part {
   /** SPDX expression. */
   readonly license: string;
   readonly licenseText: string;
-  /** Hex, of the archive that npm installed. */
-  readonly sha512?: string;
+  /** Of the archive that npm or cargo downloaded; the content is in hex. */
+  readonly hash?: { readonly alg: "SHA-256" | "SHA-512"; readonly content: string };
 }
 
 interface Locked {
@@ -49,7 +49,7 @@ export function npmPart(name: string, folder = join(root, "node_modules"), locke
     purl: `pkg:npm/${name.replace("@", "%40")}@${version}`,
     license,
     licenseText: readFileSync(join(folder, name, file), "utf8"),
-    sha512: Buffer.from(integrity.replace(/^sha512-/, ""), "base64").toString("hex"),
+    hash: { alg: "SHA-512", content: Buffer.from(integrity.replace(/^sha512-/, ""), "base64").toString("hex") },
   };
 }
 
@@ -79,6 +79,20 @@ export function linkedParts(): readonly Part[] {
   });
 }
 
+/** BoringSSL has the version of the crate that `datapath/native/boringssl.sh` takes it from. */
+export function boringSslPart(): Part {
+  const read = (file: string) => readFileSync(join(root, "build/boringssl", file), "utf8");
+  const [crate = "", version = "", content = ""] = read("crate").trim().split(" ");
+  return {
+    name: "BoringSSL",
+    version,
+    purl: `pkg:cargo/${crate}@${version}#deps/boringssl`,
+    license: "Apache-2.0",
+    licenseText: read("LICENSE"),
+    hash: { alg: "SHA-256", content },
+  };
+}
+
 export function writeInventory(folder: string, version: string, parts: readonly Part[]): void {
   const sorted = parts.toSorted((a, b) => (a.purl < b.purl ? -1 : 1));
   const bill = {
@@ -86,13 +100,13 @@ export function writeInventory(folder: string, version: string, parts: readonly 
     specVersion: "1.5",
     version: 1,
     metadata: { component: { type: "application", name: "weave", version, licenses: [{ expression: "Apache-2.0" }] } },
-    components: sorted.map(({ name, version: of, purl, license, sha512 }) => ({
+    components: sorted.map(({ name, version: of, purl, license, hash }) => ({
       type: "library",
       name,
       version: of,
       purl,
       licenses: [{ expression: license }],
-      ...(sha512 !== undefined && { hashes: [{ alg: "SHA-512", content: sha512 }] }),
+      ...(hash !== undefined && { hashes: [hash] }),
     })),
   };
   writeFileSync(join(folder, "sbom.cdx.json"), `${JSON.stringify(bill, null, 2)}\n`);

@@ -91,6 +91,7 @@ export const status: StatusView = {
     starts: 0,
     macs: 0,
     suites: [],
+    cryptoLibrary: null,
     relayKbits: null,
     spoofed: null,
     stormed: null,

@@ -4,6 +4,7 @@
  */
 import { expect, test } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
+import { hasBoringSsl } from "../../datapath/testing/aead.ts";
 import { readHardwareAes } from "../../host/hardware-aes.ts";
 import { launchArguments } from "../../lab/host-process.ts";
 import { hostNamed, readLab } from "../../lab/state.ts";
@@ -44,6 +45,8 @@ test(
     await suitesAre(best);
     await until(pings, { what: "h2c1 to answer" });
     const before = await datapathOf("h2");
+    const library = hasBoringSsl ? "BoringSSL" : "OpenSSL";
+    expect(await lab.ok("h2", "weave", "status", "datapath")).toMatch(new RegExp(`Crypto: +${library}$`, "m"));
 
     await restart("h2", "--cipher=nacl");
     // What stands is used meanwhile.

@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ensureProcess, ProcessClient } from "../../datapath/process-client.ts";
@@ -15,13 +15,17 @@ import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { fileSender, hashReceiver } from "./transfer.ts";
 
 const prefix = "wt-datapath-";
-/** Has the process load the addon that `datapath/native/build.sh sanitized` made: it dies at its first fault. */
-const sanitized = `
+const root = new URL("../../", import.meta.url).pathname;
+/** Shell code that starts the process in the folder `tree`, and so with the addon of that folder. */
+const processIn = (tree: string) => `
 for word do
   shift
-  case $word in */datapath/process.js) word=${new URL("../../build/sanitized/datapath/process.js", import.meta.url).pathname} ;; esac
+  case $word in */datapath/process.js) word=${tree}/datapath/process.js ;; esac
   set -- "$@" "$word"
 done
+`;
+/** Has the process load the addon that `datapath/native/build.sh sanitized` made: it dies at its first fault. */
+const sanitized = `${processIn(`${root}build/sanitized`)}
 LD_PRELOAD="$(g++ -print-file-name=libasan.so) $(g++ -print-file-name=libubsan.so)"
 ASAN_OPTIONS=detect_leaks=0
 export LD_PRELOAD ASAN_OPTIONS
@@ -72,9 +76,21 @@ export class Host {
     this.overlay = `10.32.0.${number}`;
     this.#log = join(folder, `h${number}.log`);
     this.#node = join(folder, `node-h${number}`);
+    this.#writeNode(process.env["WEAVE_TEST_SANITIZED"] === "1" ? sanitized : "");
+  }
+
+  #writeNode(preparation: string): void {
     const run = `exec nsenter --net=/run/netns/${this.namespace} ${process.execPath} "$@" $WT_DATAPATH_FLAGS\n`;
-    writeFileSync(this.#node, `#!/bin/sh\n${process.env["WEAVE_TEST_SANITIZED"] === "1" ? sanitized : ""}${run}`);
+    writeFileSync(this.#node, `#!/bin/sh\n${preparation}${run}`);
     chmodSync(this.#node, 0o755);
+  }
+
+  /** Call it before `start`: the process encrypts as in a clone without BoringSSL. */
+  useOpenSsl(): void {
+    const tree = `${this.#node}-openssl`;
+    cpSync(`${root}build/datapath-openssl.node`, `${tree}/build/datapath.node`);
+    for (const file of ["package.json", "datapath/process.js"]) cpSync(`${root}${file}`, `${tree}/${file}`);
+    this.#writeNode(processIn(tree));
   }
 
   async start(underlayMtu = 1500): Promise<void> {

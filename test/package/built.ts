@@ -46,6 +46,18 @@ export function hashOf(file: string): string {
   return createHash("sha256").update(readFileSync(file)).digest("hex");
 }
 
+/**
+ * The datapath in the folder `tree` has BoringSSL with the fast code of its architecture, and agrees with OpenSSL. `node` is the
+ * command that runs programs of that architecture.
+ */
+export async function expectBoringSsl(tree: string, architecture: string = process.arch, node = [process.execPath]) {
+  const addon = join(tree, "build/datapath.node");
+  const fastCode = architecture === "arm64" ? "aes_gcm_enc_kernel" : "aes_gcm_enc_update_vaes_avx2";
+  expect(readFileSync(addon).includes(fastCode), `${addon} contains ${fastCode}`).toBe(true);
+  const [program = "", ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), addon];
+  expect((await run(program, words, { timeoutMs: 10 * minute })).stdout).toBe("BoringSSL\n");
+}
+
 interface Bill {
   readonly components: readonly {
     readonly name: string;
@@ -66,7 +78,7 @@ export function expectInventory(tree: string, billFile: string, licensesFile: st
   expect(bundled).toContain("commander");
   const packages = join(tree, "node_modules");
   const installed = existsSync(packages) ? readdirSync(packages) : [];
-  const linked = ["glibc", "libsodium", "libstdc++"];
+  const linked = ["BoringSSL", "glibc", "libsodium", "libstdc++"];
   const listed = new Set(components.map(({ name }) => name));
   expect([...bundled, "tweetnacl", ...installed, ...linked].filter((name) => !listed.has(name))).toEqual([]);
   const texts = readFileSync(licensesFile, "utf8").split(/^={80}\n/m);

@@ -10,7 +10,7 @@ import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
 import { programOf } from "../lab/mesh-lab.ts";
 import { startPing, stopPings } from "../lab/ping-stream.ts";
-import { buildPackage, expectInventory, version, writeChecksums, writeInstaller } from "./built.ts";
+import { buildPackage, expectBoringSsl, expectInventory, version, writeChecksums, writeInstaller } from "./built.ts";
 import { connect, dockerHostFiles, Machine } from "./machine.ts";
 import { othersRemembered } from "./remembered.ts";
 
@@ -52,6 +52,8 @@ describe("the Debian package", () => {
     const about = (name: string) => join(files, "usr/share/doc/weave", name);
     expectInventory(join(files, "usr/lib/weave"), about("sbom.cdx.json"), about("copyright"));
   });
+
+  test("encrypts with BoringSSL", () => expectBoringSsl(join(files, "usr/lib/weave")));
 
   describe.for([12, 13] as const)("on Debian %i", (release) => {
     const names = [`debian${release}-${process.pid}-1`, `debian${release}-${process.pid}-2`] as const;

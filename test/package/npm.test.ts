@@ -8,7 +8,7 @@ import { run } from "../../host/run.ts";
 import type { LabView } from "../../lab/list.ts";
 import { meshLab, until } from "../lab/mesh-lab.ts";
 import { startPing, stopPings } from "../lab/ping-stream.ts";
-import { buildPackage, expectInventory } from "./built.ts";
+import { buildPackage, expectBoringSsl, expectInventory } from "./built.ts";
 import { othersRemembered } from "./remembered.ts";
 
 const minute = 60_000;
@@ -44,6 +44,8 @@ describe("the npm package", () => {
     const part = (name: string) => join(folder, "package", name);
     expectInventory(part(""), part("sbom.cdx.json"), part("third-party-licenses.txt"));
   });
+
+  test("encrypts with BoringSSL", () => expectBoringSsl(installed));
 
   describe("in hosts", () => {
     const lab = meshLab({ hosts: 2, launchers: () => ({ h1: weave, h2: weave }) });

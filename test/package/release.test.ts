@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { run } from "../../host/run.ts";
-import { buildPackage, copyClone, hashOf, version } from "./built.ts";
+import { buildPackage, copyClone, expectBoringSsl, hashOf, version } from "./built.ts";
 import { type Forge, startForge } from "./forge.ts";
 import { dockerHostFiles, Machine } from "./machine.ts";
 import { type SigningServices, startSigningServices } from "./signing-services.ts";
@@ -175,6 +175,8 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
       const load = `for (const part of ["host", "datapath"]) console.log(typeof require("${place}/build/" + part + ".node"))`;
       expect(await inside(`${node} --jitless -e '${load}'`)).toBe("object\nobject\n");
       expect(await inside("usr/bin/ip -Version")).toContain("iproute2");
+      const emulator = architecture === "arm64" ? ["qemu-aarch64", "-L", root] : [];
+      await expectBoringSsl(join(root, "usr/lib/weave"), architecture, [...emulator, join(root, node)]);
     },
   );
 

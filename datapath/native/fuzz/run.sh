@@ -12,7 +12,7 @@ mkdir -p "$objects"
 jobs=
 for source in datapath/native/*.cc "datapath/native/fuzz/$program.cc"; do
   case $source in
-    */addon*.cc | */sandbox.cc) continue ;;
+    */addon*.cc | */aead_boringssl.cc | */sandbox.cc) continue ;;
   esac
   case $source in
     */fuzz/*) object=build/fuzz/$program.o ;;
