@@ -11,7 +11,13 @@ const name = "dual stack";
 const timeout = 2_700_000;
 
 test("Kubernetes' tests of networking, and those of ClusterNetworkPolicy", { timeout }, async () => {
-  await Promise.all([upstreamTests(cluster, { name, focus: /^(?!.*Netpol)/ }), clusterPolicyTests(cluster)]);
+  const focus = /^(?!.*(Netpol|terminating endpoints))/;
+  await Promise.all([upstreamTests(cluster, { name, focus }), clusterPolicyTests(cluster)]);
+});
+
+// These call `exec` 15 times within a pod's grace period of 100 seconds. Beside other tests that takes longer.
+test("Kubernetes' tests of terminating endpoints", { timeout }, async () => {
+  await upstreamTests(cluster, { name, focus: /terminating endpoints/ });
 });
 
 // These keep the processors busy with `exec`, and would make other tests miss their deadlines.
