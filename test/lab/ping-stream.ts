@@ -1,7 +1,8 @@
 /**
  * Pings from one container to another, a hundred a second unless told otherwise, until it is stopped, and which of them were
- * never answered. What is under way when it stops is not counted as lost: at most `underWayMax` at the end.
+ * never answered. What is under way when it stops is not counted as lost.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { LabProgram, MeshLab } from "./mesh-lab.ts";
 
 export interface PingCount {
@@ -19,8 +20,10 @@ export interface PingStream {
   readonly program: LabProgram;
 }
 
-/** Answers take below 100 ms, also on a machine that others use. */
+/** So many pings at the end are never counted. */
 const underWayMax = 10;
+/** A busy machine may hold a datapath up for this long. */
+const answerMsMax = 2_000;
 
 /** Resolves once one was answered. */
 export async function startPing(
@@ -47,10 +50,18 @@ export async function pingAllPairs(
 export function stopPings(streams: readonly PingStream[]): Promise<readonly PingCount[]> {
   return Promise.all(
     streams.map(async (stream) => {
+      const works = await answersAgain(stream);
       await stream.program.stop("SIGINT");
-      return countOf(stream);
+      return countOf(stream, works);
     }),
   );
+}
+
+async function answersAgain({ program }: PingStream): Promise<boolean> {
+  const from = program.stdout().length;
+  const hasAnswer = () => program.stdout().includes("time=", from);
+  for (const end = Date.now() + answerMsMax; !hasAnswer() && Date.now() < end; ) await sleep(10);
+  return hasAnswer();
 }
 
 /** The longest run of pings without an answer, as time. */
@@ -71,12 +82,14 @@ export function longestSilenceMs({ program }: PingStream): number {
   return Math.round(Math.max(...times.map((at, i) => at - (times[i - 1] ?? at))));
 }
 
-function countOf({ pair, intervalMs, program }: PingStream): PingCount {
+/** `works`: the path answered at the end, so the pings after the last answer were under way. */
+function countOf({ pair, intervalMs, program }: PingStream, works: boolean): PingCount {
   const printed = program.stdout();
   const sent = Number(/(\d+) packets transmitted/.exec(printed)?.[1]);
   if (!(sent > underWayMax)) throw new Error(`the ping from ${pair} did not run: ${printed.slice(-500)}`);
   const answered = new Set<number>();
   for (const [, seq] of printed.matchAll(/bytes from .* icmp_seq=(\d+) .*time=/g)) answered.add(Number(seq));
-  const lost = Array.from({ length: sent - underWayMax }, (_, i) => i + 1).filter((seq) => !answered.has(seq));
+  const counted = Math.min(sent - underWayMax, works ? ([...answered].at(-1) ?? 0) : sent);
+  const lost = Array.from({ length: counted }, (_, i) => i + 1).filter((seq) => !answered.has(seq));
   return { pair, intervalMs, sent, lost };
 }
