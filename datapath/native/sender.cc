@@ -17,6 +17,16 @@ bool isZeroCopyPossible(const Peer &peer) {
          !peer.endpoint.isTcpFallback && peer.path.state != PathState::dead;
 }
 
+// Bytes of a frame in each record on the direct path. AES-GCM is faster with whole blocks, which is worth up to 15 unused
+// bytes, unless a frame of the overlay's MTU would then need two records.
+size_t directStride(const Peer &peer) {
+  constexpr size_t aesBlockBytes = 16;
+  const size_t most = peer.mtu.size() - directOverhead;
+  if (peer.current->suite != Suite::aes256Gcm) return most;
+  const size_t aligned = most - (hopDirectBytes + fragmentHeaderBytes + most) % aesBlockBytes;
+  return aligned >= bodyHeaderBytes + ethernetBytes + peer.current->peerMtu ? aligned : most;
+}
+
 void noteUnicast(Peer &peer, size_t bytes) {
   peer.traffic.framesOut++;
   peer.traffic.bytesOut += bytes;
@@ -58,7 +68,7 @@ void Sender::prepareSlots() {
   if (zeroCopyPeer_ != nullptr && !isZeroCopyPossible(*zeroCopyPeer_)) zeroCopyPeer_ = nullptr;
   if (zeroCopyPeer_ == nullptr) return slots_.lay(outbox_.room(), bodyBytesMax, 0);
   const size_t tag = zeroCopyPeer_->current->suite == Suite::none ? 0 : tagBytes;
-  slots_.lay(outbox_.room(), zeroCopyPeer_->mtu.size() - directOverhead, tag);
+  slots_.lay(outbox_.room(), directStride(*zeroCopyPeer_), tag);
 }
 
 void Sender::sendSlots(uint16_t network, size_t length) {
@@ -102,7 +112,7 @@ void Sender::sendUnicast(Peer &peer, uint16_t network, const uint8_t *body, size
   hop->path.lastUse = now_;
   const bool direct = hop == &peer;
   if (direct) zeroCopyPeer_ = &peer;
-  const Fragmentation fragments(length, direct ? hop->mtu.size() - directOverhead : relayedMtu(hop->mtu) - relayOverhead);
+  const Fragmentation fragments(length, direct ? directStride(peer) : relayedMtu(hop->mtu) - relayOverhead);
   const uint32_t frame = nextFrame_++;
   for (size_t i = 0; i < fragments.count; i++) {
     const size_t bytes = fragments.bytesOf(i);
