@@ -44,8 +44,6 @@ ethtool ethtool
 procps sysctl
 conntrack conntrack
 g++ g++
-clang clang
-libbpf-dev /usr/include/bpf/libbpf.h
 libc6-dev /usr/include/stdio.h
 linux-libc-dev /usr/include/linux/if_tun.h
 nlohmann-json3-dev /usr/include/nlohmann/json.hpp
@@ -62,6 +60,8 @@ dnsmasq-base dnsmasq
 dbus-daemon dbus-daemon
 cyclonedds-tools ddsperf
 musl-tools musl-gcc
+clang clang
+libbpf-dev /usr/include/bpf/libbpf.h
 groff-base groff
 strace strace
 git git

@@ -116,6 +116,12 @@ export const launchOptions: readonly LaunchOption[] = [
   ),
   option("dns-ttl", "SECONDS", "1", "how long resolvers may cache an answer; 0 to 86400"),
   option("policy-established", "HOW", "keep", "connections that a new network policy forbids: keep them, or cut them"),
+  option(
+    "flood-filter",
+    "HOW",
+    "nftables",
+    "drop floods from unknown senders to weave's ports: nftables, xdp (also in the network driver; starting and stopping the router may reset the link) or off",
+  ),
   option("flows", "HOW", "on", "count the connections of containers for weave flows and the map: on or off"),
   option("metrics-addr", "ADDR", "127.0.0.1:6782", "host:port of the Prometheus metrics; empty: no metrics"),
   option("map", undefined, "off", "serve a web page with a map of the mesh, for browsers on this host; see weave map"),

@@ -1512,6 +1512,20 @@ components:
               required: [strangers, unconsented]
             - {type: "null"}
           description: "Dropped VXLAN packets; null: the fast path is off."
+        floodFilter:
+          type: object
+          properties:
+            mode: {enum: [nftables, xdp, off], type: string, description: The value of --flood-filter.}
+            xdpInterfaces: {type: array, items: {type: string}, description: The interfaces that run the XDP program.}
+            trouble:
+              anyOf: [{type: string}, {type: "null"}]
+              description: Why the filter, or its XDP program, does not run.
+            flooded:
+              type: array
+              items: {type: string}
+              description: This host's addresses that strangers flooded within the last ten seconds.
+            dropped: {type: integer, description: Strangers' packets that the filter dropped.}
+          required: [mode, xdpInterfaces, trouble, flooded, dropped]
         suites:
           type: array
           items: {type: string}

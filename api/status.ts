@@ -249,6 +249,15 @@ export const DatapathPeerView = v.object({
   candidates: about(v.array(PathView), "All paths, best first."),
 });
 
+export type FloodFilterView = Json<typeof FloodFilterView>;
+const FloodFilterView = v.object({
+  mode: about(v.picklist(["nftables", "xdp", "off"]), "The value of --flood-filter."),
+  xdpInterfaces: about(v.array(v.string()), "The interfaces that run the XDP program."),
+  trouble: about(v.nullable(v.string()), "Why the filter, or its XDP program, does not run."),
+  flooded: about(v.array(v.string()), "This host's addresses that strangers flooded within the last ten seconds."),
+  dropped: about(integer, "Strangers' packets that the filter dropped."),
+});
+
 export type DatapathView = Json<typeof DatapathView>;
 export const DatapathView = v.object({
   running: v.boolean(),
@@ -275,6 +284,7 @@ export const DatapathView = v.object({
     ),
     "Dropped VXLAN packets; null: the fast path is off.",
   ),
+  floodFilter: v.optional(FloodFilterView),
   suites: about(v.array(v.string()), "The ciphers that this host accepts, best first."),
   cryptoLibrary: about(
     v.nullable(v.string()),

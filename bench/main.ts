@@ -13,6 +13,7 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { installCommit } from "../test/previous-release.ts";
 import { badLinkText, compareOverBadLink } from "./bad-link.ts";
 import { type CniWay, cniText, cniWays, measureCni } from "./cni.ts";
+import { measureFlood } from "./flood.ts";
 import { footprint } from "./footprint.ts";
 import { footprintText } from "./footprint-report.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
@@ -40,6 +41,7 @@ interface Options {
   readonly idle?: true;
   readonly ring?: true;
   readonly badLink?: true;
+  readonly flood?: true;
   readonly cni?: CniWay;
   readonly policy?: true;
   readonly names?: true;
@@ -92,6 +94,7 @@ const program = new Command("bench/run")
   .option("--json <file>", "write everything there too")
   .option("--idle", "instead: processor time and memory of router and datapath process, in a lab")
   .option("--ring", "instead: what allocation and merges cost in a ring of 1,000 hosts, in this process")
+  .option("--flood", "instead: what a stranger's flood to each port costs, with each --flood-filter")
   .option("--bad-link", "instead: a TCP stream over 1 % loss and 50 ms, bare and by the sleeve; and beside a flood")
   .addOption(
     new Option("--cni [way]", "instead: an ADD of our CNI plugin beside Debian's bridge with host-local, so called")
@@ -160,6 +163,7 @@ async function main(): Promise<number> {
     idle,
     ring,
     badLink,
+    flood,
     cni,
     policy,
     names: ask,
@@ -172,6 +176,7 @@ async function main(): Promise<number> {
   if (idle === true) return measureFootprint({ peers, minutes, soak, ...(json === undefined ? {} : { json }) });
   if (program.opts<Options>().kubernetes === true) return measureCluster(program.opts<Options>());
   if (ring === true) return measureRing(json);
+  if (flood === true) return compareFilters({ condition, seconds, rounds });
   if (badLink === true) return measureBadLink({ rounds, seconds }, json);
   if (cni !== undefined) return measurePlugins(cni, rounds, json);
   if (policy === true) return measurePolicies(rounds, json);
@@ -232,6 +237,16 @@ async function measureNetworks(
   process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
   process.stdout.write(`${options.rounds} rounds, ${options.seconds} s a figure\n\n${text}\n`);
   return signal.aborted ? 130 : Number(hasFailed);
+}
+
+/** Exit statuses as above. */
+async function compareFilters(options: Pick<Options, "condition" | "seconds" | "rounds">): Promise<number> {
+  if (lacks(await missingInstruments())) return 69;
+  const { signal } = interruption();
+  const text = await measureFlood({ ...options, say, signal });
+  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
+  process.stdout.write(`${options.condition}, ${options.rounds} rounds, ${options.seconds} s a figure\n\n${text}\n`);
+  return signal.aborted ? 130 : 0;
 }
 
 async function measurePlugins(way: CniWay, rounds: number, json: string | undefined): Promise<number> {

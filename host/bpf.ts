@@ -3,7 +3,7 @@
  * `build/NAME.bpf.o`, which runs on both architectures. Nothing is pinned: programs, maps and links are descriptors, and the kernel
  * removes them when these are closed or the process ends.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
@@ -33,10 +33,13 @@ function checked(result: number, action: string): number {
 
 /**
  * Loads `build/NAME.bpf.o`. Returns the descriptors of its programs and maps, by their names in the source.
- * @throws HOST_BPF_REFUSED, or Node's error where libbpf is missing
+ * @throws HOST_BPF_REFUSED, HOST_REQUIREMENT_MISSING, or Node's error where libbpf is missing
  */
 export function loadBpf<Names extends string>(name: string): Readonly<Record<Names, number>> {
-  const result = addon().load(readFileSync(built(`${name}.bpf.o`)));
+  const file = built(`${name}.bpf.o`);
+  if (!existsSync(file))
+    throw hostError("HOST_REQUIREMENT_MISSING", `${file} is missing; run ./weave --install dev`, { missing: file });
+  const result = addon().load(readFileSync(file));
   if (typeof result === "number") checked(result, `load the BPF program ${name}`);
   return result as Record<Names, number>;
 }

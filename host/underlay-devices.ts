@@ -8,6 +8,7 @@ import { run } from "./run.ts";
 
 export interface UnderlayDevice {
   readonly name: string;
+  readonly index: number;
   readonly mtu: number;
 }
 
@@ -35,6 +36,7 @@ const addressesMax = 32;
 interface Row {
   readonly dev?: string;
   readonly ifname?: string;
+  readonly ifindex?: number;
   readonly mtu?: number;
 }
 
@@ -47,8 +49,8 @@ export async function underlayDevices(addresses: readonly string[]): Promise<rea
     ipRows("-6", ["route show default", ...gets(6)]),
   ]);
   const names = new Set([...rows4, ...rows6].flatMap(({ dev }) => (dev === undefined || dev === "lo" ? [] : [dev])));
-  return rows4.flatMap(({ ifname, mtu }) =>
-    ifname !== undefined && mtu !== undefined && names.has(ifname) ? [{ name: ifname, mtu }] : [],
+  return rows4.flatMap(({ ifname, ifindex = 0, mtu }) =>
+    ifname !== undefined && mtu !== undefined && names.has(ifname) ? [{ name: ifname, index: ifindex, mtu }] : [],
   );
 }
 

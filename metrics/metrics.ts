@@ -179,6 +179,12 @@ export const metrics: readonly Metric<Reading>[] = [
     whole(({ status }) => status.datapath.stormed),
   ),
   counter(
+    "flood_filter_dropped_packets_total",
+    "Strangers' packets to weave's ports that the flood filter dropped.",
+    [],
+    whole(({ status }) => status.datapath.floodFilter?.dropped ?? null),
+  ),
+  counter(
     "fast_path_dropped_datagrams_total",
     "VXLAN datagrams that the guard dropped: from strangers, and to hosts with which no fast path is agreed.",
     ["reason"],

@@ -45,6 +45,7 @@ import { createRouterCore } from "./core.ts";
 import { controlEndpoints } from "./core-overlay.ts";
 import { superviseProcess } from "./datapath-process.ts";
 import { type Drive, drive, type RememberedInput } from "./drive.ts";
+import { FloodFilter } from "./flood-filter.ts";
 import { keepHeapSmall } from "./heap.ts";
 import { lanOf } from "./lan-module.ts";
 import type { RouterLog } from "./log.ts";
@@ -116,14 +117,21 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const report = (event: EventOutput) => log.event(now(), event);
   const stalls = watchStalls(now);
   const times = new Times();
+  const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings);
 
   const ownersChanged = sparingly(() => updateAll(modules, (module) => module.ownersChanged?.(), report));
   // The driver feeds all modules, and they feed it: its ports name some that are declared further down.
   const driver: Drive<RouterStatus> = drive(core, {
     now,
     transport: (output) => transport.execute(output),
-    process: (message) => datapath.send(message),
-    fastPath: (kernel) => kernelPath.want(kernel),
+    process: (message) => {
+      datapath.send(message);
+      floodFilter.message(message);
+    },
+    fastPath: (kernel) => {
+      kernelPath.want(kernel);
+      floodFilter.fastPath(kernel);
+    },
     valuesChanged: (names) => updateAll(modules, (module) => module.update?.(names), report),
     ownersChanged,
     describe: () => void operations.describe(),
@@ -132,6 +140,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     took: (ms) => stalls.took(ms),
     event: (event) => {
       report(event);
+      floodFilter.event(event);
       if (event.name === "fenced") noteTwin(state.path);
       if (event.name === "ring-known") kernelPath.ringKnown();
       if (event.name === "fast-path-left") void mendFastPath();
@@ -153,6 +162,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   );
   const datapath = superviseProcess(parts, probeCeilingFor(devices, mtu), fastPath.settings.mode, (input) => {
     if (input.kind === "process") times.take(input.message);
+    if (input.kind === "process") floodFilter.message(input.message);
     driver.feed(input);
     ports.heard(input);
     if (input.kind === "process") multicast.take(input.message);
@@ -169,6 +179,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   let underlayAddresses: readonly string[] = [];
   const useUnderlay = (found: readonly UnderlayDevice[]) => {
     underlayAddresses = addressesOf(found);
+    floodFilter.underlay(found);
     datapath.setUnderlay(probeCeilingFor(found, mtu), underlayAddresses);
     driver.feed({ kind: "own-addresses", addresses: underlayAddresses });
   };
@@ -240,6 +251,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     { name: "kernel path's devices", begin: () => kernelPath.start(network) },
     ports,
     { name: "MTU of LAN ports", begin: () => lan.announceMtu() },
+    floodFilter,
     { name: "control port", begin: () => transport.listen() },
     { name: "datapath process", begin: () => datapath.start() },
     {
@@ -336,6 +348,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     setLogLevel: (level) => log.setLevel(level),
     assurePassage: () => hostNetwork.allowForwarding(),
     fastPath: () => kernelPath.counters(),
+    floodFilter: () => floodFilter.view(),
     longestStallMs: () => stalls.longestMs(),
   });
 

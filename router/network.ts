@@ -32,6 +32,7 @@ import {
   removeFastPath,
 } from "../host/fast-path.ts";
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
+import { floodTable } from "../host/flood-filter-rules.ts";
 import { endCountingFlows } from "../host/flows.ts";
 import { removeTranslation } from "../host/gateway.ts";
 import { removeGatewayRoutes } from "../host/gateway-routes.ts";
@@ -40,6 +41,7 @@ import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
 import { removeMigrationTargets } from "../host/migration-targets.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
+import { removeTable } from "../host/nftables/remove-table.ts";
 import type { Task } from "../host/periodic.ts";
 import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings, removeRouted } from "../host/routed.ts";
 import { removeSpoofTable } from "../host/spoof.ts";
@@ -229,6 +231,7 @@ export async function takeDownNetwork(): Promise<void> {
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeFastPath();
   await removeRouted();
+  await removeTable(floodTable);
   await removeGatewayRoutes();
   await removeDnsAddress();
   await removeDockerDns();

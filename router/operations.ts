@@ -1,6 +1,6 @@
 /** The API's operations on a running router. */
 import { cpus, release, totalmem } from "node:os";
-import type { StatusView } from "../api/status.ts";
+import type { FloodFilterView, StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
 import { cidrContains, formatEndpoint, type Ipv4 } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
@@ -72,6 +72,7 @@ export interface OperationsParts {
   assurePassage(): Promise<void>;
   /** Of the kernel's own path; undefined without a guard. */
   fastPath(): Promise<FastPathCounters | undefined>;
+  floodFilter(): Promise<FloodFilterView>;
   /** Of the last ten minutes. */
   longestStallMs(): number;
   eventCounters(): Readonly<Record<string, number>>;
@@ -101,6 +102,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       datapathStarts: parts.datapathStarts(),
       longestStallMs: parts.longestStallMs(),
       portDrops: await portDrops(),
+      floodFilter: await parts.floodFilter(),
       fastPath: (await parts.fastPath()) ?? null,
     });
   const ready = async () =>

@@ -15,7 +15,7 @@ const underlayMtuMax = 9_216;
 const autoMtuMax = 9_000 - tunnelBytes;
 
 /** The MTU of bridge, TAP device and containers' interfaces. */
-export function overlayMtuFor(asked: number | "auto", devices: readonly UnderlayDevice[]): number {
+export function overlayMtuFor(asked: number | "auto", devices: readonly Pick<UnderlayDevice, "mtu">[]): number {
   if (asked !== "auto") return asked;
   if (devices.length === 0) return defaultMtu;
   const smallest = Math.min(...devices.map(({ mtu }) => mtu));
@@ -23,7 +23,7 @@ export function overlayMtuFor(asked: number | "auto", devices: readonly Underlay
 }
 
 /** The longest IP packet that is sent or tried; without a device what the overlay's frames take. */
-export function probeCeilingFor(devices: readonly UnderlayDevice[], overlayMtu: number): number {
+export function probeCeilingFor(devices: readonly Pick<UnderlayDevice, "mtu">[], overlayMtu: number): number {
   const largest = devices.length === 0 ? overlayMtu + tunnelBytes : Math.max(...devices.map(({ mtu }) => mtu));
   return Math.min(underlayMtuMax, Math.max(underlayMtuMin, largest));
 }

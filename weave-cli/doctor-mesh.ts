@@ -46,6 +46,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     ...clockFindings(status.connections),
     ...failingConnections(status).map((connection) => connectionFinding(connection, status)),
     ...crashes(status),
+    ...floodFilter(status),
     // What each host says of a missing bridge is that again.
     ...(hasBridge(facts) ? facts.probes.map((probe) => path(probe, status.router.port)) : []),
     ...(facts.unprobed > 0
@@ -66,6 +67,28 @@ function versions({ router, version }: MeshFacts): Finding {
     "the router still runs the old version",
     "restart it: systemctl restart weave, or weave stop and weave launch",
   );
+}
+
+function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonly Finding[] {
+  // An older router has none.
+  if (filter === undefined) return [];
+  const { mode, xdpInterfaces, trouble, flooded, dropped } = filter;
+  if (mode === "off") return [ok("flood-filter", "the flood filter is off (--flood-filter off)")];
+  const how = xdpInterfaces.length > 0 ? `XDP on ${xdpInterfaces.join(", ")} and in nftables` : "nftables";
+  const findings = [
+    trouble === null
+      ? ok("flood-filter", `the flood filter runs in ${how}, and has dropped ${plural(dropped, "packet")}`)
+      : warn(
+          "flood-filter",
+          `the flood filter does not run as configured (${mode}): ${trouble}`,
+          "a flood to weave's ports costs more processor time",
+          `remove the cause, or launch with --flood-filter ${mode === "xdp" ? "nftables" : "off"}`,
+        ),
+  ];
+  if (flooded.length === 0) return findings;
+  const matters = "the filter drops most of their packets; new hosts may need longer to join";
+  const next = "find the senders with tcpdump, and block them in front of this host";
+  return [...findings, warn("flood-filter", `strangers flood weave's ports at ${flooded.join(", ")}`, matters, next)];
 }
 
 const identityNext =

@@ -124,6 +124,10 @@ function datapathSummary(datapath: DatapathView, mode?: IpamView["mode"]): strin
         datapath.spoofed ? `dropped ${datapath.spoofed} frames with a source address of another container` : undefined,
       ],
       [
+        "Floods",
+        datapath.floodFilter?.dropped ? `dropped ${datapath.floodFilter.dropped} packets of strangers` : undefined,
+      ],
+      [
         "Storms",
         datapath.stormed ? `dropped ${datapath.stormed} frames of containers that sent too many broadcasts` : undefined,
       ],

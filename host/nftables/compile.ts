@@ -174,9 +174,9 @@ class RuleCompiler {
     }
   }
 
-  #mask(mask: Uint8Array): void {
+  #mask(mask: Uint8Array, register = first): void {
     const len = mask.length;
-    this.#put({ name: "bitwise", sreg: first, dreg: first, len, mask, xor: new Uint8Array(len) });
+    this.#put({ name: "bitwise", sreg: register, dreg: register, len, mask, xor: new Uint8Array(len) });
   }
 
   /** A packet that gets past this comparison has such a header. */
@@ -224,8 +224,9 @@ class RuleCompiler {
     this.#requireHeaders(selection);
     const parts = partsOf(selection);
     let at = start;
-    for (const { load, type } of parts) {
+    for (const { load, type, mask } of parts) {
       this.#put({ ...load, dreg: registerAt(at) } as Expression);
+      if (mask !== undefined) this.#mask(bytesOf(type, mask), registerAt(at));
       at += paddedBytes(type);
     }
     return (parts[0] as Selected).type;

@@ -3,6 +3,7 @@
  * data are right, and neither version fails on it.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { floodRules } from "../flood-filter-rules.ts";
 import { run } from "../run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
 import { commit } from "./kernel.ts";
@@ -121,6 +122,8 @@ const inet: TableCase = {
       "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept",
       [match("icmpv6 type", "==", ["nd-neighbor-solicit", "nd-neighbor-advert"]), accept],
     ],
+    ["tcp flags syn drop", [match("tcp flags", "==", "syn"), drop]],
+    ["ip saddr & 0.0.0.255 @senders drop", [match("ip saddr & last byte", "==", set("senders")), drop]],
     ["icmp type redirect drop", [match("icmp type", "==", "redirect"), drop]],
     ["ct state established,related accept", [match("ct state", "==", ["established", "related"]), accept]],
     ["ct state new counter name total", [match("ct state", "==", "new"), counterNamed("total")]],
@@ -528,6 +531,17 @@ test("addresses at a place that has no name are compared with a set of addresses
       expect(status).toBe(0);
       expect(stdout).toContain("@targets");
       expect(stdout).toContain("fd00::1");
+    }
+});
+
+test("nft lists the flood filter, whose set of sessions has a type without a name", async () => {
+  const known = { sessions: new Set([0xfedcba98]), peers: new Set(["10.0.0.1", "fd00::1"]) };
+  await commit(floodRules({ control: 6783, vxlan: 6784 }, known, true), ours!.path);
+  for (const nft of versions)
+    for (const words of [["list"], ["-j", "list"]]) {
+      const { status, stdout } = await ours!.run(nft, ...words, "table", "inet", "weave_flood");
+      expect(status).toBe(0);
+      expect(stdout).toContain(String(0xfedcba98));
     }
 });
 

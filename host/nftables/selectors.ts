@@ -1,6 +1,6 @@
 /** What a rule can look at in a packet, by nft's names (nft(8), "primary expressions" and "payload expressions"). */
 import type { Expression } from "./expressions.ts";
-import type { TypeName } from "./types.ts";
+import type { Scalar, TypeName } from "./types.ts";
 
 /** What must be known of a packet before a header is read: only IPv4 has an IPv4 header. */
 export type Header = "ethernet" | "ip" | "ip6" | "arp" | "icmp" | "icmpv6" | "tcp" | "udp";
@@ -10,6 +10,8 @@ export interface Selected {
   readonly of?: Header;
   /** Without its register. */
   readonly load: Expression;
+  /** Only these bits are selected. */
+  readonly mask?: Scalar;
 }
 
 /** NFT_META_* */
@@ -93,12 +95,16 @@ const table = {
   "ip6 nexthdr": payload("inet_proto", "ip6", "network", 6, 1),
   "ip6 saddr": payload("ipv6_addr", "ip6", "network", 8, 16),
   "ip6 daddr": payload("ipv6_addr", "ip6", "network", 24, 16),
+  /** nft writes `ip saddr & 0.0.0.255` and `ip6 saddr & ::ff`. */
+  "ip saddr & last byte": { ...payload("ipv4_addr", "ip", "network", 12, 4), mask: "0.0.0.255" },
+  "ip6 saddr & last byte": { ...payload("ipv6_addr", "ip6", "network", 8, 16), mask: "::ff" },
   "icmp type": payload("icmp_type", "icmp", "transport", 0, 1),
   "icmpv6 type": payload("icmpv6_type", "icmpv6", "transport", 0, 1),
   /** For a rule that has matched the protocol. */
   "igmp type": payload("igmp_type", undefined, "transport", 0, 1),
   "tcp sport": payload("inet_service", "tcp", "transport", 0, 2),
   "tcp dport": payload("inet_service", "tcp", "transport", 2, 2),
+  "tcp flags": payload("tcp_flag", "tcp", "transport", 13, 1),
   "udp sport": payload("inet_service", "udp", "transport", 0, 2),
   "udp dport": payload("inet_service", "udp", "transport", 2, 2),
   /** Ports of whichever protocol it is: TCP, UDP and SCTP have them at the same place. */
@@ -109,6 +115,8 @@ const table = {
   /** The destination of the packet that an ICMP error is about, and the same in ICMPv6. */
   "@th,192,32": payload("ipv4_addr", undefined, "transport", 24, 4),
   "@th,256,128": payload("ipv6_addr", undefined, "transport", 32, 16),
+  /** The session index in a record of the sleeve. */
+  "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),
   /** Which kind of address the routes know it as. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */
   "fib saddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 1 } },

@@ -75,6 +75,7 @@ export interface RouterConfig extends ServerOptions {
   readonly dns: NamesOptions;
   /** Whether the host counts which addresses exchange traffic. */
   readonly countFlows: boolean;
+  readonly floodFilter: "nftables" | "xdp" | "off";
   /** What the user should know and that stops nothing. */
   readonly warnings: readonly string[];
 }
@@ -200,6 +201,11 @@ function checked(
     expectPolicy: flag(settings.get("expect-policy")),
     policyEstablished: choice(settings.get("policy-established"), ["keep", "cut"], "keep") as Established,
     dns: checkDns(settings),
+    floodFilter: choice(
+      settings.get("flood-filter"),
+      ["nftables", "xdp", "off"],
+      "nftables",
+    ) as RouterConfig["floodFilter"],
     countFlows: choice(settings.get("flows"), ["on", "off"], "on") === "on",
     warnings,
   };

@@ -1,0 +1,86 @@
+/**
+ * The flood filter as routers run it: it knows their sessions and peers, also after a restart and after another program flushed the
+ * rules; a host connects during a flood; `weave doctor` reports it, and `weave reset` removes it.
+ */
+import { describe, expect, test } from "vitest";
+import type { Finding } from "../../host/doctor/finding.ts";
+import { labKill, labStart } from "../../lab/power.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+
+const victim = "10.99.0.1";
+const forged = "10.99.0.77";
+const flooder = `
+import socket, time
+udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+udp.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
+udp.bind(("${forged}", 0))
+while True:
+    for port in [6783, 6784] * 500: udp.sendto(b"x" * 40, ("${victim}", port))
+    time.sleep(0.05)`;
+
+describe.each([
+  { mode: "nftables", path: "sleeve" },
+  { mode: "nftables", path: "fast" },
+  { mode: "xdp", path: "sleeve" },
+])("$mode, path $path", ({ mode, path }) => {
+  const lab = meshLab({
+    hosts: 2,
+    encrypt: path === "sleeve",
+    launchers: () => ({}),
+    launchFlags: [`--flood-filter=${mode}`],
+  });
+  const datapath = async () => (await lab.client("h1").call("GET /v1/status")).datapath;
+  const dropped = async () => (await datapath()).floodFilter?.dropped ?? 0;
+  const hasRules = async () => (await lab.ok("h1", "nft", "list", "tables")).includes("weave_flood");
+  const reach = (count: number) => lab.exec("h2c1", "ping", "-fq", `-c${count}`, "-w60", lab.address("h1c1"));
+  const connected = () =>
+    until(
+      async () =>
+        (await lab.exec("h2c1", "ping", "-c1", "-W1", lab.address("h1c1"))).status === 0 &&
+        (await datapath()).peers[0]?.path === path,
+      {
+        what: `the path ${path}`,
+      },
+    );
+
+  /** Sends more packets than strangers may. */
+  async function expectPeerKnown(): Promise<void> {
+    await until(hasRules, { what: "the filter's rules" });
+    const counters = () => lab.ok("h1", "nft", "list", "counters", "table", "inet", "weave_flood");
+    const before = [await counters(), await dropped()];
+    expect((await reach(6_000)).status).toBe(0);
+    expect([await counters(), await dropped()]).toEqual(before);
+  }
+
+  test("drops a flood, and a peer connects meanwhile", async () => {
+    await connected();
+    const flood = lab.start("h2", "python3", "-Sc", flooder);
+    await until(async () => (await dropped()) > 0, { what: "dropped packets" });
+    await labKill(lab.name, "h2", "router");
+    await labStart(lab.name, "h2", { connected: true });
+    await connected();
+    const { findings } = JSON.parse((await lab.exec("h1", "weave", "doctor", "--json")).stdout) as {
+      findings: Finding[];
+    };
+    const found = findings.filter(({ code }) => code === "flood-filter").map(({ what }) => what);
+    expect(found[0]).toContain(mode === "xdp" ? "runs in XDP on eth0" : "runs in nftables");
+    await flood.stop();
+    await expectPeerKnown();
+  });
+
+  test("knows the earlier router's peers while they cannot connect, and returns after a flush", async () => {
+    await labKill(lab.name, "h2", "router");
+    await labKill(lab.name, "h1", "router");
+    await labStart(lab.name, "h1", { connected: false });
+    await expectPeerKnown();
+    await labStart(lab.name, "h2", { connected: true });
+    await lab.ok("h1", "nft", "delete table inet weave_flood");
+    await expectPeerKnown();
+  });
+
+  test("is gone after weave reset", async () => {
+    await lab.ok("h1", "weave", "reset", "--force");
+    expect(await hasRules()).toBe(false);
+    expect(await lab.ok("h1", "ip", "link", "show", "eth0")).not.toContain("xdp");
+  });
+});
