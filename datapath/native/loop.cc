@@ -86,9 +86,10 @@ void Datapath::run() {
     // There may be work from now on.
     if (ready.commands || taps.hasFrames()) tickPause_ = tickInterval;
     if (now - lastTick_ >= tickPause_) tick();
-    recovery.recoverDue();
     if (taps.hasFrames()) drainTap();
     if (ready.udp) drainUdp();
+    // Last, because missing fragments may have arrived while the thread did not run.
+    recovery.recoverDue();
   }
 }
 
