@@ -2,7 +2,7 @@
 # prepare-clone.sh NODE FLAGS [dev|map|boringssl]: brings what weave needs and this machine lacks: Debian packages (as root, through
 # apt-get), npm packages by lock file with the pinned Node among them, the native parts, and what Node (run with FLAGS) keeps
 # of our sources. Idempotent; `dev` adds what tests need, `map` builds the page that `weave launch --map` serves, and nothing else.
-# `boringssl` adds the faster encryption that packages have; the clone keeps it from then on.
+# `boringssl` adds the faster encryption that packages have; the clone keeps it until you remove build/boringssl.
 set -eu
 
 cd "$(dirname "$0")"
@@ -179,6 +179,10 @@ prepare_router() {
     -e 'for (const file of ["main.ts", "supervisor.ts"]) await import(`${process.cwd()}/router/${file}`)'
 }
 
+case $kind in
+  '' | dev | map | boringssl) ;;
+  *) stop "cannot install '$kind'" "use ./weave --install alone, or with dev, map or boringssl" ;;
+esac
 # A user without write access can still use a map that is built.
 if [ "$kind" = map ] && is_map_built; then
   exit
