@@ -15,9 +15,10 @@ if [ ! -d "$place/libraries/usr/include/bpf" ]; then
     "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$place/libraries.new"
   mv "$place/libraries.new" "$place/libraries"
 fi
+# The cross compiler's C library comes first: libbpf-dev brings another one, whose linker script has absolute paths.
 cat >"$place/bin/g++" <<END
 #!/bin/sh
-exec aarch64-linux-gnu-g++ "\$@" -Llibraries/usr/lib/aarch64-linux-gnu \\
+exec aarch64-linux-gnu-g++ "\$@" -L/usr/aarch64-linux-gnu/lib -Llibraries/usr/lib/aarch64-linux-gnu \\
   -idirafter libraries/usr/include -idirafter libraries/usr/include/aarch64-linux-gnu
 END
 chmod +x "$place/bin/g++"
