@@ -116,7 +116,9 @@ export function hostPortsRules(controlPort: number, vxlanPort: number): Transact
     }
   }
   rules.addRule("translated", [
-    match("udp dport", "==", vxlanPort),
+    // Every packet of the host comes here, and the port is cheaper to test than the protocol.
+    match("th dport", "==", vxlanPort),
+    match("meta l4proto", "==", "udp"),
     match("meta iif", "!=", 0),
     match("iifname", "!=", "weave-*"),
     match("fib saddr type", "==", "local"),
@@ -197,7 +199,7 @@ export function steeringRules(network: number, devices: Readonly<Record<Underlay
   ]);
   rules.replaceRules(chain, [
     // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
-    [match("ether type", "==", "arp"), accept],
+    [match("meta protocol", "==", "arp"), accept],
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
     // Frames of LAN devices may be larger than VXLAN carries.
     [match("meta mark &", "==", lanMark), accept],

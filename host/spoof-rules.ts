@@ -63,7 +63,8 @@ export const refusedMaps = {
 const { macs, addresses4, addresses6, networks4, networks6 } = identitySets;
 /** The port that the frame came from has this in the set. */
 const mayUse = (field: Selector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
-const fromOverlay = match("iifname", "==", "weave-*");
+const overlayPorts = "weave-*";
+const fromOverlay = match("iifname", "==", overlayPorts);
 const fromPort = match("iifname", "==", `${namePrefix}*`);
 const isIpv4 = match("ether type", "==", "ip");
 const isArp = match("ether type", "==", "arp");
@@ -73,6 +74,8 @@ export const isRarp = match("ether type", "==", 0x8035);
 const toLinkLocal = match("ip daddr", "==", linkLocalAddress);
 const fromOwnMac = mayUse("ether saddr", macs);
 const arpFromOwnMac = mayUse("arp saddr ether", macs);
+/** Only this host answers for its link-local address. */
+const claimsLinkLocal: Rule = [isArp, match("arp saddr ip", "==", linkLocalAddress), drop];
 /** IEEE 802.1Q and 802.1ad. */
 const vlanTags = [0x8100, 0x88a8];
 const hopByHop = 0;
@@ -85,12 +88,7 @@ const errors6 = ["destination-unreachable", "packet-too-big", "time-exceeded", "
 
 const chains: Readonly<Record<string, readonly Rule[]>> = {
   arriving: [
-    // Receivers ignore a VLAN tag with id 0, but it would hide the packet from these rules and from policies.
-    [match("ether type", "==", vlanTags), fromOverlay, drop],
-    // Only this host answers for its link-local address.
-    [isArp, match("arp saddr ip", "==", linkLocalAddress), drop],
-    [isIpv4, match("ip saddr", "==", linkLocalAddress), fromOverlay, drop],
-    [fromOverlay, accept],
+    [fromOverlay, goto("remote")],
     [
       match("meta pkttype", "==", "other"),
       isIpv4,
@@ -100,7 +98,16 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
       match("meta l4proto", ">", "igmp"),
       accept,
     ],
+    claimsLinkLocal,
     [fromPort, goto("checked")],
+  ],
+  /** From other hosts. */
+  remote: [
+    [isIpv4, match("ip saddr", "!=", linkLocalAddress), accept],
+    [isIpv4, match("ip saddr", "==", linkLocalAddress), drop],
+    claimsLinkLocal,
+    // Receivers ignore a VLAN tag with id 0, but it would hide the packet from these rules and from policies.
+    [match("ether type", "==", vlanTags), drop],
   ],
   checked: [
     [
@@ -184,6 +191,7 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
   ],
   returning: [
     [fromOverlay, accept],
+    [match("oifname", "==", overlayPorts), accept],
     [
       match(["oifname", "ether saddr"], "==", set(macs.name)),
       match(["oifname", "ether daddr"], "!=", set(macs.name)),
@@ -207,7 +215,7 @@ const portRules: readonly Rule[] = [
   [fromPort, drop],
   [fromOverlay, match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
   // The kernel takes them where `route_localnet` is set, as kube-proxy does (CVE-2020-8558).
-  [match("iifname", "==", anyBridge), match("ip daddr", "==", { from: "127.0.0.0", to: "127.255.255.255" }), drop],
+  [match("ip daddr", "==", "127.0.0.0/8"), match("iifname", "==", anyBridge), drop],
   // Before address translation, which would lead to the ports that Docker publishes on all addresses of the host.
   [toLinkLocal, goto("dns")],
 ];
