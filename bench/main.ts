@@ -18,11 +18,13 @@ import { footprint } from "./footprint.ts";
 import { footprintText } from "./footprint-report.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
 import { beforeMlKem, handshakesText, measureHandshakes } from "./handshakes.ts";
+import { kernelPathRows } from "./kernel-path.ts";
 import { measureKubernetes } from "./kubernetes.ts";
 import { kubernetesText } from "./kubernetes-report.ts";
 import { type Figure, figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
 import { beforeNetworks, compareNetworks } from "./networks.ts";
+import { comparePacketCosts } from "./packet-cost.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
 import { rowReports, tableText } from "./report.ts";
@@ -39,6 +41,7 @@ interface Options {
   readonly condition: Condition;
   readonly json?: string;
   readonly idle?: true;
+  readonly packetCost?: true;
   readonly ring?: true;
   readonly badLink?: true;
   readonly flood?: true;
@@ -73,15 +76,19 @@ const someOf =
     if (unknown !== undefined) throw new InvalidArgumentError(`there is no ${kind} ${unknown}`);
     return wanted;
   };
+const allRows = [...rows, ...kernelPathRows];
 const names = someOf(
   "row",
-  rows.map(({ name }) => name),
+  allRows.map(({ name }) => name),
 );
+/** Of `--packet-cost` by default. */
+const kernelPathNames = ["vxlan", "fast-path", ...kernelPathRows.map(({ name }) => name)];
 
 const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
     .map(([name, what]) => `  ${name.padEnd(16)} ${what}`)
     .join("\n");
+const listRows = (some: typeof rows) => list(Object.fromEntries(some.map(({ name, what }) => [name, what])));
 
 const program = new Command("bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
@@ -92,6 +99,7 @@ const program = new Command("bench/run")
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .addOption(new Option("--condition <name>", "of the underlay").choices(Object.keys(conditions)).default("veth"))
   .option("--json <file>", "write everything there too")
+  .option("--packet-cost", "instead: the time of one packet on the kernel path, with and without each of its parts")
   .option("--idle", "instead: processor time and memory of router and datapath process, in a lab")
   .option("--ring", "instead: what allocation and merges cost in a ring of 1,000 hosts, in this process")
   .option("--flood", "instead: what a stranger's flood to each port costs, with each --flood-filter")
@@ -126,7 +134,7 @@ const program = new Command("bench/run")
     2,
   )
   .option("--soak <minutes>", "with --idle: then under traffic, for so long", count, 0)
-  .addHelpText("after", `\nRows:\n${list(Object.fromEntries(rows.map(({ name, what }) => [name, what])))}`)
+  .addHelpText("after", `\nRows:\n${listRows(rows)}\n\nRows for --only and --packet-cost:\n${listRows(kernelPathRows)}`)
   .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
@@ -160,6 +168,7 @@ async function main(): Promise<number> {
     rounds,
     condition,
     json,
+    packetCost,
     idle,
     ring,
     badLink,
@@ -184,11 +193,18 @@ async function main(): Promise<number> {
   if (handshakes !== undefined) return compareHandshakes(handshakes, rounds, json);
   if (networks !== undefined) return measureNetworks(networks, { condition, seconds, rounds });
   const before = against === undefined ? undefined : await programOf(against);
-  const chosen = rows
-    .filter(({ name }) => only === undefined || only.includes(name))
+  const chosenNames = only ?? (packetCost === true ? kernelPathNames : rows.map(({ name }) => name));
+  const chosen = allRows
+    .filter(({ name }) => chosenNames.includes(name))
     .flatMap((row) => (before === undefined || row.withProgram === undefined ? [row] : [row, row.withProgram(before)]));
   if (lacks(await missingInstruments())) return 69;
   const interrupt = interruption();
+  if (packetCost === true) {
+    const text = await comparePacketCosts(chosen, { condition, say, signal: interrupt.signal });
+    if (text === undefined) return 130;
+    process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n\n${text}\n`);
+    return 0;
+  }
   const results = await playRounds({
     rows: chosen,
     figures: wanted,

@@ -54,16 +54,39 @@ async function compileTests(module: string, folder: string, path: string): Promi
 export async function debianProgram(packageName: string, program: string, words: readonly string[]): Promise<Program> {
   if (await isInstalled(program, words)) return { path: program };
   process.stderr.write(`installing Debian's ${packageName}\n`);
-  const options = { environment: { DEBIAN_FRONTEND: "noninteractive" }, timeoutMs: installMsMax };
-  const install = () => run("apt-get", ["install", "-y", "--no-install-recommends", packageName], options);
   try {
-    // A new machine has no list of packages yet, or an old one.
-    await install().catch(() => run("apt-get", ["update"], options).then(install));
+    await installPackages([packageName]);
     return (await isInstalled(program, words))
       ? { path: program }
       : { missing: `${packageName} brought no ${program}` };
   } catch (error) {
     return { missing: `Debian's ${packageName} cannot be installed: ${(error as Error).message.slice(0, 300)}` };
+  }
+}
+
+async function installPackages(names: readonly string[]): Promise<void> {
+  const options = { environment: { DEBIAN_FRONTEND: "noninteractive" }, timeoutMs: installMsMax };
+  const install = () => run("apt-get", ["install", "-y", "--no-install-recommends", ...names], options);
+  // A new machine has no list of packages yet, or an old one.
+  await install().catch(() => run("apt-get", ["update"], options).then(install));
+}
+
+/** Compiles a C file of this folder into `build/bench/`. If that fails, installs Debian's `packages` and tries again. */
+export async function compiled(
+  source: string,
+  packages: readonly string[],
+  compiler: string,
+  flags: readonly string[] = [],
+): Promise<Program> {
+  const path = `${folder}/${source.replace(/\.c$/, "")}`;
+  const words = ["-O2", "-Wall", fileURLToPath(new URL(source, import.meta.url)), "-o", path, ...flags];
+  const compile = () => run(compiler, words, { timeoutMs: installMsMax });
+  mkdirSync(folder, { recursive: true });
+  try {
+    await compile().catch(() => installPackages(packages).then(compile));
+    return { path };
+  } catch (error) {
+    return { missing: `cannot compile ${source}: ${(error as Error).message.slice(0, 300)}` };
   }
 }
 
