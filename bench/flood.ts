@@ -61,7 +61,11 @@ export async function measureFlood(options: FloodOptions): Promise<string> {
     for (const host of order.filter((one) => hosts.includes(one)))
       note(`alone ${host.filter}`, await stream(host, options));
     for (const target of targetNames) {
-      for (const host of order) note(`rate ${target} ${host.filter}`, await flood(host, target, 0, 0.25));
+      for (const host of order) {
+        // Uses up the bursts of the strangers' budgets.
+        await flood(host, target, 0, 0.2);
+        note(`rate ${target} ${host.filter}`, await flood(host, target, 0, 0.25));
+      }
       const rate = medianOf(seriesOf(`rate ${target} off`));
       for (const host of order) {
         const [carried] = await Promise.all([stream(host, options), flood(host, target, rate, options.seconds)]);

@@ -50,7 +50,7 @@ export const budgets = {
   /** For all strangers. It lets the first records of a new session pass until the filter knows it. */
   udp: { packets: 500, burst: 1_000 },
   /** For each last byte of the source address, and for SYNs apart from other segments: a joining host shares it with few others. */
-  tcp: { packets: 50, burst: 200 },
+  tcp: { packets: 50, burst: 50 },
 } as const satisfies Record<string, Limit>;
 
 /** The rules stop dropping this long after the last write: the next router may be a release that does not know them. */

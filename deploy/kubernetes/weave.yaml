@@ -423,4 +423,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum faac182a0f69441b5e336b6f9d7276f31a71746f1733db29ae709260b82779bc
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 834348ba7c25876d957639c5cab803a4a5c7270c6033da4e3797cdfd95d81434
