@@ -176,7 +176,7 @@ build_map() {
 prepare_router() {
   # shellcheck disable=SC2086
   NODE_COMPILE_CACHE=build/compile-cache quietly "$node" $flags --input-type=module \
-    -e 'for (const file of ["main.ts", "supervisor.ts"]) await import(`${process.cwd()}/router/${file}`)'
+    -e 'for (const file of ["router/main", "router/supervisor", "dns/thread"]) await import(`${process.cwd()}/${file}.ts`)'
 }
 
 case $kind in

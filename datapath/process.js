@@ -8,10 +8,10 @@
  * Exit codes: 0 stopped by the router, 1 could not start, 3 another process serves this socket, 4 the TAP device is gone.
  * Plain JavaScript, because Node strips types with WebAssembly, which `--jitless` excludes; tsc checks it.
  */
-import { chmodSync, openSync, unlinkSync, writeSync } from "node:fs";
-import { createRequire } from "node:module";
-import { connect, createServer } from "node:net";
-import { fileURLToPath } from "node:url";
+// An `import` reads every property of a module, which loads 2 MB of code that is never used (decision 0007).
+const { chmodSync, openSync, unlinkSync, writeSync } = process.getBuiltinModule("node:fs");
+const { createRequire } = process.getBuiltinModule("node:module");
+const { connect, createServer } = process.getBuiltinModule("node:net");
 
 /** @import { Socket } from "node:net" */
 
@@ -167,7 +167,7 @@ function isServed(path) {
 
 readOptions(process.argv.slice(2));
 const path = options.socket === "" ? end(exitFailed, "--socket PATH is missing") : options.socket;
-const addonPath = fileURLToPath(new URL("../build/datapath.node", import.meta.url));
+const addonPath = `${import.meta.dirname}/../build/datapath.node`;
 const addon = /** @type {Addon} */ (createRequire(import.meta.url)(addonPath));
 
 // Some rights (io_uring, most capabilities) can only be given up by starting the same process again.

@@ -3,7 +3,7 @@
  * router them.
  */
 import { randomBytes } from "node:crypto";
-import { parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { networkHas } from "../base/address.ts";
 import type { Random } from "../base/random.ts";
 import type { Zone } from "./answer.ts";
@@ -48,27 +48,31 @@ function systemOrder(): Random {
   return { bytes, uint32: () => bytes(4).readUInt32BE() };
 }
 
-const { zone, port, resolvConf } = workerData as ThreadSettings;
-let ranges: readonly string[] = [];
-const directory = new Directory((address) => ranges.some((range) => networkHas(range, address)));
-const upstream = new Upstream(resolvConf, (address) => server.isAt(address));
-const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream);
+function serve(router: MessagePort, { zone, port, resolvConf }: ThreadSettings): void {
+  let ranges: readonly string[] = [];
+  const directory = new Directory((address) => ranges.some((range) => networkHas(range, address)));
+  const upstream = new Upstream(resolvConf, (address) => server.isAt(address));
+  const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream);
 
-parentPort?.on("message", (message: ToThread) => {
-  if (message.kind === "page") {
-    directory.set(message.page, message.registrations, message.isAway);
-    return;
-  }
-  if (message.kind === "clients") {
-    server.clients = message.clients;
-    return;
-  }
-  ranges = message.ranges;
-  void server.listen(message.addresses).then((listening) =>
-    parentPort?.postMessage({
-      ...listening,
-      counts: server.counts,
-      upstream: upstream.servers,
-    } satisfies FromThread),
-  );
-});
+  router.on("message", (message: ToThread) => {
+    if (message.kind === "page") {
+      directory.set(message.page, message.registrations, message.isAway);
+      return;
+    }
+    if (message.kind === "clients") {
+      server.clients = message.clients;
+      return;
+    }
+    ranges = message.ranges;
+    void server.listen(message.addresses).then((listening) =>
+      router.postMessage({
+        ...listening,
+        counts: server.counts,
+        upstream: upstream.servers,
+      } satisfies FromThread),
+    );
+  });
+}
+
+// The installation of a clone imports this file to compile it.
+if (parentPort !== null) serve(parentPort, workerData as ThreadSettings);

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { startTasks } from "./periodic.ts";
 
 test("a task repeats until the signal aborts", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
   const end = new AbortController();
   const run = vi.fn(async () => {});
@@ -12,4 +12,20 @@ test("a task repeats until the signal aborts", async () => {
   end.abort();
   await vi.advanceTimersByTimeAsync(5_000);
   expect(run).toHaveBeenCalledTimes(2);
+});
+
+test("tasks that take different times begin together", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const starts = new Set<number>();
+  const taking = (ms: number) => ({
+    everyMs: 1_000,
+    run() {
+      starts.add(performance.now());
+      return new Promise<void>((resolve) => void setTimeout(resolve, ms));
+    },
+  });
+  startTasks([taking(3), taking(40)], () => {});
+  await vi.advanceTimersByTimeAsync(3_500);
+  expect([...starts]).toEqual([1_000, 2_000, 3_000]);
 });

@@ -7,11 +7,14 @@ import type { Millis } from "../base/time.ts";
 import { type KernelChanges, watchKernel } from "./kernel-watch.ts";
 
 export interface Task {
-  /** From the end of one run to the next. */
+  /** From the end of one run to the next, rounded to half a second. At least a second. */
   readonly everyMs: Millis;
   /** `changed`: since the last run that succeeded. */
   run(changed: KernelChanges): Promise<void>;
 }
+
+/** Runs begin at multiples of this, like the heartbeats of connections, so that an idle router wakes once for all of them. */
+const spacingMs: Millis = 500;
 
 /** Repeats each task until `signal` aborts. A failure is reported, and the next run gets its changes again. */
 export function startTasks(tasks: readonly Task[], report: (event: EventOutput) => void, signal?: AbortSignal): void {
@@ -31,6 +34,10 @@ function startTask(task: Task, report: (event: EventOutput) => void, signal: Abo
     }
     runLater();
   };
-  const runLater = () => void setTimeout(() => void run(), task.everyMs).unref();
+  const runLater = () => {
+    const now = performance.now();
+    const dueAt = Math.round((now + task.everyMs) / spacingMs) * spacingMs;
+    setTimeout(() => void run(), Math.ceil(dueAt - now)).unref();
+  };
   runLater();
 }

@@ -6,8 +6,8 @@
  * The router keeps what it sets: `sysctl --system`, cloud-init or a hardening script may reset a setting at any time, and
  * the kernel reports no such change.
  */
-import { existsSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { existsSync, readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { run } from "./run.ts";
 
 const root = "/proc/sys";
@@ -28,7 +28,8 @@ export function carriesIpv6(mtu: number): boolean {
 /** Undefined when the kernel has no such setting (a module is not loaded). */
 export async function readSysctl(name: string): Promise<string | undefined> {
   try {
-    return (await readFile(`${root}/${name}`, "utf8")).trim();
+    // An asynchronous read would wake a thread of the pool four times, and the router repeats these reads.
+    return readFileSync(`${root}/${name}`, "utf8").trim();
   } catch {
     return undefined;
   }

@@ -37,7 +37,7 @@ test("the longest of ten minutes is told, and older ones are forgotten", () => {
 
 test("whatever holds this process's loop up is noticed", async () => {
   const stalls = watchStalls(() => performance.now());
-  await new Promise((resolve) => void setTimeout(resolve, 250));
+  await new Promise((resolve) => void setTimeout(resolve, 400));
   for (const until = performance.now() + 700; performance.now() < until; );
   await new Promise((resolve) => void setTimeout(resolve, 250));
   expect(stalls.longestMs()).toBeGreaterThan(400);

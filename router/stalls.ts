@@ -10,7 +10,7 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Millis } from "../base/time.ts";
 
-const beatMs: Millis = 100;
+const beatMs: Millis = 250;
 const minuteMs: Millis = 60_000;
 const minutesKept = 10;
 
