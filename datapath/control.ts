@@ -115,6 +115,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     });
   }
 
+  readonly peerAddresses = () => [...this.#peers.values()].flatMap(({ peer }) => peer.underlay?.host ?? []);
+
   #take(input: DatapathInput): void {
     switch (input.kind) {
       case "wake":

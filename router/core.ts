@@ -39,6 +39,8 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   /** Parts of the status, for who asks often. */
   ipamStatus(): RouterStatus["ipam"];
   topology(): RouterStatus["topology"];
+  /** The underlay addresses of the datapath's peers. */
+  peerAddresses(): readonly string[];
   /** What hosts share with the whole mesh. */
   readonly values: SharedValuesView;
   /** Who owns which addresses, where the mesh routes; the same object while nothing changed. */
@@ -117,6 +119,10 @@ class Core implements RouterCore {
 
   topology(): RouterStatus["topology"] {
     return this.#view;
+  }
+
+  peerAddresses(): readonly string[] {
+    return this.#machines.datapath.peerAddresses();
   }
 
   get values(): SharedValuesView {

@@ -280,7 +280,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     hostNetwork,
     underlayOf({
       targets,
-      peers: () => driver.status().datapath.peers.flatMap(({ underlay }) => (underlay ? [underlay.host] : [])),
+      peers: () => core.peerAddresses(),
       changed: useUnderlay,
     }),
     docker,
