@@ -39,7 +39,6 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   /** Parts of the status, for who asks often. */
   ipamStatus(): RouterStatus["ipam"];
   topology(): RouterStatus["topology"];
-  /** The underlay addresses of the datapath's peers. */
   peerAddresses(): readonly string[];
   /** What hosts share with the whole mesh. */
   readonly values: SharedValuesView;

@@ -1,6 +1,7 @@
 /** Two hosts, their datapath processes and a container on each: real packets over tables pushed by the test. */
 import { createHash, randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { release } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { FromProcess } from "../../datapath/process-messages.ts";
@@ -150,6 +151,15 @@ describe("the datapath between two hosts, at the edges", () => {
   // As on a kernel without UDP segmentation offload, on an underlay narrower than the process was told.
   beforeAll(() => testbed.open({ flags: "--no-uso" }));
   afterAll(() => testbed.close());
+
+  const grantsSlices = release().localeCompare("6.12", "en", { numeric: true }) >= 0 && existsSync("/proc/self/sched");
+  it.runIf(grantsSlices)("gives the packet thread time slices of 0.1 ms", async () => {
+    // The thread has its name once it answers.
+    await h1.counters();
+    const tasks = `/proc/${h1.pid()}/task`;
+    const threads = readdirSync(tasks).map((task) => readFileSync(`${tasks}/${task}/sched`, "utf8"));
+    expect(threads.find((text) => text.startsWith("weave-packets"))).toMatch(/^se\.slice +: +100000$/m);
+  });
 
   it("keeps the first frames while a session is made", async () => {
     for (const host of testbed.hosts) {
