@@ -17,7 +17,7 @@ function changed(row: Row, change: (host: string) => Promise<unknown>): Row {
   return {
     name: row.name,
     what: row.what,
-    missing: row.missing,
+    missing: () => row.missing(),
     async start(ground) {
       const way = await row.start(ground);
       for (const { host } of ground.places) await change(host);
