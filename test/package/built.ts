@@ -54,7 +54,7 @@ export async function expectBoringSsl(tree: string, architecture: string = proce
   const addon = join(tree, "build/datapath.node");
   const fastCode = architecture === "arm64" ? "aes_gcm_enc_kernel" : "aes_gcm_enc_update_vaes_avx2";
   expect(readFileSync(addon).includes(fastCode), `${addon} contains ${fastCode}`).toBe(true);
-  const [program = "", ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), addon];
+  const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), addon];
   expect((await run(program, words, { timeoutMs: 10 * minute })).stdout).toBe("BoringSSL\n");
 }
 
