@@ -33,6 +33,12 @@ import { ownAddresses, type UnderlayDevice } from "../host/underlay-devices.ts";
 const lookEveryMs = 5_000;
 /** After the last sign of a flood. A flood that returns within this time is dropped at once. */
 const keepDroppingMs = 10 * 60_000;
+const formerNeighboursMax = 1_024;
+
+/** Never throws: rules that remain stop dropping when their lease ends. */
+export async function removeFloodFilter(): Promise<void> {
+  await removeTable(floodTable).catch(() => {});
+}
 
 export class FloodFilter {
   readonly name = "flood filter";
@@ -56,6 +62,8 @@ export class FloodFilter {
   #isComplete = false;
   /** The addresses of control connections, by peer. */
   readonly #neighbours = new Map<unknown, string>();
+  /** Addresses of ended connections, oldest first. A peer behind a NAT must dial again itself, also during a flood of SYNs. */
+  readonly #formerNeighbours = new Set<string>();
   #fastPath: FastPathKernel | undefined;
   /** Senders that the fast path's guard accepted at the last complete write. After a restart they are the earlier router's. */
   #guarded: readonly string[] = [];
@@ -83,7 +91,7 @@ export class FloodFilter {
 
   /** Before the datapath process is connected: the earlier router's table does not learn the new sessions. */
   async begin(): Promise<void> {
-    await removeTable(floodTable).catch(() => {});
+    await removeFloodFilter();
   }
 
   /** A message from the datapath process, or to it. */
@@ -97,7 +105,7 @@ export class FloodFilter {
   }
 
   event({ name, facts }: EventOutput): void {
-    if (name === "connection-down") this.#neighbours.delete(facts["peer"]);
+    if (name === "connection-down") this.#neighbourDown(facts["peer"]);
     else if (name === "connection-up") this.#neighbours.set(facts["peer"], hostOf(String(facts["address"])));
     else return;
     void this.#write();
@@ -128,10 +136,21 @@ export class FloodFilter {
     };
   }
 
-  /** The rules stay, and go on dropping a flood until their lease ends. */
+  /** The rules stay for the datapath process, and drop a flood until their lease ends. */
   close(): void {
     this.#isClosed = true;
     this.#closeXdp();
+  }
+
+  #neighbourDown(peer: unknown): void {
+    const address = this.#neighbours.get(peer);
+    if (address === undefined) return;
+    this.#neighbours.delete(peer);
+    const former = this.#formerNeighbours;
+    former.delete(address);
+    former.add(address);
+    const [oldest = ""] = former;
+    if (former.size > formerNeighboursMax) former.delete(oldest);
   }
 
   async #lookForFlood(): Promise<void> {
@@ -168,7 +187,7 @@ export class FloodFilter {
     } catch (error) {
       this.#written = undefined;
       this.#troubles.rules = (error as Error).message;
-      await removeTable(floodTable).catch(() => {});
+      await removeFloodFilter();
       // Another program may have flushed the rules.
       if (before !== undefined) void this.#write();
     }
@@ -186,7 +205,7 @@ export class FloodFilter {
     const now = performance.now();
     for (const [index, endsAt] of this.#sessions) if (endsAt < now) this.#sessions.delete(index);
     const fast = this.#fastPath?.peers.map(({ address }) => address) ?? [];
-    const peers = [...this.#neighbours.values(), ...fast, ...this.#guarded];
+    const peers = [...this.#neighbours.values(), ...this.#formerNeighbours, ...fast, ...this.#guarded];
     return { sessions: new Set(this.#sessions.keys()), peers: new Set(peers.filter((address) => isIP(address) !== 0)) };
   }
 

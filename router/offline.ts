@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { runPaths } from "../api/paths.ts";
 import { ProcessClient } from "../datapath/process-client.ts";
 import { readConfig } from "./config/config.ts";
+import { removeFloodFilter } from "./flood-filter.ts";
 import { takeDownNetwork } from "./network.ts";
 import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";
@@ -32,6 +33,7 @@ export async function stopDatapath(socket: string): Promise<boolean> {
 async function main(what: string | undefined): Promise<void> {
   const paths = runPaths(process.env);
   await stopDatapath(paths.datapathSocket);
+  await removeFloodFilter();
   if (what === "reset") {
     await takeDownNetwork();
     clearRunDirectory(paths);

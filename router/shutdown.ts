@@ -7,6 +7,7 @@
 import type { RunPaths } from "../api/paths.ts";
 import type { DatapathSupervision } from "./datapath-supervision.ts";
 import type { Drive } from "./drive.ts";
+import { removeFloodFilter } from "./flood-filter.ts";
 import { takeDownNetwork } from "./network.ts";
 import { clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";
@@ -71,6 +72,8 @@ export function endsOf(running: Running, exit: () => void): Ends {
         // The process that watches over it ends, too.
         await running.closeFastPath();
         await close(true);
+        // The next router may be an older release, which would never remove it.
+        await removeFloodFilter();
       }),
     async leave(force) {
       if (ending !== undefined) return ending;

@@ -87,7 +87,7 @@ function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonl
   ];
   if (flooded.length === 0) return findings;
   const matters = "the filter drops most of their packets; new hosts may need longer to join";
-  const next = "find the senders with tcpdump, and block them in front of this host";
+  const next = "find the senders with tcpdump, and block them in a firewall in front of this host";
   return [...findings, warn("flood-filter", `strangers flood weave's ports at ${flooded.join(", ")}`, matters, next)];
 }
 

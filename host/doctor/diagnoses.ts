@@ -41,7 +41,7 @@ export const diagnoses = {
   member: "an admin ejected this host, or its invitation is not valid",
   bridge: "the bridge or the TAP device is missing, down or disconnected",
   datapath: "the datapath process does not answer, or keeps crashing",
-  "flood-filter": "strangers flood weave's ports, or the filter against that does not run",
+  "flood-filter": "strangers flood weave's ports, or the flood filter does not run",
   addresses: "no addresses can be allocated",
   peers: "no connected host answers",
   policy: "network policies are not enforced yet",

@@ -1,6 +1,6 @@
 /**
  * The flood filter as routers run it: it knows their sessions and peers, also after a restart and after another program flushed the
- * rules; a host connects during a flood; `weave doctor` reports it, and `weave reset` removes it.
+ * rules; a host connects during a flood; `weave doctor` reports it, and `weave stop` and `weave reset` remove it.
  */
 import { describe, expect, test } from "vitest";
 import type { Finding } from "../../host/doctor/finding.ts";
@@ -31,8 +31,9 @@ describe.each([
   });
   const datapath = async () => (await lab.client("h1").call("GET /v1/status")).datapath;
   const dropped = async () => (await datapath()).floodFilter?.dropped ?? 0;
-  const hasRules = async () => (await lab.ok("h1", "nft", "list", "tables")).includes("weave_flood");
-  const reach = (count: number) => lab.exec("h2c1", "ping", "-fq", `-c${count}`, "-w60", lab.address("h1c1"));
+  const hasRules = async (host: string) => (await lab.ok(host, "nft", "list", "tables")).includes("weave_flood");
+  // On a busy machine ping sends only 100 packets a second.
+  const reach = (count: number) => lab.exec("h2c1", "ping", "-fq", `-c${count}`, "-w100", lab.address("h1c1"));
   const connected = () =>
     until(
       async () =>
@@ -45,7 +46,7 @@ describe.each([
 
   /** Sends more packets than strangers may. */
   async function expectPeerKnown(): Promise<void> {
-    await until(hasRules, { what: "the filter's rules" });
+    await until(() => hasRules("h1"), { what: "the filter's rules" });
     const counters = () => lab.ok("h1", "nft", "list", "counters", "table", "inet", "weave_flood");
     const before = [await counters(), await dropped()];
     expect((await reach(6_000)).status).toBe(0);
@@ -57,6 +58,12 @@ describe.each([
     const flood = lab.start("h2", "python3", "-Sc", flooder);
     await until(async () => (await dropped()) > 0, { what: "dropped packets" });
     await labKill(lab.name, "h2", "router");
+    const connections = async () => (await lab.client("h1").call("GET /v1/status")).connections;
+    await until(async () => (await connections()).every(({ state }) => state !== "established"), {
+      what: "the end of the connection",
+    });
+    // So a flood of SYNs cannot keep it from connecting again.
+    expect(await lab.ok("h1", "nft", "list set inet weave_flood peers")).toContain("10.99.0.2");
     await labStart(lab.name, "h2", { connected: true });
     await connected();
     const { findings } = JSON.parse((await lab.exec("h1", "weave", "doctor", "--json")).stdout) as {
@@ -78,9 +85,11 @@ describe.each([
     await expectPeerKnown();
   });
 
-  test("is gone after weave reset", async () => {
+  test("is gone after weave stop, and after weave reset", async () => {
+    await until(() => hasRules("h2"), { what: "the filter's rules" });
+    await lab.ok("h2", "weave", "stop");
     await lab.ok("h1", "weave", "reset", "--force");
-    expect(await hasRules()).toBe(false);
+    expect([await hasRules("h2"), await hasRules("h1")]).toEqual([false, false]);
     expect(await lab.ok("h1", "ip", "link", "show", "eth0")).not.toContain("xdp");
   });
 });
