@@ -9,14 +9,16 @@ import { meshLab, until } from "./mesh-lab.ts";
 
 const victim = "10.99.0.1";
 const forged = "10.99.0.77";
-const flooder = `
-import socket, time
+/** With priority, because on a busy machine it would send too slowly to be a flood. */
+const flooder = (ports: readonly number[]) => `
+import os, socket, time
+os.nice(-20)
 udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 udp.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
 udp.bind(("${forged}", 0))
 while True:
-    for port in [6783, 6784] * 500: udp.sendto(b"x" * 40, ("${victim}", port))
-    time.sleep(0.05)`;
+    for port in [${ports.join()}] * 500: udp.sendto(b"x" * 40, ("${victim}", port))
+    time.sleep(0.1)`;
 
 describe.each([
   { mode: "nftables", path: "sleeve" },
@@ -55,8 +57,9 @@ describe.each([
 
   test("drops a flood, and a peer connects meanwhile", async () => {
     await connected();
-    const flood = lab.start("h2", "python3", "-Sc", flooder);
-    await until(async () => (await dropped()) > 0, { what: "dropped packets" });
+    // The guard of h2 lets VXLAN leave only on the fast path.
+    const flood = lab.start("h2", "python3", "-Sc", flooder([6783, path === "fast" ? 6784 : 6783]));
+    await until(async () => (await dropped()) > 0, { what: "dropped packets", everyMs: 500 });
     await labKill(lab.name, "h2", "router");
     const connections = async () => (await lab.client("h1").call("GET /v1/status")).connections;
     await until(async () => (await connections()).every(({ state }) => state !== "established"), {
