@@ -157,7 +157,7 @@ function tableOf(median: (name: string) => number): string {
       `\n${target}, port ${targets[target][1]}`,
       row("  the most that one core sends, kpps", 0, (column) => rate(column) / 1_000),
       row("  the host's time for a packet, us", 2, micros),
-      row("  a flood that takes a tenth of a core, kpps", 0, (column) => 100 / micros(column)),
+      row("  a flood that takes a tenth of a core, kpps", 0, (column) => 100 / Math.max(0, micros(column))),
       row(`  the stream loses beside ${(rate("off") / 1_000).toFixed(0)} kpps, %`, 0, lost),
       row("  of which beyond the control", 0, (column) => lost(column) - lost("control")),
     ];
