@@ -34,8 +34,8 @@ describe.each([
   const datapath = async () => (await lab.client("h1").call("GET /v1/status")).datapath;
   const dropped = async () => (await datapath()).floodFilter?.dropped ?? 0;
   const hasRules = async (host: string) => (await lab.ok(host, "nft", "list", "tables")).includes("weave_flood");
-  // On a busy machine ping sends only 100 packets a second.
-  const reach = (count: number) => lab.exec("h2c1", "ping", "-fq", `-c${count}`, "-w100", lab.address("h1c1"));
+  // Without -l, ping sends only 100 packets a second after it has lost one.
+  const reach = (count: number) => lab.exec("h2c1", "ping", "-fql64", `-c${count}`, "-w100", lab.address("h1c1"));
   const connected = () =>
     until(
       async () =>
