@@ -57,6 +57,17 @@ describe("the connection maker", () => {
     expect(dialled).toEqual([metAt, seenAt, saidAt]);
   });
 
+  it("dials the addresses that a peer announced before the topology had its record", () => {
+    const [metAt, saidAt] = ["10.0.0.1", "2001:db8::1"].map((host) => ({ host, port: 6783 })) as [Endpoint, Endpoint];
+    const maker = makerOf();
+    maker.connected(1, keyOf(1), [metAt]);
+    maker.metAt(keyOf(1), [metAt, saidAt]);
+    maker.discover(2, new Set([keyOf(1)]));
+    maker.disconnected(60_000, keyOf(1), { code: "lost", message: "", byRemote: false });
+    maker.wake(maker.wakeAt(), 9);
+    expect(maker.destinations.map(({ candidates }) => candidates)).toEqual([[metAt, saidAt]]);
+  });
+
   it("leaves a full target alone for a minute or more, until no route leads to it", () => {
     let isReached = true;
     const maker = makerOf([], () => isReached);

@@ -54,7 +54,8 @@ export class ConnectionMaker {
   readonly #discovered = new Map<PeerKey, Destination>();
   readonly #referrals: Referrals;
   readonly #dials = new Map<ConnectionId, Destination>();
-  readonly #connected = new Set<PeerKey>();
+  /** Where each neighbour can be dialled again. Its destinations may not exist yet when it says so. */
+  readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
   readonly #history = new DialHistory();
   readonly #unknownPeerDials: UnknownPeerDials;
 
@@ -172,10 +173,9 @@ export class ConnectionMaker {
 
   /** The peer is a neighbour now, by whatever connection; `metAt` is where it can be dialled again, best first. */
   connected(now: Millis, peer: PeerKey, metAt: readonly Endpoint[]): void {
-    this.#connected.add(peer);
+    this.#connected.set(peer, metAt);
     this.#referrals.clear();
     for (const at of this.#destinationsOf(peer)) {
-      at.metAt = metAt;
       at.state = "connected";
       at.connectedAt = now;
       at.hasAnswered = true;
@@ -185,12 +185,14 @@ export class ConnectionMaker {
   }
 
   metAt(peer: PeerKey, endpoints: readonly Endpoint[]): void {
-    for (const at of this.#destinationsOf(peer)) at.metAt = endpoints;
+    if (this.#connected.has(peer)) this.#connected.set(peer, endpoints);
   }
 
   disconnected(now: Millis, peer: PeerKey, end: ConnectionEnd): void {
+    const metAt = this.#connected.get(peer);
     this.#connected.delete(peer);
     for (const at of this.#destinationsOf(peer)) {
+      at.metAt = metAt ?? at.metAt;
       if (now - at.connectedAt < steadyMs || isPeerFull(end)) {
         this.#failed(now, at, end);
         continue;
