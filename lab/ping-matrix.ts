@@ -16,13 +16,15 @@ export interface PingResult {
 export interface PingOptions {
   /** Called as results come. */
   readonly onResult?: (result: PingResult) => void;
-  /** How long an answer may take; 1 s when absent. */
+  /** How long an answer may take; 2 s when absent. */
   readonly waitMs?: number;
   /** IPv6 addresses instead of IPv4. */
   readonly ipv6?: boolean;
 }
 
 const pingsAtOnce = 4;
+/** A broadcast may be lost while hosts connect, and the kernel repeats an ARP request after one second. */
+const defaultWaitMs = 2_000;
 
 /** A result for each ordered pair of containers that have an address, ordered by from, then to. */
 export async function pingMatrix(lab: LabView, options: PingOptions = {}): Promise<readonly PingResult[]> {
@@ -38,7 +40,7 @@ export async function pingMatrix(lab: LabView, options: PingOptions = {}): Promi
   const worker = async () => {
     for (let index = next++; index < pairs.length; index = next++) {
       const { from, to, address } = pairs[index] as (typeof pairs)[number];
-      const rttMs = await ping(netnsOfName(from.netns), address, options.waitMs ?? 1_000);
+      const rttMs = await ping(netnsOfName(from.netns), address, options.waitMs ?? defaultWaitMs);
       const result = { from: from.name, to: to.name, rttMs };
       results[index] = result;
       options.onResult?.(result);

@@ -112,7 +112,8 @@ async function awaitPeers(
   for (;;) {
     const status = await client.call("GET /v1/status").catch(() => undefined);
     const connections = status?.connections ?? [];
-    const established = connections.filter((connection) => connection.state === "established");
+    // The datapath learns of a new peer up to half a second after the router, and drops its frames until then.
+    const established = connections.filter(({ state, path }) => state === "established" && path !== null);
     const reachable = (status?.peers ?? []).filter((peer) => peer.reachable);
     const isThere = (peer: LabHost) => {
       const there = status?.router.sparse === true || !isDialable(lab, host, peer) ? reachable : established;

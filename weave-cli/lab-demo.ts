@@ -35,7 +35,6 @@ interface Round {
 
 const hosts = 3;
 const measureSeconds = 2;
-const pingPatienceMs = 2_000;
 
 export async function demonstrate(options: DemoOptions): Promise<void> {
   const say = options.json ? () => {} : printLines;
@@ -125,7 +124,6 @@ async function livePings(lab: LabView, json: boolean, say: (text: string) => voi
     lines = text.split("\n").length;
   };
   const results = await pingMatrix(lab, {
-    waitMs: pingPatienceMs,
     onResult: (result) => {
       known.push(result);
       if (live) draw();
