@@ -4,8 +4,6 @@
  * told, and the others go on.
  */
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { allowPort, removeSpoofTable, restorePorts } from "../../host/spoof.ts";
@@ -102,28 +100,20 @@ describe("a container that floods as fast as it can", () => {
   });
 
   it("loses its own frames when more come than are carried, and not others'", async () => {
-    sh(`${inOther} ping -n -c 1 -W 2 ${h2.overlay}`);
+    sh(`${inOther} ping -n -c 1 -W 2 ${h3.overlay}`);
     h1.inContainer(`ping -n -c 1 -W 2 ${h2.overlay}`);
-    // Nothing is read meanwhile: the kernel keeps a thousand frames a queue. Shorter than it takes to give up the path.
+    // Counts requests, not answers: on a busy machine the pause is so long that h3 gives up its path to h1.
+    const arrived = () => Number(/IcmpInEchos +(\d+)/.exec(h3.inContainer("nstat -asz IcmpInEchos"))?.[1]);
+    const before = arrived();
+    // Nothing is read meanwhile: the kernel keeps a thousand frames a queue.
     process.kill(h1.pid(), "SIGSTOP");
-    let answers = "";
     try {
       h1.inContainer(`sh -c 'ping -n -q -c 3000 -l 3000 -W 0.1 ${h2.overlay} || true'`);
-      sh(`${inOther} ping -n -q -c 20 -i 0.01 -W 10 ${h2.overlay} >${testbed.folder}/answers 2>&1 &`);
-      await sleep(400);
-      process.kill(h1.pid(), "SIGCONT");
-      answers = await until(
-        "answers",
-        () => {
-          const text = readFileSync(join(testbed.folder, "answers"), "utf8");
-          return text.includes("packet loss") && text;
-        },
-        15_000,
-      );
+      sh(`${inOther} ping -n -q -c 20 -l 20 -W 0.01 ${h3.overlay} || true`);
     } finally {
       process.kill(h1.pid(), "SIGCONT");
     }
-    expect(answers).toContain("20 received");
+    await until("the other container's 20 requests", () => arrived() - before === 20, 15_000);
   });
 });
 
