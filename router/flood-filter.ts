@@ -4,7 +4,7 @@
  */
 import { isIP } from "node:net";
 import type { FloodFilterView } from "../api/status.ts";
-import type { EventOutput } from "../base/machine.ts";
+import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import type { FastPathKernel } from "../datapath/fast-path-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
@@ -56,6 +56,7 @@ export class FloodFilter {
   ];
   readonly #mode: FloodFilterView["mode"];
   readonly #vxlanPort: number;
+  readonly #report: (event: EventOutput) => void;
   /** When each session of the datapath process ends at the latest, by local index. The process removes some by itself. */
   readonly #sessions = new Map<number, Millis>();
   /** The datapath process has reported the sessions of the earlier router. */
@@ -83,8 +84,13 @@ export class FloodFilter {
   #isClosed = false;
   readonly #write = sharedTurns(() => this.#writeNow());
 
-  constructor(mode: FloodFilterView["mode"], { controlPort, port }: FastPathSettings) {
+  constructor(
+    mode: FloodFilterView["mode"],
+    { controlPort, port }: FastPathSettings,
+    report: (event: EventOutput) => void,
+  ) {
     this.#mode = mode;
+    this.#report = report;
     this.#vxlanPort = port;
     this.#ports = { control: controlPort, vxlan: undefined };
   }
@@ -158,10 +164,14 @@ export class FloodFilter {
     const excess = (await listCounters(floodTable))?.get(floodCounters.excess)?.packets ?? 0;
     const now = performance.now();
     if (excess > 0 && excess !== this.#excess) {
-      this.#mustRewrite ||= this.#dropsUntil === undefined;
+      if (this.#dropsUntil === undefined) {
+        this.#mustRewrite = true;
+        this.#report(event("warn", "flood-began"));
+      }
       this.#dropsUntil = now + keepDroppingMs;
     } else if (this.#dropsUntil !== undefined && this.#dropsUntil < now) {
       this.#dropsUntil = undefined;
+      this.#report(event("info", "flood-ended"));
       await commit(droppingEnd());
     }
     this.#excess = excess;

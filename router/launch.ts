@@ -117,7 +117,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const report = (event: EventOutput) => log.event(now(), event);
   const stalls = watchStalls(now);
   const times = new Times();
-  const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings);
+  const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings, report);
 
   const ownersChanged = sparingly(() => updateAll(modules, (module) => module.ownersChanged?.(), report));
   // The driver feeds all modules, and they feed it: its ports name some that are declared further down.

@@ -60,6 +60,7 @@ describe.each([
     // The guard of h2 lets VXLAN leave only on the fast path.
     const flood = lab.start("h2", "python3", "-Sc", flooder([6783, path === "fast" ? 6784 : 6783]));
     await until(async () => (await dropped()) > 0, { what: "dropped packets", everyMs: 500 });
+    if (mode === "nftables") expect(await lab.ok("h1", "weave", "logs")).toContain("flood-began");
     await labKill(lab.name, "h2", "router");
     const connections = async () => (await lab.client("h1").call("GET /v1/status")).connections;
     await until(async () => (await connections()).every(({ state }) => state !== "established"), {
@@ -90,6 +91,8 @@ describe.each([
 
   test("is gone after weave stop, and after weave reset", async () => {
     await until(() => hasRules("h2"), { what: "the filter's rules" });
+    // Then the command must remove the rules itself.
+    if (path === "fast") await labKill(lab.name, "h2", "router");
     await lab.ok("h2", "weave", "stop");
     await lab.ok("h1", "weave", "reset", "--force");
     expect([await hasRules("h2"), await hasRules("h1")]).toEqual([false, false]);
