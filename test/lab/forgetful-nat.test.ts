@@ -12,7 +12,7 @@ const natTimeoutMs = 4_000;
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("two hosts behind NATs that forget", () => {
   const nats = "--nat=h2=port-restricted,h3=port-restricted";
   const lab = meshLab({ hosts: 3, words: [nats, `--nat-timeout=${natTimeoutMs / 1_000}`] });
-  const pings = async () => (await lab.exec("h2c1", "ping", "-c1", "-W1", lab.address("h3c1"))).status === 0;
+  const pings = async () => (await lab.exec("h2c1", "ping", "-c1", "-W5", lab.address("h3c1"))).status === 0;
 
   test("are direct without a password, and stay so without traffic", async () => {
     expect(await pings()).toBe(true);

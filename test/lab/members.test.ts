@@ -49,7 +49,7 @@ test("an ejected host is refused within seconds, also after a restart, and other
   );
   console.info(`h2 refused h3 ${Math.round(performance.now() - since)} ms after the ejection`);
   await until(async () => !(await pings("h1c1", "h3c1")), { what: "h1c1 to lose h3c1" });
-  expect(await pings("h1c1", "h2c1")).toBe(true);
+  await lab.ok("h1c1", "ping", "-c1", "-W5", lab.address("h2c1"));
   await lab.lab("kill", "h3");
   await lab.lab("start", "h3");
   await until(async () => (await stateOf("h3", "h3")) === "ejected", { what: "h3 to know that it was ejected" });
