@@ -132,12 +132,12 @@ describe("between two hosts of three", () => {
 
   test("a host's address changed: it is met at its new one by itself", async () => {
     const stream = await pinging();
-    await lab.ok("h2", "ip", "addr", "del", "10.99.0.2/16", "dev", "eth0");
-    await lab.ok("h2", "ip", "addr", "add", "10.99.0.22/16", "dev", "eth0");
-    // Or by IPv6, where it still is.
+    // In both families, because the connection may use either.
+    const changes = ["del 10.99.0.2/16", "del fd99::2/64", "add 10.99.0.22/16", "add fd99::22/64 nodad"];
+    await lab.ok("h2", "sh", "-ec", changes.map((change) => `ip addr ${change} dev eth0`).join("; "));
     const isMet = async () =>
       (await connectionTo("h1", "h2")).some(
-        ({ state, remote }) => state === "established" && !remote.startsWith("10.99.0.2:"),
+        ({ state, remote }) => state === "established" && /^(10\.99\.0\.22|\[fd99::22\]):/.test(remote),
       );
     await until(isMet, { what: "h1 to meet h2 elsewhere" });
     await pathBecomes("sleeve");
