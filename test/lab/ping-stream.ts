@@ -60,11 +60,12 @@ export function stopPings(streams: readonly PingStream[]): Promise<readonly Ping
 /** Waits for one more answer, and in a very short stream until some pings count. */
 async function answersAgain({ program }: PingStream): Promise<boolean> {
   const from = program.stdout().length;
-  const answers = () =>
-    program
+  const answers = () => [
+    ...program
       .stdout()
       .slice(from)
-      .matchAll(/icmp_seq=(\d+) .*time=/g);
+      .matchAll(/icmp_seq=(\d+) .*time=/g),
+  ];
   const hasAnswer = () => answers().some(([, seq]) => Number(seq) > underWayMax);
   for (const end = Date.now() + answerMsMax; !hasAnswer() && Date.now() < end; ) await sleep(10);
   return hasAnswer();
