@@ -98,8 +98,8 @@ export class Strikes {
     const load = loads[host.number - 1] as ContainerLoad;
     const before = host.peerName;
     const power = host.losePower();
-    await witnesses.end(host.number);
-    const lost = await load.loseAll();
+    // Without a wait before `loseAll`: an attach that fails now would drop its container, and the router would never be told.
+    const [, lost] = await Promise.all([witnesses.end(host.number), load.loseAll()]);
     await power;
     await sleep(forMs);
     const admin = founderOf(lab);
