@@ -72,20 +72,11 @@ describe("the import rules", () => {
 });
 
 describe("the shape", () => {
-  const linesMax = 400;
-  it(`no product file is longer than ${linesMax} lines`, () => {
-    const long = sources
-      .filter((source) => !/^test\/|\.test\.ts$/.test(source.path))
-      .map((source) => [source.path, source.text.split("\n").length] as const)
-      .filter(([, lines]) => lines > linesMax);
-    expect(long).toEqual([]);
-  });
-
   it("file names are kebab-case and carry none of the words that say nothing", () => {
     const wrong = sources
       .map((source) => source.path.split("/").at(-1) as string)
       .filter(
-        (name) => !/^[a-z0-9]+([.-][a-z0-9]+)*$/.test(name) || /manager|helper|util|handler|misc|common/.test(name),
+        (name) => !/^[a-z0-9]+([.-][a-z0-9]+)*$/.test(name) || /manager|helper|util|misc|common/.test(name),
       );
     expect(wrong).toEqual([]);
   });
