@@ -478,7 +478,7 @@ paths:
                           required: [name, nickname]
                         network: {anyOf: [{type: string}, {type: "null"}], description: "Null: all networks."}
                       required: [host, network]
-                    description: "Hosts that receive all groups: they run release 0.2.0, have just started, or have too many groups."
+                    description: "Hosts that receive all groups: they have just started, or have too many groups."
                 required: [groups, unfiltered]
         default:
           description: Failure
@@ -1550,6 +1550,7 @@ components:
           spoofed,
           stormed,
           fastPath,
+          floodFilter,
           suites,
           cryptoLibrary,
           relayKbits,

@@ -284,7 +284,7 @@ export const DatapathView = v.object({
     ),
     "Dropped VXLAN packets; null: the fast path is off.",
   ),
-  floodFilter: v.optional(FloodFilterView),
+  floodFilter: FloodFilterView,
   suites: about(v.array(v.string()), "The ciphers that this host accepts, best first."),
   cryptoLibrary: about(
     v.nullable(v.string()),

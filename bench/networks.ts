@@ -2,7 +2,7 @@
  * Throughput in a separate network, beside the default network of this tree and of an earlier commit, by the encrypted sleeve
  * and by the kernel's path. A difference of 2 % shows only in many rounds, so each takes two figures only.
  */
-import { installCommit } from "../test/previous-release.ts";
+import { installCommit } from "./install-commit.ts";
 import { figures } from "./measure.ts";
 import { playRounds, type RoundsOptions } from "./rounds.ts";
 import { type OurRow, ours } from "./sleeve.ts";

@@ -171,6 +171,8 @@ describe("restarts", () => {
     const started = { pid: 1, tap: "weave-tap", port: 6783, underlayMtu: 1_500, fastPath: false };
     const message = {
       kind: "state",
+      networks: [],
+      cryptoLibrary: "OpenSSL",
       protocol: 2,
       shortId: 0,
       ...started,

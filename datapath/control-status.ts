@@ -47,7 +47,7 @@ export function controlStatus(sources: StatusSources): DatapathStatus {
       tap: facts.tap,
       port: facts.port,
       underlayMtu: facts.underlayMtu,
-      cryptoLibrary: facts.cryptoLibrary ?? "OpenSSL",
+      cryptoLibrary: facts.cryptoLibrary,
       answeredMs: counters && now - sources.countersAt,
     },
     shortId,

@@ -123,7 +123,7 @@ describe("a fast path", () => {
   });
 
   it.each([
-    ["a peer that is older", {}, new Uint8Array(0), /unavailable: the peer's router is older/],
+    ["a peer without an offer", {}, new Uint8Array(0), /unavailable: the peer offers no fast path/],
     ["a peer that does not", {}, encodeFastPathOffer({ consents: false, port: 6784, vni: 6783 }), /does not agree/],
     ["another port", {}, encodeFastPathOffer({ consents: true, port: 7000, vni: 6783 }), /different VXLAN ports/],
     ["an address of one link", { underlay: { host: "fe80::2%eth0", port: 6783 } }, yes, /of this link only/],
@@ -255,7 +255,7 @@ describe("a mesh that routes", () => {
     expect(heard()).toEqual([[keyOf(2), 0x0a200007]]);
   });
 
-  it("offers the addresses of the tunnels that the host has, after the fields that older hosts read", () => {
+  it("offers the addresses of the tunnels that the host has", () => {
     const testbed = new Testbed().begin();
     const addresses = { hostAddress: 0x0a200001, tunnelAddresses: { ipip: 0xfe200002 } };
     testbed.step({ kind: "kernel", devices, unusable: undefined, isRouted: true, ...addresses });

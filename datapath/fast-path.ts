@@ -275,7 +275,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     if (offer === undefined) {
       return { agreed: false, final: false, state: "idle", why: "no session, so nothing is agreed with the peer" };
     }
-    if (offer === "silent") return refused("the peer's router is older and has no fast path");
+    if (offer === "silent") return refused("the peer offers no fast path");
     if (!offer.consents) return refused("the peer does not agree: its own weave status connections says why");
     const { port, vni } = this.#options;
     if (offer.port !== port || offer.vni !== vni) {

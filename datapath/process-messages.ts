@@ -269,16 +269,12 @@ const event = v.variant("kind", [
     protocol: v.literal(processProtocol),
     pid: count,
     tap: text(/^[\w.-]{1,15}$/),
-    /** Absent: the process is of a release without separate networks. */
-    networks: v.optional(networks),
+    networks,
     port: integer(1, 65_535),
     underlayMtu: count,
     /** Whether it has the packet socket for the kernel's own path. */
     fastPath: v.boolean(),
-    /** It knows the commands `start-multicast` and `groups`. */
-    multicast: v.optional(v.boolean()),
-    /** Absent: the process is of a release that always uses OpenSSL. */
-    cryptoLibrary: v.optional(text(/^\w{1,32}$/)),
+    cryptoLibrary: text(/^\w{1,32}$/),
     /** As in `configure`. */
     shortId: idOrNone,
     relayKbits: v.optional(count),

@@ -2,9 +2,9 @@
  * The field `extensions` of a session's handshake: a list of items, each with its kind (1 byte), its length (1 byte)
  * and its value. Unknown kinds are skipped, and so is an incomplete item at the end. Of two MTUs the last one holds.
  *
- *   kind 1   2 bytes   MTU of the side's overlay (bridge and containers' interfaces), 576 to 65535; since 0.2
- *   kind 2   6 or 10 bytes   fast path: fast-path-offer.ts; since 0.2
- *   kind 4   1 byte    relaying: 1: the side forwards no traffic of other hosts; any other value or no item: it does; since 0.2
+ *   kind 1   2 bytes   MTU of the side's overlay (bridge and containers' interfaces), 576 to 65535
+ *   kind 2   6 to 18 bytes   fast path: fast-path-offer.ts
+ *   kind 4   1 byte    relaying: 1: the side forwards no traffic of other hosts; any other value or no item: it does
  */
 
 export interface SessionExtensions {

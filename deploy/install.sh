@@ -22,8 +22,8 @@ Verify and install weave on Debian 12 or later, or on a distribution based on it
 The checksum is always verified. The signature is verified if cosign is installed.
 
 Examples:
-  sh install.sh --version 0.2.0
-  sh install.sh ./weave_0.2.0_amd64.deb
+  sh install.sh --version 0.3.0
+  sh install.sh ./weave_0.3.0_amd64.deb
 
 Exit codes: 0 done, 64 wrong usage, 65 verification failed, 69 unsupported host, or download or apt failed, 77 not root
 END
@@ -41,7 +41,7 @@ main() {
       return
       ;;
     2:--version) version=${2#v} ;;
-    1:--version) fail 64 "--version needs the release to install, for example: --version ${release:-0.2.0}" ;;
+    1:--version) fail 64 "--version needs the release to install, for example: --version ${release:-0.3.0}" ;;
     1:[!-]*) file=$1 ;;
     *) fail 64 "not valid: $*. See install.sh --help" ;;
   esac

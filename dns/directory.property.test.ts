@@ -92,7 +92,7 @@ test("names are as DNS has them, and what a page has beside them is left out", (
   expect(["DB.Weave.local.", "*.a.w", "_x.w", "a_b"].map(nameOf)).toEqual(["db.weave.local", "*.a.w", "_x.w", "a_b"]);
   const wrong = ["", ".", "a..b", "-a", "a-", "a b", "a.*.b", "é", "x".repeat(64), "a.".repeat(130)];
   expect(wrong.map(nameOf)).toEqual(wrong.map(() => undefined));
-  const good = { owner: "o", name: "a.w", addresses: ["fd00::1"], services: {} };
+  const good = { owner: "o", name: "a.w", network: 0, addresses: ["fd00::1"], services: {} };
   const bad = [
     { ...good, name: "A.w" },
     { ...good, addresses: ["fd00:0::1"] },
@@ -100,6 +100,6 @@ test("names are as DNS has them, and what a page has beside them is left out", (
     null,
     1,
   ];
-  expect(readPage(Buffer.from(JSON.stringify([good, ...bad])))).toEqual([{ ...good, network: 0 }]);
+  expect(readPage(Buffer.from(JSON.stringify([good, ...bad])))).toEqual([good]);
   expect([undefined, Buffer.from("{"), Buffer.from("{}")].map(readPage)).toEqual([[], [], []]);
 });

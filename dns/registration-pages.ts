@@ -3,7 +3,6 @@
  * again, not all.
  */
 import { hashOf } from "../base/bytes.ts";
-import { defaultNetwork } from "../host/network-devices.ts";
 import { type Registration, writePage } from "./registration.ts";
 
 type Identity = Pick<Registration, "owner" | "name" | "network">;
@@ -79,6 +78,5 @@ export class RegistrationPages {
 }
 
 function keyOf({ owner, name, network }: Identity): string {
-  // Registrations of the default network stay on the pages on which release 0.2.0 stored them.
-  return network === defaultNetwork ? `${owner} ${name}` : `${owner} ${name} ${network}`;
+  return `${owner} ${name} ${network}`;
 }

@@ -40,7 +40,7 @@ test("whatever a page has, reading it gives registrations with known fields, and
 });
 
 test("one registration that cannot be read costs itself alone, and surplus is not read", () => {
-  const nested = `{"owner":"c","name":"b.w","addresses":[],"services":{},"more":${"[".repeat(50_000)}${"]".repeat(50_000)}}`;
+  const nested = `{"owner":"c","name":"b.w","network":0,"addresses":[],"services":{},"more":${"[".repeat(50_000)}${"]".repeat(50_000)}}`;
   const page = Buffer.from(`[${nested},${JSON.stringify({ ...good, owner: "\u001b[2J" })},${JSON.stringify(good)}]`);
   const read = readPage(page);
   expect(structuredClone(read)).toEqual([{ owner: "c", name: "b.w", network: 0, addresses: [], services: {} }, good]);
@@ -51,12 +51,11 @@ test("one registration that cannot be read costs itself alone, and surplus is no
   expect(readPage(bytesOf(Array.from({ length: 60_000 }, () => good))).length).toBeLessThan(1_000);
 });
 
-test("a name of a separate network has no field that release 0.2.0 reads, and needs a valid number", () => {
+test("a name of a separate network needs a valid number", () => {
   const separate = { ...good, network: 7 };
   const page = writePage([separate]);
   expect(readPage(page)).toEqual([separate]);
-  expect(JSON.parse(Buffer.from(page).toString()).flatMap(Object.keys)).toEqual(["network", "registration"]);
-  const wrong = [0, -1, 1.5, 65_536, "7", null].map((network) => ({ network, registration: good }));
+  const wrong = [undefined, -1, 1.5, 65_536, "7", null].map((network) => ({ ...good, network }));
   expect(readPage(bytesOf(wrong))).toEqual([]);
 });
 

@@ -5,9 +5,7 @@
 
 import { parseIpv4 } from "../base/address.ts";
 import { hashOf } from "../base/bytes.ts";
-import { isFields } from "../base/fields.ts";
 import { formatIpv6Groups, ipv6Groups } from "../base/ipv6.ts";
-import { defaultNetwork } from "../host/network-devices.ts";
 
 export interface Registration {
   /** A container's id; or `weave:extern` and `weave:expose`, for what is not a container. */
@@ -74,15 +72,8 @@ export function isService(text: string): boolean {
   return service.test(text);
 }
 
-/**
- * A registration of a separate network is nested. Hosts of release 0.2.0 cannot read that and skip it. They would ignore a further
- * field, and give the name to the default network.
- */
 export function writePage(registrations: readonly Registration[]): Uint8Array {
-  const entries = registrations.map(({ network, ...registration }) =>
-    network === defaultNetwork ? registration : { network, registration },
-  );
-  return Buffer.from(JSON.stringify(entries));
+  return Buffer.from(JSON.stringify(registrations));
 }
 
 /** What cannot be read is left out: it may be of a later version. */
@@ -90,7 +81,7 @@ export function readPage(value: Uint8Array | undefined): readonly Registration[]
   if (value === undefined) return [];
   try {
     const listed: unknown = JSON.parse(Buffer.from(value).toString());
-    return Array.isArray(listed) ? listed.slice(0, registrationsMax).flatMap((one) => readEntry(one) ?? []) : [];
+    return Array.isArray(listed) ? listed.slice(0, registrationsMax).flatMap((one) => readRegistration(one) ?? []) : [];
   } catch {
     return [];
   }
@@ -114,18 +105,12 @@ export function countedNames(
   return counted.length === shared.length && counted.every((one, at) => one === shared[at]) ? shared : counted;
 }
 
-function readEntry(entry: unknown): Registration | undefined {
-  if (!isFields(entry) || entry["registration"] === undefined) return readRegistration(entry, defaultNetwork);
-  const { network, registration } = entry;
-  const isSeparate = typeof network === "number" && Number.isInteger(network) && network > 0 && network <= 0xffff;
-  return isSeparate ? readRegistration(registration, network) : undefined;
-}
-
-function readRegistration(value: unknown, network: number): Registration | undefined {
+function readRegistration(value: unknown): Registration | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { owner, name, addresses, services } = value as Partial<Record<keyof Registration, unknown>>;
+  const { owner, name, network, addresses, services } = value as Partial<Record<keyof Registration, unknown>>;
   if (typeof owner !== "string" || !ownerPattern.test(owner)) return undefined;
   if (typeof name !== "string" || nameOf(name) !== name) return undefined;
+  if (typeof network !== "number" || !Number.isInteger(network) || network < 0 || network > 0xffff) return undefined;
   if (!Array.isArray(addresses) || addresses.length > addressesMax || !addresses.every(isNormalAddress))
     return undefined;
   if (typeof services !== "object" || services === null) return undefined;

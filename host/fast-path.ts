@@ -42,7 +42,7 @@ import { hasIpv6, switchOffIpv6 } from "./sysctl.ts";
 /** The VXLAN network identifier of all meshes; hosts of different meshes are kept apart by the guard. */
 export const overlayVni = 6783;
 
-/** A host that lacks a network, as an older one does, has no device with its identifier, and its kernel drops the datagram. */
+/** A host that lacks a network has no device with its identifier, and its kernel drops the datagram. */
 const vniOf = (network: number) => (network === defaultNetwork ? overlayVni : 0x10000 + network);
 
 /**

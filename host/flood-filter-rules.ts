@@ -53,7 +53,7 @@ export const budgets = {
   tcp: { packets: 50, burst: 50 },
 } as const satisfies Record<string, Limit>;
 
-/** The rules stop dropping this long after the last write: the next router may be a release that does not know them. */
+/** The rules stop dropping this long after the last write: without a router the list of peers becomes outdated. */
 const leaseMs = 90_000;
 const floodedMs = 10_000;
 

@@ -60,7 +60,7 @@ export interface Lab {
   readonly password?: boolean;
   /** Further flags of `weave launch`, the same on every host. */
   readonly launchFlags: readonly string[];
-  /** By host: the `weave` that it runs, when it is not this one; for old and new versions side by side. */
+  /** By host: the `weave` that it runs, when it is not this one. */
   readonly launchers: Readonly<Record<string, string>>;
   /** Milliseconds since 1970, for listings. */
   readonly createdAt: number;

@@ -182,7 +182,7 @@ export const metrics: readonly Metric<Reading>[] = [
     "flood_filter_dropped_packets_total",
     "Strangers' packets to weave's ports that the flood filter dropped.",
     [],
-    whole(({ status }) => status.datapath.floodFilter?.dropped ?? null),
+    whole(({ status }) => status.datapath.floodFilter.dropped),
   ),
   counter(
     "fast_path_dropped_datagrams_total",

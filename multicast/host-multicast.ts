@@ -1,6 +1,6 @@
 /**
  * Multicast on this host: shares the groups that the datapath process finds here, and gives the process those of the other hosts.
- * The process keeps both while no router runs. A process of release 0.2.0 knows neither, and floods.
+ * The process keeps both while no router runs.
  */
 import type { MulticastView } from "../api/multicast.ts";
 import { bytesEqual } from "../base/bytes.ts";
@@ -50,7 +50,7 @@ export class HostMulticast {
 
   /** For each event of the datapath process. */
   take(message: FromProcess): void {
-    if (message.kind === "state") this.#connected(message.multicast === true);
+    if (message.kind === "state") this.#connected();
     else if (message.kind === "groups") this.#found(message.networks);
     else if (message.kind === "counters") this.#reconcile(message.peers);
     else if (message.kind === "group-rates") this.#rates = { at: performance.now(), rates: message.rates };
@@ -84,8 +84,8 @@ export class HostMulticast {
     return multicastView({ hosts, groupPorts, attached, rates }, networkName);
   }
 
-  #connected(knowsMulticast: boolean): void {
-    this.#isOn = knowsMulticast && !this.#ports.isRouted();
+  #connected(): void {
+    this.#isOn = !this.#ports.isRouted();
     this.#pushed.clear();
     if (this.#isOn) this.#ports.send({ kind: "start-multicast" });
     else this.#found(undefined);

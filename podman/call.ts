@@ -9,7 +9,7 @@ import { interfaceNamePattern } from "../host/link.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 
 export interface Network {
-  /** Of the mesh's network. Undefined: not stored yet, or stored by release 0.2.0, which had only the default network. */
+  /** Of the mesh's network. Undefined: podman has not stored the network yet. */
   readonly name: string | undefined;
   /** Undefined: the subnet of the mesh's network. */
   readonly subnet: Cidr | undefined;

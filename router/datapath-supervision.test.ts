@@ -7,6 +7,8 @@ import { type ProcessEvents, superviseDatapath } from "./datapath-supervision.ts
 function state(port: number): Extract<FromProcess, { readonly kind: "state" }> {
   return {
     kind: "state",
+    networks: [],
+    cryptoLibrary: "OpenSSL",
     protocol: 2,
     shortId: 0,
     pid: 1,

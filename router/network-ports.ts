@@ -41,10 +41,8 @@ export class NetworkPorts {
   ];
   readonly #parts: NetworkPortsParts;
   readonly #present = new Set<number>();
-  /** The networks whose TAP device the process has. "older": it is of a release without networks. */
-  #process: Set<number> | "older" | "down" = "down";
-  /** Once only: in Kubernetes the next process has the same image. */
-  #hasReplacedProcess = false;
+  /** The networks whose TAP device the process has. */
+  #process: Set<number> | "down" = "down";
   #isClosed = false;
   readonly #events = new EventEmitter<{ process: [] }>();
   readonly #inTurn = oneAtATime();
@@ -97,7 +95,7 @@ export class NetworkPorts {
     const message = input.kind === "process" ? input.message : undefined;
     if (input.kind === "process-down") this.#process = "down";
     else if (message?.kind !== "state" && message?.kind !== "networks") return;
-    else this.#process = message.networks ? new Set(message.networks) : "older";
+    else this.#process = new Set(message.networks);
     this.#events.emit("process");
     if (message !== undefined) void this.#reconnect();
   }
@@ -143,7 +141,7 @@ export class NetworkPorts {
     await this.#parts.kernelPath.removeNetwork(network);
     await removeSeparateDevices(network);
     // Or the next `ensure` would take the process's old queues for those of the new device.
-    if (typeof this.#process === "object") this.#process.delete(network);
+    if (this.#process !== "down") this.#process.delete(network);
   }
 
   #cutOff(): readonly number[] {
@@ -151,7 +149,7 @@ export class NetworkPorts {
   }
 
   #isConnected(network: number): boolean {
-    return typeof this.#process === "object" && this.#process.has(network);
+    return this.#process !== "down" && this.#process.has(network);
   }
 
   /** Gives the TAP device to the process, unless it has it. */
@@ -159,12 +157,11 @@ export class NetworkPorts {
     const signal = AbortSignal.timeout(processPatienceMs);
     let isHandedOver = false;
     while (!this.#isConnected(network) && !this.#isClosed) {
-      if (typeof this.#process === "string") isHandedOver = false;
+      if (this.#process === "down") isHandedOver = false;
       else if (!isHandedOver) {
         this.#handOver(network);
         isHandedOver = true;
       }
-      if (this.#process === "older") this.#replaceProcess(network);
       await once(this.#events, "process", { signal }).catch(() => {
         throw notCarried(network, "the datapath process did not take its TAP device. See datapath.log");
       });
@@ -178,15 +175,6 @@ export class NetworkPorts {
       throw notCarried(network, (error as Error).message);
     }
     this.#parts.send({ kind: "take-taps" });
-  }
-
-  #replaceProcess(network: number): void {
-    if (this.#hasReplacedProcess) {
-      throw notCarried(network, "the datapath process is of an older release. In Kubernetes, delete its pod");
-    }
-    this.#hasReplacedProcess = true;
-    this.#parts.event(event("warn", "datapath-replaced", { reason: "its release has no separate networks" }));
-    this.#parts.send({ kind: "stop" });
   }
 
   /** Network managers remove unknown interfaces from bridges, take them down, or change their MAC. */

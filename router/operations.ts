@@ -237,6 +237,7 @@ const noShellFacts: ShellFacts = {
   datapathStarts: 0,
   longestStallMs: 0,
   portDrops: undefined,
+  floodFilter: { mode: "off", xdpInterfaces: [], trouble: null, flooded: [], dropped: 0 },
   fastPath: null,
 };
 

@@ -19,7 +19,7 @@ test("a value of an unknown kind is stored, whatever it holds", () => {
 });
 
 test("an unknown field costs a container neither its labels nor its name", () => {
-  const added = { addresses: ["10.32.0.1"], network: 7 };
+  const added = { addresses: ["10.32.0.1"], network: 7, unknown: true };
   const container = { id: "c", namespace: "shop", name: "db", labels: { app: "db" }, ...added };
   expect(objectsIn([`${host}/containers`, encoded([container])]).objects.pods).toMatchObject([
     { labels: { app: "db" } },

@@ -72,7 +72,6 @@ export function endsOf(running: Running, exit: () => void): Ends {
         // The process that watches over it ends, too.
         await running.closeFastPath();
         await close(true);
-        // The next router may be an older release, which would never remove it.
         await removeFloodFilter();
       }),
     async leave(force) {

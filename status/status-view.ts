@@ -46,7 +46,7 @@ export interface ShellFacts
   /** The longest time of the last ten minutes that the router was held up. */
   readonly longestStallMs: number;
   readonly portDrops: PortDrops | undefined;
-  readonly floodFilter?: FloodFilterView;
+  readonly floodFilter: FloodFilterView;
   /** Null without a guard. */
   readonly fastPath: FastPathCounters | null;
 }
@@ -292,7 +292,7 @@ function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key
     starts: facts.datapathStarts,
     macs: datapath.macs,
     spoofed: facts.portDrops?.spoofed ?? null,
-    ...(facts.floodFilter && { floodFilter: facts.floodFilter }),
+    floodFilter: facts.floodFilter,
     stormed: facts.portDrops?.stormed ?? null,
     fastPath: facts.fastPath && { strangers: facts.fastPath.strangers, unconsented: facts.fastPath.unconsented },
     suites: datapath.suites,

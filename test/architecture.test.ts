@@ -75,9 +75,7 @@ describe("the shape", () => {
   it("file names are kebab-case and carry none of the words that say nothing", () => {
     const wrong = sources
       .map((source) => source.path.split("/").at(-1) as string)
-      .filter(
-        (name) => !/^[a-z0-9]+([.-][a-z0-9]+)*$/.test(name) || /manager|helper|util|misc|common/.test(name),
-      );
+      .filter((name) => !/^[a-z0-9]+([.-][a-z0-9]+)*$/.test(name) || /manager|helper|util|misc|common/.test(name));
     expect(wrong).toEqual([]);
   });
 

@@ -4,7 +4,6 @@ import { WeaveClient } from "../api/client.ts";
 import { WeaveError } from "../base/error.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
-import { clientFor } from "./network.ts";
 import { note, print } from "./output.ts";
 
 export interface AttachOptions {
@@ -27,7 +26,7 @@ export async function attach(words: readonly string[], options: AttachOptions): 
   const names = options.withoutDns === true ? [] : options.name === undefined ? undefined : [options.name];
   const name = container.split("/").at(-1) ?? container;
   const labelled = label && { namespace, name, labels: Object.fromEntries(label.map(splitLabel)) };
-  const client = await clientFor(options.network);
+  const client = new WeaveClient();
   const attaching = client.call("POST /v1/containers", {
     container,
     addresses,
@@ -92,7 +91,7 @@ export async function detach(
   container: string,
   options: { readonly json?: boolean; readonly interface?: string; readonly network?: string },
 ): Promise<void> {
-  const detached = await (await clientFor(options.network)).call("DELETE /v1/containers/{container}", {
+  const detached = await new WeaveClient().call("DELETE /v1/containers/{container}", {
     container,
     network: options.network,
     interface: options.interface,

@@ -70,8 +70,6 @@ function versions({ router, version }: MeshFacts): Finding {
 }
 
 function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonly Finding[] {
-  // An older router has none.
-  if (filter === undefined) return [];
   const { mode, xdpInterfaces, trouble, flooded, dropped } = filter;
   if (mode === "off") return [ok("flood-filter", "the flood filter is off (--flood-filter off)")];
   const how = xdpInterfaces.length > 0 ? `XDP on ${xdpInterfaces.join(", ")} and in nftables` : "nftables";

@@ -1,7 +1,8 @@
 /** `weave expose [ADDRESS...]` and `weave hide [ADDRESS...]`: the host itself on the mesh. */
+
+import { WeaveClient } from "../api/client.ts";
 import type { ExposedView } from "../api/containers.ts";
 import { explainingWait } from "./address-wait.ts";
-import { clientFor } from "./network.ts";
 import { print } from "./output.ts";
 
 interface Options {
@@ -14,7 +15,7 @@ export async function expose(
   addresses: readonly string[],
   { json = false, name, network }: Options & { readonly name?: string },
 ): Promise<void> {
-  const client = await clientFor(network);
+  const client = new WeaveClient();
   const exposed = await explainingWait(client.call("POST /v1/expose", { addresses, network }), json);
   if (name !== undefined)
     await client.call("POST /v1/names", { container: "weave:expose", name, addresses: exposed.addresses });
@@ -23,7 +24,7 @@ export async function expose(
 
 /** Prints the removed addresses. */
 export async function hide(addresses: readonly string[], { json = false, network }: Options): Promise<void> {
-  const client = await clientFor(network);
+  const client = new WeaveClient();
   print({ json }, await client.call("POST /v1/hide", { addresses, network }), addressesText);
 }
 

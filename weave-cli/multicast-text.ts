@@ -24,7 +24,7 @@ export function multicastText({ groups, unfiltered }: MulticastView): string {
   const hosts = unfiltered.map(
     ({ host, network }) => `${host.nickname || host.name}${network === null ? "" : ` (network ${network})`}`,
   );
-  return `${text}\n\nThese hosts receive all groups, because they run release 0.2.0, have just started, or have too many groups: ${some(hosts)}`;
+  return `${text}\n\nThese hosts receive all groups, because they have just started or have too many groups: ${some(hosts)}`;
 }
 
 function some(names: readonly string[]): string {

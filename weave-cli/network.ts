@@ -28,13 +28,6 @@ export async function remove(name: string, { json = false }: Options): Promise<v
   print({ json }, await new WeaveClient().call("DELETE /v1/networks/{name}", { name }), () => "");
 }
 
-/** A router of an older release ignores `network` in a request and would use the default network. So this fails there. */
-export async function clientFor(network: string | undefined): Promise<WeaveClient> {
-  const client = new WeaveClient();
-  if (network !== undefined) await client.call("GET /v1/networks");
-  return client;
-}
-
 const hostsShownMax = 8;
 
 function hostsText({ hosts }: NetworkView): string {

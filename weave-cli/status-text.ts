@@ -125,7 +125,7 @@ function datapathSummary(datapath: DatapathView, mode?: IpamView["mode"]): strin
       ],
       [
         "Floods",
-        datapath.floodFilter?.dropped ? `dropped ${datapath.floodFilter.dropped} packets from strangers` : undefined,
+        datapath.floodFilter.dropped ? `dropped ${datapath.floodFilter.dropped} packets from strangers` : undefined,
       ],
       [
         "Storms",

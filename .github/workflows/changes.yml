@@ -24,7 +24,5 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # With tags, for tests that run an earlier release.
-          fetch-depth: 0
           persist-credentials: false
       - run: bash .ci/run

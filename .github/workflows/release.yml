@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 becomes a release of the repository that this runs in. deploy/README.md explains the steps.
+# A tag such as v0.3.0 becomes a release of the repository that this runs in. deploy/README.md explains the steps.
 name: release
 on:
   push:

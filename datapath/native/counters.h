@@ -28,7 +28,7 @@ namespace weave {
   count(macsLearned) count(macsMoved) count(macsRefused) count(eventsLost)                                             \
   /* Reports that two hosts claim a MAC in turn, and claims that were ignored because of that. */                      \
   count(macsFlapping) count(macsDamped)                                                                                \
-  /* IGMP and MLD: frames that end in this process, from containers or from hosts of release 0.2.0. */                 \
+  /* IGMP and MLD: frames that end in this process. */                                                                 \
   count(membershipFrames)                                                                                              \
   /* No other host listens to the multicast group. */                                                                  \
   count(dropNoListener)                                                                                                \

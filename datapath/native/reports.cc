@@ -61,7 +61,6 @@ void Reports::reportState() {
                 {"networks", taps_.separateNetworks()},
                 {"port", options_.port},
                 {"fastPath", options_.fastPath},
-                {"multicast", true},
                 {"cryptoLibrary", Aead::library()},
                 {"underlayMtu", peers_.underlayMtu()},
                 {"shortId", peers_.ownId()},

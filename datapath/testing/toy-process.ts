@@ -172,6 +172,8 @@ export class ToyProcess {
   #state(): FromProcess {
     return {
       kind: "state",
+      networks: [],
+      cryptoLibrary: "OpenSSL",
       protocol: processProtocol,
       shortId: this.shortId,
       pid: 42,

@@ -92,6 +92,7 @@ export const status: StatusView = {
     macs: 0,
     suites: [],
     cryptoLibrary: null,
+    floodFilter: { mode: "off", xdpInterfaces: [], trouble: null, flooded: [], dropped: 0 },
     relayKbits: null,
     spoofed: null,
     stormed: null,

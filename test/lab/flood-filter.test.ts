@@ -32,7 +32,7 @@ describe.each([
     launchFlags: [`--flood-filter=${mode}`],
   });
   const datapath = async () => (await lab.client("h1").call("GET /v1/status")).datapath;
-  const dropped = async () => (await datapath()).floodFilter?.dropped ?? 0;
+  const dropped = async () => (await datapath()).floodFilter.dropped;
   const hasRules = async (host: string) => (await lab.ok(host, "nft", "list", "tables")).includes("weave_flood");
   // Without -l, ping sends only 100 packets a second after it has lost one.
   const reach = (count: number) => lab.exec("h2c1", "ping", "-fql64", `-c${count}`, "-w100", lab.address("h1c1"));

@@ -120,6 +120,7 @@ test("a member neither names nor labels the containers of other hosts", async ()
   const name = (label: string, ...addresses: string[]) => ({
     owner: "c",
     name: `${label}.weave.local`,
+    network: 0,
     addresses,
     services: {},
   });
@@ -154,7 +155,7 @@ test("a member neither ends a router, nor keeps it from starting, nor fences it"
   await refused("fence", (one) => countersOf(one)["fence-without-proof"]);
   expect(await pidOf()).toBe(before);
 
-  // As a release that kept whatever came has left it.
+  // The router checks stored values too.
   await labKill(lab.name, "h1", "router");
   const { folder } = hostNamed(await readLab(lab.name), "h1");
   const store = SqliteStore.open(storeIn(`${folder}/state`));

@@ -120,7 +120,7 @@ function hostOf(number: number, hosts: number, containersEach: number, time: num
     state: number === 0 ? "self" : isAway ? "away" : "reachable",
     underlay: `192.0.2.${number % 250}:6783`,
     describedMs: isAway ? 610_000 : 900,
-    version: "0.2.0",
+    version: "0.3.0",
     connections: others.map(nameOf),
     containers: Array.from({ length: containersEach }, (_, index) => containerOf(number, index)),
     paths: isAway ? [] : others.map((other) => pathOf(number, other, hosts, time)),

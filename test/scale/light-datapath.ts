@@ -58,6 +58,8 @@ export class LightDatapath implements DatapathProcess {
       const tap = "weave-tap";
       router({
         kind: "state",
+        networks: [],
+        cryptoLibrary: "OpenSSL",
         protocol: processProtocol,
         shortId: this.#shortId,
         pid: this.#pid,

@@ -343,6 +343,8 @@ export class DatapathTwin {
   #state(): FromProcess {
     return {
       kind: "state",
+      networks: [],
+      cryptoLibrary: "OpenSSL",
       protocol: processProtocol,
       shortId: this.shortId,
       pid: 1000 + this.host,
