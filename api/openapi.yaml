@@ -163,7 +163,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/invitations:
     post:
-      summary: "Invite a host. In a mesh with a password: close the mesh first, so that the password admits no host any more"
+      summary: Invite a host
       requestBody:
         required: false
         content:

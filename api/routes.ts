@@ -149,8 +149,7 @@ export const routes = {
     answer: MembersView,
   },
   "POST /v1/members/invitations": {
-    summary:
-      "Invite a host. In a mesh with a password: close the mesh first, so that the password admits no host any more",
+    summary: "Invite a host",
     request: InviteRequest,
     answer: InvitedView,
     errors: ["NOT_AN_ADMIN", "MESH_WITHOUT_ADMINS", "ADMIN_FULL"],

@@ -83,7 +83,7 @@ describe.each([
   it.each([
     ["with a secret", [bytes(9)], [bytes(9)]],
     ["without", [], []],
-    ["when the listener's last of three secrets fits", [bytes(9)], [bytes(1), bytes(2), bytes(9)]],
+    ["when the listener's last of two secrets fits", [bytes(9)], [bytes(1), bytes(9)]],
   ])("gives both sides mirrored keys and proved identities, %s", (_, secrets, listeners) => {
     const meshId = bytes(4, 16);
     const result = run(pair(crypto, { secrets, versionMin: 2, versionMax: 5, meshId }, { secrets: listeners }));
@@ -137,7 +137,7 @@ describe.each([
   });
 
   it("fits its largest payload into a frame, for the most secrets", () => {
-    const secrets = [bytes(9), bytes(8), bytes(7)];
+    const secrets = [bytes(9), bytes(8)];
     const result = run(pair(crypto, { payload: bytes(1, payloadBytesMax) }, { secrets }));
     expect(Math.max(...result.frames.map((frame) => frame.length))).toBeLessThanOrEqual(handshakeFrameBytesMax);
     expect(result.listener[0]?.kind).toBe("established");

@@ -19,7 +19,7 @@ import { weave_crypto as wire } from "./wire.pb.js";
 /** Room for the largest proof, sealed for `secretsMax` secrets. */
 export const handshakeFrameBytesMax = 8192;
 /** Secrets that a listener accepts. */
-export const secretsMax = 3;
+export const secretsMax = 2;
 /** The mesh's payload in a proof. */
 export const payloadBytesMax = 2048;
 /** Bytes. */

@@ -1,14 +1,9 @@
-/** The address ring of a closed mesh: its founder, gifts with and without an admin, ejected hosts, and its beginning. */
+/** The address ring of a closed mesh: its founder, gifts with and without an admin, and ejected hosts. */
 import { expect, test } from "vitest";
-import { standInCrypto as crypto } from "../crypto/stand-in.ts";
-import { encodeRecords } from "../gossip/signed-record.ts";
-import { Outbox } from "./outbox.ts";
 import { sizeOf } from "./range.ts";
-import { Replica } from "./replica.ts";
-import { appoint, closedWorld, Roles } from "./testing/closed-world.ts";
-import { addressIn, allocated, consensus, small, started } from "./testing/started-world.ts";
+import { closedWorld } from "./testing/closed-world.ts";
+import { addressIn, allocated } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
-import { encodeRingDelta } from "./wire.ts";
 
 function ownedBy(world: World, index: number, by = 0): number {
   const owners = world.node(by).ipam?.status().owners ?? [];
@@ -79,32 +74,6 @@ test("`weave rmpeer` is refused", () => {
   expect(replies).toMatchObject([{ code: "IPAM_CLOSED_MESH" }]);
 });
 
-test("a mesh with a password keeps its owners when it is closed, also gifts that were on their way", () => {
-  for (let seed = 1; seed <= 20; seed++) {
-    const roles = Array.from({ length: 4 }, () => new Roles());
-    for (const one of roles) one.closed = false;
-    const options = (index: number) => ({ ...consensus(4, small)(), authority: roles[index] as Roles });
-    const world = started(4, options, seed);
-    world.runFor(20_000);
-    for (let i = 0; i < 120; i++) world.allocate(world.node(i % 2), `c${i}`);
-    world.runFor(5_000);
-    // They ask for addresses of each other while one after the other learns that the mesh is closed.
-    for (let i = 0; i < 80; i++) world.at(i * 20, () => world.allocate(world.node(i % 2), `d${i}`));
-    for (const [index, one] of roles.entries())
-      world.at(50 * ((5 * index + 3 * seed) % 16), () => {
-        one.closed = true;
-        appoint(world, one, 1);
-      });
-    world.runFor(40_000);
-    expect(world.held.size).toBe(200);
-    checkWhole(world);
-    const admin = world.keyOf(0);
-    const explained = world.node(1).ipam?.status().explainPeer(world.keyOf(1));
-    expect(explained?.records).toBe(1);
-    expect(world.node(1).ipam?.status().explainPeer(admin).records).toBeGreaterThan(1);
-  }
-});
-
 test("another admin confirms what a dismissed one wrote", () => {
   const { world, roles } = closedWorld(3, 2);
   for (const index of [1, 2]) allocated(world, index, "c");
@@ -115,33 +84,4 @@ test("another admin confirms what a dismissed one wrote", () => {
   world.runFor(10_000);
   expect([1, 2].map((index) => ownedBy(world, index, 1))).toEqual(before);
   expect(world.node(1).ipam?.status().explainPeer(world.keyOf(0)).records).toBe(1);
-});
-
-test("a mesh that was founded with nicknames keeps its owners when it is closed, and new hosts learn them", () => {
-  const roles = new Roles();
-  roles.closed = false;
-  const init = (index: number) =>
-    index < 3 ? ({ kind: "seed", peers: ["h1", "h2", "h3"] } as const) : ({ kind: "observer" } as const);
-  const options = (index: number) => ({ init: init(index), initialPeerCount: 3, range: small, authority: roles });
-  const world = started(4, options);
-  world.crash(world.node(3));
-  world.runFor(20_000);
-  const before = [0, 1, 2].map((index) => ownedBy(world, index));
-  expect(before).toEqual([64, 64, 128]);
-  roles.closed = true;
-  appoint(world, roles, 1);
-  world.runFor(10_000);
-  world.start(world.node(3));
-  world.runFor(10_000);
-  // A member that claims the name of another one is too late.
-  const { disk, identity } = world.node(3);
-  const { ring } = new Replica({ crypto, durable: disk }, identity, new Outbox());
-  if (!ring) throw new Error("the new host has no ring");
-  const claims = ring.write({ kind: "seed-claim", name: "h2" }, { epoch: 0, version: 1 }).added;
-  const { meshId, bytes: genesis } = ring.genesis;
-  const payload = encodeRingDelta({ meshId, genesis, records: encodeRecords(claims) });
-  for (const node of world.nodes) world.step(node, { kind: "ring", source: identity.key, payload });
-  expect(world.node(0).ipam?.status().explainPeer(identity.key).records).toBe(2);
-  expect([0, 1, 2].map((index) => ownedBy(world, index, 3))).toEqual(before);
-  checkWhole(world);
 });

@@ -73,7 +73,7 @@ export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority)
   return {
     name: ringKindName,
     read: (envelope) => read(crypto, genesis, envelope),
-    // What is here when a mesh is closed stays until an admin confirms it: it says who owns what.
+    // A stored record stays also if a new recovery key does not know its author: it says who owns what.
     mayWrite: (record, set) =>
       !authority.isClosed() || mayWrite(authority, record) || set.at(record.key).some(({ id }) => id === record.id),
     rivalsMax: 8,

@@ -3,8 +3,7 @@
  *
  * A member writes gifts (ownership.ts). The present admin of the lowest key confirms each by a token with the same owner and a
  * slightly higher version, which no later gift can have. So confirmation never competes with the owner, the giver can no
- * longer contradict itself, and the gifts go. Tokens whose author is not an admin now are confirmed in the same way: those
- * from the time when the mesh had a password, and those of admins that were dismissed.
+ * longer contradict itself, and the gifts go. Tokens of admins that were dismissed are confirmed in the same way.
  *
  * An admin takes the addresses of ejected hosts after it wrote a decision and saw for `settleMs` none that is newer or of a
  * lower key. So two admins that decide at the same time take them one after the other, while they reach each other.
@@ -16,7 +15,7 @@ import { nextDecision } from "./membership-vote.ts";
 import type { Outbox } from "./outbox.ts";
 import { compareAge, type Ownership } from "./ownership.ts";
 import { alignedBlocks, overlapping, rangeOf, sizeOf } from "./range.ts";
-import { isTransfer, keyOf, type RingContent, versionStep } from "./record.ts";
+import { isTransfer, type RingContent, versionStep } from "./record.ts";
 import type { Replica } from "./replica.ts";
 import type { Ring } from "./ring.ts";
 
@@ -123,13 +122,13 @@ export class RingAdmin {
     if (!ring) return [];
     const { ownership } = ring;
     if (this.#due?.ownership !== ownership) {
-      const records = authority.isAdmin(identity.key) ? this.#confirmations(ring) : this.#repeats(ring);
+      const records = authority.isAdmin(identity.key) ? this.#confirmations(ring) : [];
       this.#due = { ownership, records };
     }
     return this.#due.records;
   }
 
-  #confirmations({ genesis, ownership, records }: Ring): readonly DueRecord[] {
+  #confirmations({ ownership, records }: Ring): readonly DueRecord[] {
     const { authority, identity } = this.#replica;
     for (const peer of this.#present) if (peer < identity.key && authority.isAdmin(peer)) return [];
     const tokens = [...records.records()].filter(
@@ -143,14 +142,9 @@ export class RingAdmin {
         ? [{ content: { ...value, kind: "token" } as const, epoch, version: version + 1, author }]
         : [],
     );
-    // A name proves no key: without a token, another member could still claim it.
-    const isSeeded = genesis.members.some(({ kind }) => kind === "name");
     // The receiver uses what counts of a gift, also if the rest is void or disputed. Unconfirmed, the giver could take it back.
     const proven = new Set(ownership.provenGifts);
-    const unconfirmed = ownership.claims.filter(
-      ({ author, owners, gift }) =>
-        owners.length === 1 && (gift ? !proven.has(gift) : isSeeded && author === undefined),
-    );
+    const unconfirmed = ownership.claims.filter(({ owners, gift }) => owners.length === 1 && gift && !proven.has(gift));
     const parts = unconfirmed.flatMap((claim) =>
       alignedBlocks(claim).map((prefix) => ({
         content: { kind: "token", prefix, owner: claim.owners[0] as PeerKey } as const,
@@ -162,16 +156,5 @@ export class RingAdmin {
     const due = [...confirmed, ...parts].filter(({ content }) => this.#replica.hasRoomFor(content.prefix));
     // A member that signs thousands of gifts delays only its own.
     return roundRobin(due.toSorted(compareAge), ({ author }) => author);
-  }
-
-  /** Our tokens from the time before the mesh was closed: hosts that do not have them yet accept gifts only. */
-  #repeats({ records }: Ring): readonly DueRecord[] {
-    const { key } = this.#replica.identity;
-    return [...records.records()].flatMap(({ author, value, epoch, version }) => {
-      if (author !== key || value.kind !== "token" || version % versionStep > 0) return [];
-      const content = { ...value, kind: "gift" } as const;
-      const isKnown = records.at(keyOf(key, content)).some((gift) => compareAge(gift, { epoch, version }) >= 0);
-      return isKnown ? [] : [{ content, epoch, version }];
-    });
   }
 }

@@ -70,10 +70,9 @@ export class Admin {
     }
   }
 
-  /** In a mesh without records: makes this host the first admin, and admits `hosts`. */
-  found(recoveryKey: Identity, hosts: readonly NamedPeer[]): void {
+  /** In a mesh without records: makes this host the first admin. */
+  found(recoveryKey: Identity): void {
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
-    this.#sign(hosts.filter(({ peer }) => peer !== this.#self).map((host) => admissionOf(host, this.#context.seconds)));
   }
 
   /** In a mesh without records: makes this host the only admin. All hosts keep the state that they have in `before`. */

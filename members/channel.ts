@@ -1,20 +1,13 @@
 /**
  * How gossip compares our records of membership with a neighbour's (gossip/record-digest.ts). Each message begins with 8 bytes
- * of the recovery key, and hosts with different keys exchange nothing. A host without a key sends an empty message, and gets all
- * records.
+ * of the recovery key, and hosts with different keys exchange nothing.
  */
 import { bytesEqual, concatBytes } from "../base/bytes.ts";
-import { keyBytes, type PeerKey } from "../base/peer-name.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import { keyBytes } from "../base/peer-name.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
-import { RecordDigest } from "../gossip/record-digest.ts";
-import { decodeRecords, isSigned, openRecord } from "../gossip/signed-record.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
-import { decodeStatement, membersKindName } from "./statement.ts";
 
 const none = new Uint8Array(0);
-/** Of a set without records: its sender lacks all. */
-const emptySet = new RecordDigest().sums();
 const prefixBytes = 8;
 
 /** `meshNow` returns the records as they are at that moment. `otherKeySeen`: a neighbour has another recovery key. */
@@ -32,13 +25,13 @@ export function membersChannel(meshNow: () => ClosedMesh | undefined, otherKeySe
     diff(remote) {
       const mesh = meshNow();
       if (!mesh) return [];
-      const message = remote.length === 0 ? emptySet : withoutPrefix(mesh, remote);
+      const message = withoutPrefix(mesh, remote);
       if (!message) otherKeySeen();
       return message ? mesh.records.channelState.diff(message) : [];
     },
     refine(remote) {
       const mesh = meshNow();
-      if (!mesh) return remote.length > 0 ? none : undefined;
+      if (!mesh) return undefined;
       const message = withoutPrefix(mesh, remote);
       const question = message && mesh.records.channelState.refine?.(message);
       return question && concatBytes(prefixOf(mesh), question);
@@ -52,16 +45,4 @@ function prefixOf({ recoveryKey }: ClosedMesh): Uint8Array {
 
 function withoutPrefix(mesh: ClosedMesh, message: Uint8Array): Uint8Array | undefined {
   return bytesEqual(message.subarray(0, prefixBytes), prefixOf(mesh)) ? message.subarray(prefixBytes) : undefined;
-}
-
-/** The recovery key of the first appointment in a payload that is signed by its author; undefined: none. */
-export function recoveryKeyIn(crypto: Crypto, payload: Uint8Array): PeerKey | undefined {
-  for (const bytes of decodeRecords(payload) ?? []) {
-    const record = openRecord(crypto, bytes);
-    const statement = record && decodeStatement(record.content);
-    if (!record || !statement?.ok || statement.value.kind !== "admin") continue;
-    const domain = { kind: membersKindName, context: keyBytes(record.author) };
-    if (isSigned(crypto, domain, record)) return record.author;
-  }
-  return undefined;
 }

@@ -12,7 +12,7 @@ export interface MembersOptions {
   readonly found?: Identity | undefined;
   /** Joins the mesh of the token, unless this host is in a closed mesh already. */
   readonly join?: Token | undefined;
-  /** A mesh without encryption, which no host can close. */
+  /** A mesh without encryption. */
   readonly open?: boolean;
   /** At the launch, in milliseconds since 1970: dates what it founds. */
   readonly unixMs?: number;
@@ -25,8 +25,6 @@ export interface NamedPeer {
 
 export type MembersRequest =
   | AdminRequest
-  /** Closes a mesh with a password: makes this host its first admin, and admits `hosts`. */
-  | { readonly kind: "close-mesh"; readonly recoveryKey: Identity; readonly hosts: readonly NamedPeer[] }
   /** Replaces the recovery key on this host, which becomes the only admin. */
   | { readonly kind: "replace-key"; readonly recoveryKey: Identity }
   /** Changes to the recovery key that another host made. The reply takes up to 28 s. */

@@ -208,32 +208,6 @@ test("the recovery key makes another admin; the hosts of the dismissed one stay"
   expect(second.meet(first)).toEqual([undefined, undefined]);
 });
 
-test("a mesh with a password is closed by one host; hosts that were away learn it from their neighbours", () => {
-  const [first, second, away] = [new Host(1), new Host(2), new Host(3)];
-  const hosts = [second, away].map(({ key, nickname }) => ({ peer: key, nickname }));
-  expect(first.request({ kind: "close-mesh", recoveryKey, hosts })).toBe("done");
-  second.exchange(first);
-  second.wait();
-  expect(away.meet(second)).toEqual([undefined, undefined]);
-  away.exchange(second);
-  away.wait();
-  expect(away.members.isClosed()).toBe(true);
-  expect(away.members.isMember(new Host(4).key)).toBe(false);
-});
-
-test("a host that no admin admitted keeps its mesh with a password when it meets a closed one", () => {
-  const [first, forgotten] = [new Host(1), new Host(2)];
-  expect(first.request({ kind: "close-mesh", recoveryKey, hosts: [] })).toBe("done");
-  forgotten.exchange(first);
-  forgotten.wait();
-  expect(forgotten.members.isClosed()).toBe(false);
-  expect(first.request({ kind: "admit", peer: forgotten.key, nickname: "h2" })).toBe("done");
-  forgotten.exchange(first);
-  forgotten.wait();
-  expect(forgotten.launch().isMember(forgotten.key)).toBe(true);
-  expect(forgotten.members.isClosed()).toBe(true);
-});
-
 /** A mesh of two admins and a host that the first one admitted. */
 function withTwoAdmins(): readonly [Host, Host, Host] {
   const first = new Host(1, { found: recoveryKey });
@@ -361,11 +335,14 @@ test("a wrong fingerprint changes nothing", () => {
   expect(first.members.channelState.digest()).toEqual(second.members.channelState.digest());
 });
 
-test("no host can close a mesh without encryption", () => {
-  const [attacker, host] = [new Host(1), new Host(2, { open: true })];
-  attacker.request({ kind: "close-mesh", recoveryKey, hosts: [{ peer: host.key, nickname: "h2" }] });
-  host.exchange(attacker);
+test.each([true, false])("a mesh without admins never gets any (open: %s)", (open) => {
+  const [admin, host] = [new Host(1, { found: recoveryKey }), new Host(2, { open })];
+  admin.request({ kind: "admit", peer: host.key, nickname: "h2" });
+  for (const output of admin.sent)
+    if (output.kind === "publish") host.take(host.members.step(0, { kind: "merge", payload: output.payload }));
   host.wait();
+  const secret = new Uint8Array(16);
+  expect(host.request({ kind: "invite", secret, reusable: false, seconds: 60 })).toBe("MESH_WITHOUT_ADMINS");
   expect(host.members.isClosed()).toBe(false);
 });
 

@@ -11,7 +11,7 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";
 import { encodeRecords, payloadsOf } from "../gossip/signed-record.ts";
 import { Admin, type AdminContext } from "./admin.ts";
-import { membersChannel, recoveryKeyIn } from "./channel.ts";
+import { membersChannel } from "./channel.ts";
 import { ClosedMesh, closedMeshOf, handshakeSecretOf, type MembersPorts, previousKeyOf } from "./closed-mesh.ts";
 import {
   type AdmissionRequest,
@@ -194,7 +194,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#started = true;
     this.#wasMember = this.#mesh?.membership.isMember(this.#self) ?? false;
     const { found, join } = this.#options;
-    if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found, []));
+    if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found));
     // Also with a stored mesh: an earlier invitation may have expired before an admin answered.
     if (!join || (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown")) return;
     this.#token = join.secret.length > 0 ? join : undefined;
@@ -203,10 +203,6 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   #merge(payload: Uint8Array): void {
-    if (!this.#mesh && !this.#next && !this.#options.open) {
-      const recoveryKey = recoveryKeyIn(this.#ports.crypto, payload);
-      this.#next = recoveryKey && new NextKey(this.#now, this.#emptyMesh(recoveryKey), this.#self);
-    }
     this.#next?.merge(this.#now, payload);
     if (this.#mesh) this.#noticed(this.#mesh.merge(this.#now, payload));
   }
@@ -232,12 +228,6 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Undefined: the reply follows later. */
   #answer(request: number, body: MembersRequest): MembersReply | undefined {
     const mesh = this.#mesh;
-    if (body.kind === "close-mesh") {
-      if (mesh ?? this.#next)
-        return refused("NOT_AN_ADMIN", "another host has just closed the mesh: run the command there");
-      this.#create(body.recoveryKey.key, (admin) => admin.found(body.recoveryKey, body.hosts));
-      return done;
-    }
     if (!mesh) return this.#options.open ? meshIsOpen : meshHasPassword;
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
     if (body.kind === "replace-key") {
@@ -284,10 +274,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const before = this.#mesh;
     this.#mesh = mesh;
     this.#previousKey = before?.recoveryKey;
-    this.#outputs.push(
-      { kind: "persist", writes: mesh.writesReplacing(before) },
-      event("info", before ? "recovery-key-replaced" : "mesh-closed"),
-    );
+    this.#outputs.push({ kind: "persist", writes: mesh.writesReplacing(before) });
+    if (before) this.#outputs.push(event("info", "recovery-key-replaced"));
     this.#membersChanged(mesh, [...mesh.records.records()]);
   }
 
@@ -349,7 +337,7 @@ const meshIsOpen = refused(
 );
 const meshHasPassword = refused(
   "MESH_WITHOUT_ADMINS",
-  "this mesh has a password and no admins: weave invite makes this host the first",
+  "this mesh has a password and no admins. Add a host with `weave launch --password-file FILE HOST`. To get admins, run `weave reset` on all hosts and start a new mesh with `weave launch`",
 );
 const keyNotFound = refused(
   "RECOVERY_KEY_UNKNOWN",

@@ -1,5 +1,5 @@
 /**
- * A recovery key to which this host is about to change: the user replaces the key, or another host closes a mesh with a password.
+ * A recovery key to which this host is about to change, because the user replaces the key.
  *
  * The host collects the key's records in memory, and changes only after they made it a member. So connections stay up, and a
  * wrong key changes nothing.

@@ -40,11 +40,6 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   return {
     "GET /v1/members": () => membersView(parts),
     "POST /v1/members/invitations": async ({ reusable, seconds, addresses }) => {
-      if (parts.status().recoveryKey === undefined && parts.hasPassword) {
-        const { phrase, recoveryKey } = newRecoveryPhrase(crypto, random);
-        await parts.request({ kind: "close-mesh", recoveryKey, hosts: parts.known() });
-        parts.storePhrase(phrase);
-      }
       const secret = random.bytes(tokenSecretBytes);
       await parts.request({ kind: "invite", secret, reusable, seconds });
       const token = formatToken({

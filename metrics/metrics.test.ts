@@ -57,6 +57,7 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     ipam: { state: "ready", allocated: 2, disputed: [], owners: [] },
     gossip: { channels: [], neighbours: [], counters: { sent: 4 } },
     datapath: {
+      floodFilter: { dropped: 0 },
       running: true,
       answeredMs: 500,
       starts: 1,

@@ -4,7 +4,6 @@
 import { formatCidr } from "../base/address.ts";
 import { keyBytes, type PeerKey, type PeerName } from "../base/peer-name.ts";
 import { identityOf, peerNameOf } from "../crypto/identity.ts";
-import { secretsMax } from "../crypto/wire.ts";
 import { DatapathControl } from "../datapath/control.ts";
 import { Gossip } from "../gossip/gossip.ts";
 import { gossipDefaults } from "../gossip/gossip-types.ts";
@@ -38,7 +37,7 @@ export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines
       crypto,
       random,
       durable,
-      secrets: () => [...members.secrets(), ...secrets()].slice(0, secretsMax),
+      secrets: () => (members.isClosed() ? members.secrets() : secrets()),
       records,
       members,
     },

@@ -61,16 +61,7 @@ export function isDoneAtOnce(body: RouterRequest): body is Exclude<RouterRequest
 }
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {
-  return [
-    "close-mesh",
-    "replace-key",
-    "accept-key",
-    "invite",
-    "cancel-invitation",
-    "eject",
-    "admit",
-    "recover",
-  ].includes(body.kind);
+  return ["replace-key", "accept-key", "invite", "cancel-invitation", "eject", "admit", "recover"].includes(body.kind);
 }
 
 /** Where an input from outside goes. */

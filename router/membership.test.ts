@@ -30,3 +30,13 @@ test("after new recovery phrases a host starts with its old token, and refuses t
   expect(launch("a")).toEqual({});
   expect(() => launch("d")).toThrow("another mesh than the token's");
 });
+
+test("a password goes neither with a token nor with a closed mesh", () => {
+  const config = readConfig({ arguments: [], environment: { WEAVE_PASSWORD: "a long password" }, file: "/dev/null" });
+  const stored = new Map<string, Uint8Array>();
+  const store = { get: (key: string) => stored.get(key), keys: () => [...stored.keys()] };
+  const join = { recoveryKey: "a".repeat(64) as PeerKey, secret: new Uint8Array(16), addresses: [] };
+  expect(() => membershipOf({ ...config, join }, store)).toThrow("either a password or tokens");
+  stored.set("members/recovery-key", Buffer.from(join.recoveryKey));
+  expect(() => membershipOf(config, store)).toThrow("without a password");
+});

@@ -16,8 +16,10 @@ export function membershipOf(
 ): Pick<MembersOptions, "found" | "join" | "unixMs"> | undefined {
   const recoveryKey = closedMeshOf(store);
   if (recoveryKey !== undefined) {
-    if (open)
-      throw invalid("this host is in a closed mesh. Launch it without --open, or leave the mesh with `weave reset`");
+    if (open || password !== undefined)
+      throw invalid(
+        `this host is in a closed mesh. Launch it without ${open ? "--open" : "a password"}, or leave the mesh with \`weave reset\``,
+      );
     // The token with which the host joined stays in its launch options, also after the recovery key was replaced.
     if (join && join.recoveryKey !== recoveryKey && wasReplaced(store, join.recoveryKey)) return {};
     if (join && join.recoveryKey !== recoveryKey)
@@ -29,7 +31,9 @@ export function membershipOf(
       `${missingTokenFile.source}: the token file ${missingTokenFile.value} does not exist. Write a token from \`weave invite\` into it`,
     );
   if (open) return undefined;
-  if (password !== undefined) return { join };
+  if (password !== undefined && join)
+    throw invalid("a mesh has either a password or tokens. Remove the password or --join");
+  if (password !== undefined) return {};
   if (store.get(genesisKey) !== undefined)
     throw invalid(
       "this host is in a mesh that is not closed. Use --password-file or --open as before, or leave the mesh with `weave reset`",

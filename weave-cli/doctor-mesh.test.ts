@@ -36,7 +36,7 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
       ipam: { owners: [] },
       connections: [],
       peers: [],
-      datapath: { starts: 1, peers: [] },
+      datapath: { starts: 1, peers: [], floodFilter: { mode: "off" } },
       ...status,
     },
     ready: { ready: true, checks: [] },
@@ -133,7 +133,11 @@ test.each<[string, MeshFacts, RegExp[]]>([
     ),
     [/^fail identity/],
   ],
-  ["a crashing process", facts({}, { datapath: { starts: 4, peers: [] } }), [/^warn datapath/]],
+  [
+    "a crashing process",
+    facts({}, { datapath: { starts: 4, peers: [], floodFilter: { mode: "off" } } }),
+    [/^warn datapath/],
+  ],
 ])("%s", (_, given, expected) => {
   const found = troubles(given);
   expect(found).toHaveLength(expected.length);

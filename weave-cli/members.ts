@@ -29,17 +29,12 @@ export async function invite({ json = false, uses, ...options }: InviteOptions):
     print({ json }, answer, () => `invitation ${options.cancel} is cancelled`);
     return;
   }
-  const { mesh } = await client.call("GET /v1/members");
   const seconds = secondsOf(options.expires, "--expires");
   const invited = await client.call("POST /v1/members/invitations", {
     reusable,
     seconds,
     addresses: options.address ?? [],
   });
-  if (mesh === "password") {
-    note("weave: the mesh is closed now: the password admits no more hosts. weave status members lists the members");
-    showRecoveryPhrase(await client.call("GET /v1/status"));
-  }
   print(
     { json },
     invited,
@@ -143,8 +138,7 @@ async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> 
 
 export function membersText({ mesh, fingerprint, members, invitations, admin, adminHeardMs }: MembersView): string {
   if (mesh === "open") return "this mesh is open: every host that reaches a member can join";
-  if (mesh === "password")
-    return "this mesh has a password: every host that knows it can join. weave invite closes the mesh";
+  if (mesh === "password") return "this mesh has a password: every host that knows it can join";
   const rows = members.map(({ nickname, name, state, by, at, reachable }: MemberView) => [
     nickname,
     name,
@@ -175,7 +169,7 @@ function ageText(adminHeardMs: number | null): string {
   return `no admin has been reachable ${since}: this list may be outdated`;
 }
 
-/** Prints the phrase of a mesh that this host closed, until its file is deleted. */
+/** Prints the phrase of a mesh that this host founded, until its file is deleted. */
 export function showRecoveryPhrase({ router }: Pick<StatusView, "router">): void {
   const file = recoveryPhraseFile(router.stateDirectory);
   let phrase: string;

@@ -1,4 +1,4 @@
-/** A world whose mesh is closed, or becomes so: the first hosts are admins. */
+/** A world whose mesh is closed: the first hosts are admins. */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Authority } from "../ipam-types.ts";
 import { small, started } from "./started-world.ts";
@@ -6,11 +6,10 @@ import type { World } from "./world.ts";
 
 /** The records of members, as if all hosts had the same. */
 export class Roles implements Authority {
-  closed = true;
   readonly admins = new Set<PeerKey>();
   readonly dismissed = new Set<PeerKey>();
   readonly members = new Set<PeerKey>();
-  isClosed = (): boolean => this.closed;
+  isClosed = (): boolean => true;
   isAdmin = (peer: PeerKey): boolean => this.admins.has(peer) && !this.dismissed.has(peer);
   wasAdmin = (peer: PeerKey): boolean => this.admins.has(peer);
   wasMember = (peer: PeerKey): boolean => this.members.has(peer);

@@ -1,23 +1,17 @@
-/** Pings of 100 packets a second lose nothing while the password is replaced, the mesh is closed, and its admin is replaced. */
+/** Pings of 100 packets a second lose nothing while a mesh's password or its admin is replaced. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { passwordFile } from "../../lab/host-process.ts";
 import { labFolder } from "../../lab/state.ts";
-import { shutOut } from "./intrusion.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { pingAllPairs, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 3, password: true });
 const hosts = ["h1", "h2", "h3"];
-const newPassword = "a new password that is long enough";
-let oldPassword = "";
 
-const connectionsOf = async (host: string) => (await lab.client(host).call("GET /v1/status")).connections;
-
-async function expectNoLoss(what: string, change: () => Promise<void>): Promise<void> {
+async function expectNoLoss(lab: MeshLab, what: string, change: () => Promise<void>): Promise<void> {
   // The kernel's timer slows one `ping` down to some 65 packets a second, so each pair of hosts has two.
   const since = performance.now();
   const streams = await pingAllPairs(lab);
@@ -30,72 +24,64 @@ async function expectNoLoss(what: string, change: () => Promise<void>): Promise<
   expect(counts.filter(({ lost }) => lost.length > 0)).toEqual([]);
 }
 
-async function setPasswords(host: string, ...lines: string[]): Promise<void> {
-  const reads = async () =>
-    JSON.stringify(await lab.client(host).call("GET /v1/events/past")).split("passwords-read").length;
-  const before = await reads();
-  writeFileSync(passwordFile(lab.name, host), `${lines.join("\n")}\n`);
-  await until(async () => (await reads()) > before, { what: `${host} to read its passwords`, everyMs: 250 });
-}
+describe("a mesh with a password", () => {
+  const lab = meshLab({ hosts: 3, password: true });
+  const newPassword = "a new password that is long enough";
+  const connectionsOf = async (host: string) => (await lab.client(host).call("GET /v1/status")).connections;
 
-/** Only new handshakes use a password. */
-async function reconnect(host: string): Promise<void> {
-  await lab.lab("kill", host);
-  await lab.lab("start", host);
-  await until(async () => (await connectionsOf(host)).filter(({ state }) => state === "established").length === 2, {
-    what: `${host} to connect`,
-  });
-}
+  async function setPasswords(host: string, ...lines: string[]): Promise<void> {
+    const reads = async () =>
+      JSON.stringify(await lab.client(host).call("GET /v1/events/past")).split("passwords-read").length;
+    const before = await reads();
+    writeFileSync(passwordFile(lab.name, host), `${lines.join("\n")}\n`);
+    await until(async () => (await reads()) > before, { what: `${host} to read its passwords`, everyMs: 250 });
+  }
 
-async function allAgreeOn(states: string): Promise<void> {
-  const statesAt = async (host: string) =>
-    (await lab.client(host).call("GET /v1/members")).members.map(({ nickname, state }) => `${nickname} ${state}`);
-  for (const host of hosts)
-    await until(async () => (await statesAt(host)).toSorted().join(", ") === states, {
-      what: `${host}: ${states}`,
-      everyMs: 250,
-    });
-}
-
-test("the password is replaced host by host", async () => {
-  oldPassword = readFileSync(passwordFile(lab.name), "utf8").trim();
-  await expectNoLoss("password", async () => {
-    for (const lines of [[newPassword, oldPassword], [newPassword]]) {
-      await setPasswords("h3", ...lines);
-      await reconnect("h3");
-      await Promise.all(["h1", "h2"].map((host) => setPasswords(host, ...lines)));
-    }
-  });
-});
-
-test("the mesh is closed", async () => {
-  await expectNoLoss("conversion", async () => {
-    await lab.ok("h1", "weave", "invite");
-    await allAgreeOn("h1 admin, h2 member, h3 member");
-  });
-});
-
-test("the admin is replaced", async () => {
-  const phraseFile = recoveryPhraseFile(join(labFolder(lab.name), "h1/state"));
-  await expectNoLoss("admin", async () => {
-    await lab.ok("h2", "weave", "recover", "--dismiss=h1", `--phrase-file=${phraseFile}`);
-    await allAgreeOn("h1 member, h2 admin, h3 member");
-  });
-});
-
-test("an ejected host with a new key gets in with neither password", async () => {
-  await lab.ok("h2", "weave", "eject", "h3");
-  await shutOut(lab, "h3c1", "h1c1", "h2c1");
-  for (const [password, code] of [
-    [oldPassword, "wrong-password"],
-    [newPassword, "not-a-member"],
-  ] as const) {
-    await lab.ok("h3", "weave", "reset", "--force");
-    writeFileSync(passwordFile(lab.name, "h3"), password);
-    await lab.ok("h3", "weave", "launch", `--password-file=${passwordFile(lab.name, "h3")}`, "10.99.0.1");
-    await until(async () => (await connectionsOf("h3")).some(({ reason }) => reason.endsWith(`(${code})`)), {
-      what: code,
+  /** Only new handshakes use a password. */
+  async function reconnect(host: string): Promise<void> {
+    await lab.lab("kill", host);
+    await lab.lab("start", host);
+    await until(async () => (await connectionsOf(host)).filter(({ state }) => state === "established").length === 2, {
+      what: `${host} to connect`,
     });
   }
-  expect((await lab.exec("h3", "weave", "expose")).stderr).toContain("no current admin admitted it");
+
+  test("the password is replaced host by host", async () => {
+    const oldPassword = readFileSync(passwordFile(lab.name), "utf8").trim();
+    await expectNoLoss(lab, "password", async () => {
+      for (const lines of [[newPassword, oldPassword], [newPassword]]) {
+        await setPasswords("h3", ...lines);
+        await reconnect("h3");
+        await Promise.all(["h1", "h2"].map((host) => setPasswords(host, ...lines)));
+      }
+    });
+  });
+
+  test("weave invite refuses, and says how hosts join", async () => {
+    const { status, stderr } = await lab.exec("h1", "weave", "invite");
+    expect(status).not.toBe(0);
+    expect(stderr).toContain("--password-file");
+  });
+});
+
+describe("a closed mesh", () => {
+  const lab = meshLab({ hosts: 3, encrypt: true });
+
+  async function allAgreeOn(states: string): Promise<void> {
+    const statesAt = async (host: string) =>
+      (await lab.client(host).call("GET /v1/members")).members.map(({ nickname, state }) => `${nickname} ${state}`);
+    for (const host of hosts)
+      await until(async () => (await statesAt(host)).toSorted().join(", ") === states, {
+        what: `${host}: ${states}`,
+        everyMs: 250,
+      });
+  }
+
+  test("the admin is replaced", async () => {
+    const phraseFile = recoveryPhraseFile(join(labFolder(lab.name), "h1/state"));
+    await expectNoLoss(lab, "admin", async () => {
+      await lab.ok("h2", "weave", "recover", "--dismiss=h1", `--phrase-file=${phraseFile}`);
+      await allAgreeOn("h1 member, h2 admin, h3 member");
+    });
+  });
 });

@@ -36,8 +36,7 @@ export function addMeshCommands(program: Command): void {
   command(program, {
     usage: "invite",
     summary: "Print a token with which a new host can join",
-    details:
-      "Run it on an admin host, normally the first host of the mesh. In a mesh with a password, this command makes this host the admin, and the password then admits no more hosts.",
+    details: "Run it on an admin host, normally the first host of the mesh.",
     examples: [
       ["invite", "for one host, within an hour"],
       ["invite --uses any --expires 30d", "for hosts that are started automatically"],
