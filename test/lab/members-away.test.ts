@@ -1,5 +1,5 @@
 /**
- * A mesh with a password is converted, gets another admin, and then a new recovery phrase. Hosts that were away meanwhile find
+ * A closed mesh gets another admin, and then a new recovery phrase. Hosts that were away meanwhile find
  * their way back, or report why they cannot. A policy stays in force through all of it.
  */
 import { fileURLToPath } from "node:url";
@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 4, password: true });
+const lab = meshLab({ hosts: 4, encrypt: true });
 const policy = fileURLToPath(new URL("../policy/deny-web.yaml", import.meta.url));
 let phrase = "";
 
@@ -29,17 +29,13 @@ async function expectWorking(...hosts: string[]): Promise<void> {
   }
 }
 
-test("a host that was away during the conversion is a member, and the policy of another member stays", async () => {
-  await weave("h3", "policy", "apply", policy);
-  await until(async () => (await weave("h1", "policy", "list")).includes("deny-web"), { what: "the policy on h1" });
-  await lab.lab("kill", "h4");
-  const { stderr } = await lab.exec("h1", "weave", "invite");
-  phrase = /^ {2}((?:[a-z]+ ){11}[a-z]+)$/m.exec(stderr)?.[1] ?? stderr;
-  const states = "h1 admin, h2 member, h3 member, h4 member";
-  for (const host of ["h2", "h3"]) await expectStates(host, states);
-  await lab.lab("start", "h4");
-  await expectStates("h4", states);
-  await expectWorking("h1", "h3", "h4");
+test("a policy of the first admin reaches all hosts", async () => {
+  phrase = (await lab.ok("h1", "cat", "/var/lib/weave/recovery-phrase")).trim();
+  await weave("h1", "policy", "apply", policy);
+  for (const host of ["h2", "h3", "h4"])
+    await until(async () => (await weave(host, "policy", "list")).includes("deny-web"), {
+      what: `the policy on ${host}`,
+    });
 });
 
 test("the admin is replaced and ejected while it and a member are away: the member returns, the admin reports why not", async () => {
