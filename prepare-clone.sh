@@ -44,6 +44,7 @@ ethtool ethtool
 procps sysctl
 conntrack conntrack
 g++ g++
+make make
 libc6-dev /usr/include/stdio.h
 linux-libc-dev /usr/include/linux/if_tun.h
 nlohmann-json3-dev /usr/include/nlohmann/json.hpp

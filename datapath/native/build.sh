@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds build/datapath.node when a source of it changed. Needs g++, nlohmann-json3-dev, libsodium-dev, libssl-dev (its
+# Builds build/datapath.node when a source of it changed. Needs g++, make, nlohmann-json3-dev, libsodium-dev, libssl-dev (its
 # headers), linux-libc-dev, and the npm package node-api-headers; nothing is downloaded. libsodium is linked in, bound inside the
 # module (-Bsymbolic). So is BoringSSL, if boringssl.sh has built it. Otherwise the calls of aead_openssl.cc bind to the OpenSSL
 # inside Node. build/datapath-openssl.node always uses OpenSSL, for tests.
@@ -37,39 +37,37 @@ if [ -e "$output" ] && [ "$(cat "$output.stamp" 2>/dev/null)" = "$stamp" ]; then
   exit 0
 fi
 
-rm -rf "$objects"
-mkdir -p "$objects"
 compile() {
-  # shellcheck disable=SC2086
-  g++ -std=c++17 $compiling -fPIC -Wall -Wextra -Werror -fvisibility=hidden \
-    -DNAPI_VERSION=9 -Inode_modules/node-api-headers/include -c "$@" -o "$objects/$(basename "$1" .cc).o"
+  make -s -j"$(nproc)" -f datapath/native/objects.mk OBJECTS="$objects" SCRIPT=datapath/native/build.sh "$@"
 }
-for source in datapath/native/*.cc; do
+flags="$compiling -fPIC -fvisibility=hidden -DNAPI_VERSION=9 -Inode_modules/node-api-headers/include"
+common=$(cd datapath/native && for source in *.cc; do
   case $source in
-    */aead_boringssl.cc) [ -z "$boringssl" ] || compile "$source" -isystem build/boringssl/include ;;
-    *) compile "$source" ;;
-  esac &
-  jobs="${jobs:-} $!"
-done
-for job in $jobs; do
-  wait "$job"
-done
+    aead_*) ;;
+    *) echo "$objects/${source%.cc}.o" ;;
+  esac
+done)
+# shellcheck disable=SC2086
+compile FLAGS="$flags" $common "$objects/aead_openssl.o"
+if [ -n "$boringssl" ]; then
+  # The library's headers may have changed with it.
+  [ -z "$(find "$boringssl" -newer "$objects/aead_boringssl.o" 2>/dev/null)" ] || rm "$objects/aead_boringssl.o"
+  compile FLAGS="$flags -isystem build/boringssl/include" "$objects/aead_boringssl.o"
+fi
 
-mkdir "$objects/aead"
-mv "$objects"/aead_*.o "$objects/aead"
 # link_addon FILE OBJECT...: with these objects for aead.h.
 link_addon() {
   file=$1
   shift
   # shellcheck disable=SC2086
-  g++ -shared $linking -Wl,-Bsymbolic -Wl,-z,relro,-z,now -Wl,--exclude-libs,ALL -Wl,--gc-sections "$objects"/*.o "$@" \
+  g++ -shared $linking -Wl,-Bsymbolic -Wl,-z,relro,-z,now -Wl,--exclude-libs,ALL -Wl,--gc-sections $common "$@" \
     -l:libsodium.a -lpthread -o "$file.new"
   mv "$file.new" "$file"
 }
-link_addon "${output%.node}-openssl.node" "$objects/aead/aead_openssl.o"
+link_addon "${output%.node}-openssl.node" "$objects/aead_openssl.o"
 if [ -n "$boringssl" ]; then
-  link_addon "$output" "$objects/aead/aead_boringssl.o" "$boringssl"
+  link_addon "$output" "$objects/aead_boringssl.o" "$boringssl"
 else
-  link_addon "$output" "$objects/aead/aead_openssl.o"
+  link_addon "$output" "$objects/aead_openssl.o"
 fi
 echo "$stamp" >"$output.stamp"

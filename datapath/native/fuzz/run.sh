@@ -8,26 +8,15 @@ program=$1
 shift
 sanitizers=address,undefined
 objects=build/fuzz/objects
-mkdir -p "$objects"
-jobs=
-for source in datapath/native/*.cc "datapath/native/fuzz/$program.cc"; do
+linked=$(cd datapath/native && for source in *.cc "fuzz/$program.cc"; do
   case $source in
-    */addon*.cc | */aead_boringssl.cc | */sandbox.cc) continue ;;
+    addon*.cc | aead_boringssl.cc | sandbox.cc) ;;
+    *) echo "$objects/${source%.cc}.o" ;;
   esac
-  case $source in
-    */fuzz/*) object=build/fuzz/$program.o ;;
-    *) object=$objects/$(basename "$source" .cc).o ;;
-  esac
-  if [ -e "$object" ] && [ -z "$(find "$source" datapath/native -newer "$object" '(' -path "$source" -o -name '*.h' ')')" ]; then
-    continue
-  fi
-  g++ -std=c++17 -O1 -g -Wall -Wextra -Werror -fno-omit-frame-pointer -fsanitize="$sanitizers" \
-    -fno-sanitize-recover=all -D_GLIBCXX_ASSERTIONS -c "$source" -o "$object" &
-  jobs="$jobs $!"
-done
-for job in $jobs; do
-  wait "$job"
-done
-g++ -fsanitize="$sanitizers" "build/fuzz/$program.o" "$objects"/*.o -l:libsodium.a -lcrypto -lpthread \
-  -o "build/fuzz/$program"
+done)
+# shellcheck disable=SC2086
+make -s -j"$(nproc)" -f datapath/native/objects.mk OBJECTS=$objects SCRIPT=datapath/native/fuzz/run.sh $linked \
+  FLAGS="-O1 -g -fno-omit-frame-pointer -fsanitize=$sanitizers -fno-sanitize-recover=all -D_GLIBCXX_ASSERTIONS"
+# shellcheck disable=SC2086
+g++ -fsanitize="$sanitizers" $linked -l:libsodium.a -lcrypto -lpthread -o "build/fuzz/$program"
 exec "build/fuzz/$program" "$@"
