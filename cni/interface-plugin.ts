@@ -197,6 +197,7 @@ function joiningOf(
     },
     masquerade: network.ipMasq,
     hairpin: network.hairpinMode,
+    chain: network.wanted.isShaped ? ("shaped" as const) : ("chained" as const),
     withoutIpv4: network.ipFamily === "IPv6",
     routes: routes.map(({ dst, gw, mtu }) => ({ destination: dst, gateway: gw, mtu })),
   };

@@ -45,6 +45,8 @@ export interface Wanted {
   readonly mac: string | undefined;
   /** By the conventions' `args.cni.labels`, `[{ "key": "app", "value": "web" }]`. */
   readonly labels: Labels | undefined;
+  /** The plugin `bandwidth` will limit the rate at which the container sends. */
+  readonly isShaped: boolean;
 }
 
 /** The plugin that gives the addresses; undefined when the router does. @throws CNI_CONFIG_INVALID */
@@ -182,6 +184,7 @@ function wantedOf({ config, arguments: given }: Invocation): Wanted {
     addresses: (ips ?? inArguments).map(wantedAddress),
     mac: mac?.toLowerCase(),
     labels: labels.length === 0 ? undefined : Object.fromEntries(labels),
+    isShaped: Number(fieldsAt(runtime, "bandwidth")["egressRate"]) > 0,
   };
 }
 

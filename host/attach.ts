@@ -54,6 +54,11 @@ export interface AttachExtras {
   readonly usesRoutes?: boolean | undefined;
   /** Its MAC may move to another host. */
   readonly isMachine?: boolean | undefined;
+  /**
+   * CNI plugins may follow and configure traffic control on the port, where its checksum guard is too (decision 0063).
+   * `shaped`: one of them will limit the rate at which the container sends.
+   */
+  readonly chain?: "chained" | "shaped" | undefined;
   /** The runtime itself takes the inner end into the container and configures it, as Docker does: under this name it waits. */
   readonly waitsAs?: string | undefined;
 }
@@ -220,6 +225,7 @@ async function carryOut(
     ...first,
     ...(carriesIpv6(mtu) ? [] : ["withoutIpv6"]),
     ...(waitsAs === undefined ? [] : ["waits"]),
+    ...(request.chain === undefined ? [] : [request.chain]),
     ...(learnsMacs(attachment) ? ["learns"] : []),
     ...(attachment.isMachine === true ? ["moves"] : []),
     `bridge ${bridge}`,

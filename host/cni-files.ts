@@ -38,7 +38,8 @@ const olderName = "10-weave.conf";
 /** Runtimes read no files of such names. */
 const asideSuffix = ".aside";
 
-const ours = { type: "weave-net", isDefaultGateway: true, ipMasq: true, capabilities: { ips: true, mac: true } };
+const capabilities = { ips: true, mac: true, bandwidth: true };
+const ours = { type: "weave-net", isDefaultGateway: true, ipMasq: true, capabilities };
 /** Standard plugins, which a container's creation fails without when they are named and not there. */
 const behindUs = [
   { type: "portmap", capabilities: { portMappings: true }, snat: true },

@@ -1,5 +1,7 @@
 #include "offload.h"
 
+#include <netinet/in.h>
+
 #include <algorithm>
 #include <cstring>
 
@@ -18,6 +20,60 @@ constexpr uint8_t protocolTcp = 6;
 constexpr uint8_t protocolUdp = 17;
 constexpr uint8_t tcpFlagCwr = 0x80;
 constexpr unsigned extensionHeadersMax = 4;
+
+// Skips the IPv6 extension headers that may stand before TCP or UDP in an unfragmented packet.
+bool skipExtensions(const uint8_t *frame, size_t available, size_t *at, uint8_t *next) {
+  for (unsigned i = 0; i < extensionHeadersMax; i++) {
+    if (*next != 0 && *next != 43 && *next != 60) return true;
+    if (*at + 8 > available) return false;
+    *next = frame[*at];
+    *at += (static_cast<size_t>(frame[*at + 1]) + 1) * 8;
+  }
+  return false;
+}
+
+// Finds the payload of an unfragmented IP packet. `protocol` and `start` are those of any protocol.
+bool findIpPayload(const uint8_t *frame, size_t available, size_t length, Transport *found) {
+  if (available < ethernetBytes) return false;
+  const uint16_t type = load16(frame + 12);
+  const uint8_t *ip = frame + ethernetBytes;
+  found->network = ethernetBytes;
+  if (type == 0x0800) {
+    if (ethernetBytes + 20 > available || ip[0] >> 4 != 4) return false;
+    const size_t header = static_cast<size_t>(ip[0] & 15) * 4;
+    const size_t total = load16(ip + 2);
+    found->ipVersion = 4;
+    found->protocol = ip[9];
+    found->start = ethernetBytes + header;
+    found->end = ethernetBytes + total;
+    return header >= 20 && total >= header && found->end <= length && (load16(ip + 6) & 0x3fff) == 0;
+  }
+  if (type != 0x86dd || ethernetBytes + 40 > available || ip[0] >> 4 != 6) return false;
+  found->ipVersion = 6;
+  found->protocol = ip[6];
+  found->start = ethernetBytes + 40;
+  found->end = found->start + load16(ip + 4);
+  return found->end <= length && skipExtensions(frame, std::min(available, found->end), &found->start, &found->protocol);
+}
+
+// Whether `at` lies behind the ports of UDP or SCTP, or behind the outer headers of a tunnel. The kernel's own paths have the
+// same check (host/native/checksum_guard.h).
+bool isBehindRules(const uint8_t *frame, size_t length, size_t at) {
+  Transport packet;
+  if (!findIpPayload(frame, length, length, &packet)) return false;
+  switch (packet.protocol) {
+    case IPPROTO_TCP:
+      return at >= packet.start + 16;
+    case IPPROTO_UDP:
+    case IPPROTO_SCTP:
+    case IPPROTO_GRE:
+    case IPPROTO_IPIP:
+    case IPPROTO_IPV6:
+      return at >= packet.start + 4;
+    default:
+      return false;
+  }
+}
 
 }  // namespace
 
@@ -89,9 +145,10 @@ bool describeOffload(VnetHeader &vnet, uint8_t *frame, size_t available, size_t 
       offload->needsChecksum = true;
       return true;
     }
-    // Some other protocol's or an inner header's checksum: made here, so that the receiver need not know it.
+    // Another protocol's or an inner header's checksum: made here, so that the receiver need not know it. The sender chose
+    // the place, so it must not change what rules have read.
     const size_t at = static_cast<size_t>(vnet.checksumStart) + vnet.checksumOffset;
-    if (available < length || vnet.checksumStart >= length || at + 2 > length) return false;
+    if (available < length || vnet.checksumStart >= length || at + 2 > length || !isBehindRules(frame, length, at)) return false;
     uint16_t sum = static_cast<uint16_t>(~foldSum(addWords(0, frame + vnet.checksumStart, length - vnet.checksumStart)));
     if (sum == 0) sum = 0xffff;  // To UDP a zero means that there is none; elsewhere both mean the same.
     memcpy(frame + at, &sum, 2);
@@ -169,57 +226,8 @@ void segmentUdp(const uint8_t *frame, size_t length, const VnetHeader &vnet, uin
   }
 }
 
-namespace {
-
-// Skips the IPv6 extension headers that may stand before TCP or UDP in an unfragmented packet.
-bool skipExtensions(const uint8_t *frame, size_t available, size_t *at, uint8_t *next) {
-  for (unsigned i = 0; i < extensionHeadersMax; i++) {
-    if (*next != 0 && *next != 43 && *next != 60) return true;
-    if (*at + 8 > available) return false;
-    *next = frame[*at];
-    *at += (static_cast<size_t>(frame[*at + 1]) + 1) * 8;
-  }
-  return false;
-}
-
-}  // namespace
-
 bool findTransport(const uint8_t *frame, size_t available, size_t length, Transport *found) {
-  size_t at = 12;
-  for (unsigned tags = 0;; tags++) {
-    if (at + 2 > available || tags > 2) return false;
-    const uint16_t type = load16(frame + at);
-    at += 2;
-    if (type == 0x0800) {
-      found->ipVersion = 4;
-    } else if (type == 0x86dd) {
-      found->ipVersion = 6;
-    } else if (type == 0x8100 || type == 0x88a8) {
-      at += 2;
-      continue;
-    } else {
-      return false;
-    }
-    break;
-  }
-  found->network = at;
-  const uint8_t *ip = frame + at;
-  if (found->ipVersion == 4) {
-    if (at + 20 > available || ip[0] >> 4 != 4) return false;
-    const size_t header = static_cast<size_t>(ip[0] & 15) * 4;
-    const size_t total = load16(ip + 2);
-    if (header < 20 || total < header || at + total > length || (load16(ip + 6) & 0x3fff) != 0) return false;
-    found->protocol = ip[9];
-    found->start = at + header;
-    found->end = at + total;
-  } else {
-    if (at + 40 > available || ip[0] >> 4 != 6) return false;
-    found->end = at + 40 + load16(ip + 4);
-    if (found->end > length) return false;
-    found->protocol = ip[6];
-    found->start = at + 40;
-    if (!skipExtensions(frame, std::min(available, found->end), &found->start, &found->protocol)) return false;
-  }
+  if (!findIpPayload(frame, available, length, found)) return false;
   const uint8_t *transport = frame + found->start;
   if (found->protocol == protocolTcp) {
     if (found->start + 20 > found->end || found->start + 20 > available) return false;

@@ -43,7 +43,7 @@ struct Transport {
   size_t checksumOffset = 0;
 };
 
-// TCP or UDP over IPv4 or IPv6, complete and unfragmented, behind at most two VLAN tags. Only the first `available` of
+// TCP or UDP over IPv4 or IPv6, complete and unfragmented. Only the first `available` of
 // the frame's `length` bytes are looked at; false when the headers reach beyond them.
 bool findTransport(const uint8_t *frame, size_t available, size_t length, Transport *found);
 

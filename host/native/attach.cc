@@ -9,6 +9,8 @@
  *   make          the pair does not exist yet
  *   learns        the container may send from other MACs as well
  *   moves         its own MAC may move to another host, so it is not pinned
+ *   chained       other CNI plugins may configure traffic control on the outer end
+ *   shaped        one of them will do so, to limit the container's rate
  *   withoutIpv6   the interfaces are too narrow for IPv6
  *   waits         another program moves the inner end into the container and configures it: leave it down and unchanged
  *   setting PATH=VALUE             below /proc/sys, in the container's namespace
@@ -24,23 +26,28 @@
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <linux/ethtool.h>
 #include <linux/if_bridge.h>
 #include <linux/if_link.h>
 #include <linux/neighbour.h>
+#include <linux/sockios.h>
 #include <linux/veth.h>
 #include <net/if.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <time.h>
 
 #include <cstdio>
 #include <cstdlib>
 #include <map>
 
+#include "checksum_guard.h"
 #include "netlink.h"
 
 namespace {
 
+using weave::ChecksumGuard;
 using weave::Message;
 using weave::Netlink;
 
@@ -184,6 +191,23 @@ void configureOutside(Netlink& host, const Words& words, unsigned outside, unsig
   check("configure the port", host.send(port));
 }
 
+/** False if the kernel cannot run the guard, or if the guard would take the place that the plugin `bandwidth` needs. */
+bool guardChecksums(Netlink& host, const Words& words, unsigned outside, const ChecksumGuard& guard) {
+  if (words.count("shaped") > 0) return false;
+  return (words.count("chained") > 0 && guard.attachByTcx(outside)) || guard.attachByFilter(host, outside);
+}
+
+/** For a port without the guard: the inner end then writes each checksum before the host reads the frame. This is slower. */
+void endChecksumOffload(const std::string& inside) {
+  ethtool_value setting{ETHTOOL_STXCSUM, 0};
+  ifreq request{};
+  inside.copy(request.ifr_name, IFNAMSIZ - 1);
+  request.ifr_data = reinterpret_cast<char*>(&setting);
+  const int any = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  check("switch checksum offload off", ioctl(any, SIOCETHTOOL, &request) == 0 ? 0 : errno);
+  close(any);
+}
+
 void pinMac(Netlink& host, const Words& words, unsigned outside) {
   const Mac mac(wordOf(words, "mac"));
   ndmsg entry{};
@@ -277,7 +301,7 @@ void remove(const Words& words) {
   answer(error == 0 ? "done removed" : "done absent");
 }
 
-void attach(const Words& words) {
+void attach(const Words& words, const ChecksumGuard& guard) {
   Netlink host;
   const int netns = open(wordOf(words, "netns").c_str(), O_RDONLY | O_CLOEXEC);
   check("open " + wordOf(words, "netns"), netns < 0 ? errno : 0);
@@ -287,9 +311,11 @@ void attach(const Words& words) {
   const bool isNew = words.count("make") > 0;
   if (isNew) makePair(host, words, netns);
   const unsigned outside = if_nametoindex(wordOf(words, "outside").c_str());
+  const bool isUnguarded = isNew && !guardChecksums(host, words, outside, guard);
   if (isNew) configureOutside(host, words, outside, bridge, gso);
   if (words.count("moves") == 0) pinMac(host, words, outside);
   if (words.count("waits") > 0) {
+    if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
     Message waiting(RTM_NEWLINK, 0, linkOf(if_nametoindex(wordOf(words, "inside").c_str())));
     check("set the largest super-frame", host.send(waiting.add(IFLA_GSO_MAX_SIZE, gso)));
     writeRecord(host, words, outside);
@@ -300,6 +326,7 @@ void attach(const Words& words) {
   check("enter " + wordOf(words, "netns"), setns(netns, CLONE_NEWNET) == 0 ? 0 : errno);
   Netlink container;
   const unsigned inside = if_nametoindex(wordOf(words, "inside").c_str());
+  if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
   const auto each = [&](const char* name, auto work) {
     const auto [from, to] = words.equal_range(name);
     for (auto word = from; word != to; ++word) work(word->second);
@@ -325,6 +352,7 @@ void attach(const Words& words) {
 
 int main() {
   signal(SIGCHLD, SIG_IGN);
+  const ChecksumGuard guard;
   std::string input;
   Words words;
   char chunk[65536];
@@ -343,7 +371,7 @@ int main() {
       if (child == 0) {
         alarm(kSecondsMax);
         if (words.count("remove") > 0) remove(words);
-        else attach(words);
+        else attach(words, guard);
         return 0;
       }
       if (child < 0) answer("failed fork: " + std::string(strerror(errno)));
