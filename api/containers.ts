@@ -74,7 +74,16 @@ export const DetachedView = v.object({
   released: about(v.array(v.string()), "The addresses that are free now."),
 });
 
-export const ExposeRequest = v.object({ addresses: v.optional(addresses, []), network });
+export const HideRequest = v.object({ addresses: v.optional(addresses, []), network });
+export const ExposeRequest = v.object({
+  ...HideRequest.entries,
+  from: v.optional(
+    about(
+      listOf(word),
+      "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this host. Absent: no change.",
+    ),
+  ),
+});
 
 export type ExposedView = Json<typeof ExposedView>;
 export const ExposedView = v.object({ addresses: v.array(v.string()) });

@@ -102,6 +102,12 @@ export const launchOptions: readonly LaunchOption[] = [
     "connect a pod only after the Kubernetes agent has reported its network policies",
   ),
   option(
+    "expose-from",
+    "ORIGINS",
+    "none",
+    "interfaces and networks, separated by commas, whose machines may connect to containers through this host, as with weave expose --from",
+  ),
+  option(
     "no-dns",
     undefined,
     "off",

@@ -620,7 +620,7 @@ paths:
       summary: "Remove the host's addresses on the mesh: those in the request, or all"
       requestBody:
         required: false
-        content: {application/json: {schema: {$ref: "#/components/schemas/ExposeRequest"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/HideRequest"}}}
       responses:
         "200":
           description: Success
@@ -1721,6 +1721,12 @@ components:
           minLength: 1
           maxLength: 4096
           description: "The name of a network; default: `weave`."
+        from:
+          type: array
+          items: {type: string, minLength: 1, maxLength: 4096}
+          maxItems: 1000
+          description: "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this
+            host. Absent: no change."
       required: []
     ExposedView:
       type: object
@@ -1820,6 +1826,22 @@ components:
             required: [channel, name, nickname, lagMs, mismatches, bytesIn, bytesOut, queueBytes, slow]
         counters: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
       required: [channels, neighbours, counters]
+    HideRequest:
+      type: object
+      properties:
+        addresses:
+          type: array
+          items: {type: string, minLength: 1, maxLength: 4096}
+          maxItems: 1000
+          description: "`10.2.1.3/24`: exactly this address; `net:10.2.1.0/24`: one of this subnet; `net:default`: one of the
+            network's subnet."
+          default: []
+        network:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: "The name of a network; default: `weave`."
+      required: []
     IpamView:
       type: object
       properties:

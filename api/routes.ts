@@ -17,6 +17,7 @@ import {
   DetachRequest,
   ExposedView,
   ExposeRequest,
+  HideRequest,
   NetavarkRequest,
   OwnerRequest,
   ReleaseRequest,
@@ -270,7 +271,7 @@ export const routes = {
   },
   "POST /v1/hide": {
     summary: "Remove the host's addresses on the mesh: those in the request, or all",
-    request: ExposeRequest,
+    request: HideRequest,
     answer: ExposedView,
   },
   "POST /v1/gateway": {

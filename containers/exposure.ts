@@ -9,7 +9,9 @@
  */
 
 import type { AddressRequest } from "../api/address-notation.ts";
+import type { ExposeRequest } from "../api/containers.ts";
 import { apiError } from "../api/error.ts";
+import type { Parsed } from "../api/schema.ts";
 import { type Cidr, cidrContains, formatCidr, subnetOf } from "../base/address.ts";
 import { ipv6Of, linkLocalOfMac } from "../base/ipv6.ts";
 import { type EventOutput, event } from "../base/machine.ts";
@@ -36,11 +38,14 @@ import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted, type RequestIpam } from "./address-requests.ts";
+import { assertOrigins, type Entrances } from "./entrances.ts";
+import { gatewayOwner } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 export interface ExposurePorts {
   readonly request: RequestIpam;
   readonly networks: Networks;
+  readonly entrances: Pick<Entrances, "apply" | "setOrigins">;
   ipam(): IpamStatus;
   event(event: EventOutput): void;
   /** The bridge lost addresses, and with the last one all its routes. */
@@ -59,8 +64,11 @@ export interface Gateway {
 export interface Exposure {
   readonly name: string;
   readonly tasks: readonly Task[];
-  /** Gives the host addresses as users write them (`net:default` when none); repeats give the same. */
-  expose(texts: readonly string[], network?: string, signal?: AbortSignal): Promise<readonly Cidr[]>;
+  /**
+   * Gives the host addresses as users write them (`net:default` when none); repeats give the same. `from` replaces the
+   * interfaces and networks that may connect to containers through this host; absent: no change.
+   */
+  expose(request: Parsed<typeof ExposeRequest>, signal?: AbortSignal): Promise<readonly Cidr[]>;
   /** Takes them away again: those given, or all; without `network` in all networks. */
   hide(texts: readonly string[], network?: string): Promise<readonly Cidr[]>;
   /** The host's address for containers; `masquerade`: what they send beyond the mesh bears the host's address. */
@@ -74,7 +82,6 @@ export interface Exposure {
 }
 
 const exposed = "weave:expose";
-const gateways = "weave:gateway";
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
 const passFirewalls = (bridge: string) => allowForwarding(bridge === overlayBridge ? bridge : separateBridges);
 const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
@@ -110,7 +117,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
   const held = (): readonly Held[] =>
     ports.ipam().allocations.flatMap(({ owner, addresses }) => {
-      const network = [exposed, gateways].includes(owner.container) ? networkOfBridge(owner.interface) : undefined;
+      const network = [exposed, gatewayOwner].includes(owner.container) ? networkOfBridge(owner.interface) : undefined;
       return network === undefined ? [] : addresses.map((cidr) => ({ owner, network, cidr }));
     });
   const heldIn = (network: number) => held().flatMap((one) => (one.network === network ? [one.cidr] : []));
@@ -139,8 +146,9 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
   /** Makes bridges and table those of what is held now; true when something was missing. */
   async function apply(): Promise<boolean> {
-    withGateway = new Set(heldBy(gateways).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
+    withGateway = new Set(heldBy(gatewayOwner).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
     const all = held().filter(({ network }) => ports.networks.here().includes(network));
+    await ports.entrances.apply();
     await setForwarding(all.length > 0);
     await ports.changed();
     let isIncomplete = false;
@@ -176,7 +184,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
   async function standing(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateway> {
     // Many wait for it at once: that one of them gives up ends nothing.
-    const ipv4 = await take(ownerIn(network.number, gateways), requestIn(network, requested), undefined);
+    const ipv4 = await take(ownerIn(network.number, gatewayOwner), requestIn(network, requested), undefined);
     const subnet = subnetOf(ipv4);
     if (masquerade) masqueraded.set(formatCidr(subnet), subnet);
     await inTurn(apply);
@@ -211,7 +219,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       if (ports.networks.find(network) !== undefined || ports.networks.here().includes(network)) continue;
       withGateway.delete(network);
       ready.clear();
-      await ports.request({ kind: "release", owner: ownerIn(network, gateways), address: undefined });
+      await ports.request({ kind: "release", owner: ownerIn(network, gatewayOwner), address: undefined });
     }
   }
 
@@ -224,11 +232,11 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       if (known.has(formatCidr(address)) || !cidrContains(ports.ipam().range ?? options.range, address.address))
         continue;
       ports
-        .request({ kind: "claim", owner: ownerIn(network, gateways), address }, claimTimeoutMs)
+        .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
         .catch((error: Error) =>
           ports.event(
             event("warn", "claim-refused", {
-              container: gateways,
+              container: gatewayOwner,
               address: formatCidr(address),
               reason: error.message,
             }),
@@ -254,7 +262,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
         ports.event(event("warn", "gateway-not-released", { reason: message })),
       ),
 
-    async expose(texts, name, signal) {
+    async expose({ addresses: texts, network: name, from }, signal) {
+      assertOrigins(from ?? []);
       const network = ports.networks.get(name ?? defaultNetworkName);
       const addressRequests = addressRequestsOf(texts).map((requested) => requestIn(network, requested));
       for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
@@ -266,6 +275,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       } finally {
         await releaseIfHidden(network);
       }
+      if (from !== undefined) ports.entrances.setOrigins(bridgeOf(network.number), from);
       await inTurn(apply);
       return taken;
     },
@@ -290,6 +300,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
           const addresses = [formatCidr(cidr), ...(await ipv6For([cidr])), ...(isLast ? [linkLocal] : [])];
           if (ports.networks.here().includes(network)) await removeBridgeAddresses(owner.interface, addresses);
           await ports.request({ kind: "release", owner, address: cidr.address });
+          if (!heldBy(exposed).some((one) => one.network === network)) ports.entrances.setOrigins(owner.interface, []);
         }
         await apply();
         await ports.hidden();

@@ -78,6 +78,8 @@ export interface OverlayParts {
   readonly range: Cidr;
   recordsChanged(): Promise<void>;
   assurePassage(): Promise<void>;
+  /** Addresses without an interface of ours were given or released. */
+  delegationsChanged(): Promise<void>;
 }
 
 export function overlayOfRouter(parts: OverlayParts): Overlay {
@@ -108,11 +110,15 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
     async allocate(owner, requested, signal) {
       const [first] = await granted(request, owner, requested, signal);
+      await parts.delegationsChanged();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;
       return { ipv4, ipv6: prefix === undefined || !carriesIpv6(mtu) ? undefined : ipv6Of(prefix, ipv4) };
     },
-    release: async (owner) => void (await request({ kind: "release", owner, address: undefined })),
+    async release(owner) {
+      await request({ kind: "release", owner, address: undefined });
+      await parts.delegationsChanged();
+    },
     held: () => parts.ipam().allocations,
     assurePassage: () => parts.assurePassage(),
     ready: () => parts.ready(),

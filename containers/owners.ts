@@ -7,6 +7,8 @@ export type { AddressOwner } from "../ipam-crdt/ipam-types.ts";
 const callersPrefix = "api:";
 /** This host itself: `weave expose`, and gateways. */
 export const hostsPrefix = "weave:";
+/** The host as the gateway of the containers of CNI and podman. */
+export const gatewayOwner = `${hostsPrefix}gateway`;
 /** Networks of other CNI plugins that take addresses from `weave-ipam`. */
 export const cniPrefix = "cni:";
 /** Docker asks for an address before it names the container. No container's id starts like this. */

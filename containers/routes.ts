@@ -6,6 +6,7 @@ import type {
   AttachRequest,
   ExposedView,
   ExposeRequest,
+  HideRequest,
   OwnerRequest,
 } from "../api/containers.ts";
 import { apiError } from "../api/error.ts";
@@ -73,16 +74,16 @@ function attach(
 
 async function expose(
   { exposure }: ContainersOperations,
-  { addresses, network }: Parsed<typeof ExposeRequest>,
+  request: Parsed<typeof ExposeRequest>,
   signal: AbortSignal,
 ): Promise<ExposedView> {
-  const exposed = await exposure.expose(addresses, network, signal);
+  const exposed = await exposure.expose(request, signal);
   return { addresses: exposed.map(formatCidr) };
 }
 
 async function hide(
   { exposure, names }: ContainersOperations,
-  { addresses, network }: Parsed<typeof ExposeRequest>,
+  { addresses, network }: Parsed<typeof HideRequest>,
 ): Promise<ExposedView> {
   const hidden = await exposure.hide(addresses, network);
   const texts = hidden.map(({ address }) => formatIpv4(address));

@@ -115,7 +115,7 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again;
     "-A DOCKER-USER -i weave -o docker0 -j RETURN",
     "-A DOCKER-USER -i weave -o br-+ -j RETURN",
     "-A DOCKER-USER -i weave -j ACCEPT",
-    "-A DOCKER-USER -o weave -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT",
+    "-A DOCKER-USER -o weave -j ACCEPT",
   ];
   const [drop = "", end = ""] = others;
   const listed = "-A DOCKER-USER -d 192.0.2.0/24 -i weave -j DROP";

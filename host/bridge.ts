@@ -19,6 +19,13 @@ export const overlayBridge = "weave";
 export const linkLocalAddress = "169.254.67.83";
 
 /**
+ * A frame with this mark never takes VXLAN (fast-path-rules.ts). It came from outside the mesh: it may be too large, and only the
+ * datapath process checks its offloaded checksum. The router's hellos on a LAN port have it too. It is one bit, because other
+ * programs add theirs to bridged packets: kube-proxy 0xc000, Calico 0xffff0000, the CNI plugin portmap 0x2000.
+ */
+export const sleeveMark = 0x40;
+
+/**
  * The largest super-frame that a container may hand to the overlay, in bytes. For the sleeve: it leaves, with tunnel
  * headers and seals, in one segmented send of at most 65,507 bytes. For the kernel's own path: as everywhere; the kernel
  * works by the frame, so that these 5 % are as many of throughput.

@@ -10,6 +10,7 @@ import { linkLocalAddress, overlayBridge } from "./bridge.ts";
 import { ipBatch } from "./link.ts";
 import { bridgeOf, defaultNetwork } from "./network-devices.ts";
 import type { Task } from "./periodic.ts";
+import { ruleProtocol } from "./route-table.ts";
 import { run } from "./run.ts";
 import { oneAtATime } from "./turns.ts";
 
@@ -80,7 +81,7 @@ async function shared(): Promise<readonly string[]> {
   const { stdout } = await run("ip", ["-4", "rule", "show", ...rule]);
   return [
     `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
-    ...(stdout.trim() === "" ? [`rule add ${rule.join(" ")}`] : []),
+    ...(stdout.trim() === "" ? [`rule add ${rule.join(" ")} ${ruleProtocol}`] : []),
   ];
 }
 

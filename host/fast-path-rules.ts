@@ -6,8 +6,7 @@
  * for data. The guard counts in the elements of its sets.
  */
 import type { Endpoint } from "../base/address.ts";
-import { overlayBridge } from "./bridge.ts";
-import { lanMark } from "./lan-rules.ts";
+import { overlayBridge, sleeveMark } from "./bridge.ts";
 import { defaultNetwork, separateBridgePrefix, tapOf } from "./network-devices.ts";
 import {
   accept,
@@ -78,6 +77,12 @@ export function familyOf(address: string): UnderlayFamily {
 
 /** EtherType of the frames by which the datapath process changes `live`. */
 const flipEtherType = 0x88b6;
+
+/**
+ * Tells the datagrams of the VXLAN devices from those of a user's socket: only root can give a packet such a priority. A mark
+ * would do as well, but the device then looks up the route for each packet.
+ */
+const steeredPriority = 0x6783_0000;
 
 const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
 
@@ -162,7 +167,9 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
     [isVxlan, counterNamed(droppedCounters.arriving), drop],
   ]);
   rules.addChain("leaving", filter("output", -300));
+  const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
   rules.replaceRules("leaving", [
+    [isVxlan, ...isOfUser, counterNamed(droppedCounters.leaving), drop],
     [isVxlan, match("ip daddr", "==", set(ipv4.receivers.name)), accept],
     [isVxlan, match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
     [isVxlan, counterNamed(droppedCounters.leaving), drop],
@@ -201,12 +208,12 @@ export function steeringRules(network: number, devices: Readonly<Record<Underlay
     // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
     [match("meta protocol", "==", "arp"), accept],
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
-    // Frames of LAN devices may be larger than VXLAN carries.
-    [match("meta mark &", "==", lanMark), accept],
+    [match("meta mark &", "==", sleeveMark), accept],
     ...families.map((family) => [
       assign("meta mark", { select: "ether daddr", map: set(macsOf(network, family).name) }),
       match("meta mark", "==", set(live.name)),
       assign("meta mark", 0),
+      assign("meta priority", steeredPriority),
       forwardTo(devices[family]),
     ]),
     ...(network === defaultNetwork ? [[match("ether type", "==", flipEtherType), goto("flips")]] : []),

@@ -48,24 +48,11 @@ export async function allowForwarding(bridge: string, netns?: string, isRouted =
   return { allowedIn, blockedBy };
 }
 
-/** Makes Docker's firewall accept new connections from exactly these networks to the bridge (gateway-routes.ts). */
-export async function allowEntering(bridge: string, networks: readonly string[]): Promise<void> {
-  const found = await dockerRules("iptables", undefined);
-  if (found === undefined) return;
-  const end = `-o ${bridge} -m comment --comment weave-route -j ACCEPT`;
-  // As iptables prints them.
-  const wanted = networks.map((network) => (network === "0.0.0.0/0" ? end : `-s ${network} ${end}`));
-  const stale = found.filter((rule) => rule.endsWith(end) && !wanted.includes(rule));
-  const wordsOf = (rules: readonly string[]) => rules.map((rule) => rule.split(" "));
-  await withdraw("iptables", wordsOf(stale), undefined);
-  await append("iptables", wordsOf(wanted.filter((rule) => !found.includes(rule))), undefined);
-}
-
 /** Takes our rules out of the others' chains again. */
 export async function withdrawForwarding(bridge: string, netns?: string): Promise<void> {
   for (const command of ["iptables", "ip6tables"] as const) {
     if ((await dockerRules(command, netns)) === undefined) continue;
-    await withdraw(command, [ruleFor(bridge), ...gatewayRulesFor(bridge), ...routedRulesFor(bridge)], netns);
+    await withdraw(command, [ruleFor(bridge), ...gatewayRulesFor(bridge)], netns);
   }
   if (netns !== undefined || !(await firewalldIsOurs())) return;
   for (const where of firewalldsMemories)
@@ -90,16 +77,14 @@ function ruleFor(bridge: string): readonly string[] {
 }
 
 /**
- * Where the host has an address there (`gateway.ts`): out by it, and back what belongs to that or to a mapped port. What
- * goes to Docker's own containers is left to Docker's rules, which let published ports pass only.
+ * Where the host has an address there (`gateway.ts`): out by it, and in. entrances.ts decides what enters. Packets for Docker's
+ * own containers are left to Docker's rules, which let published ports pass only.
  */
 function gatewayRulesFor(bridge: string): readonly (readonly string[])[] {
-  const back = ["-m", "conntrack", "--ctstate", "RELATED,ESTABLISHED,DNAT"];
   return [
     ["-i", bridge, "-o", "docker0", "-j", "RETURN"],
     ["-i", bridge, "-o", "br-+", "-j", "RETURN"],
-    ["-i", bridge, "-j", "ACCEPT"],
-    ["-o", bridge, ...back, "-j", "ACCEPT"],
+    ...routedRulesFor(bridge),
   ];
 }
 

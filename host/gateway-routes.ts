@@ -4,10 +4,10 @@
  * the host itself and for its other containers. The main table keeps all its routes. route-guard.ts has the firewall.
  */
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
-import { allowEntering } from "./firewall.ts";
 import { forwardFrom } from "./forwarding-interfaces.ts";
 import { ipBatch, type LinkRecord } from "./link.ts";
 import { bridgedRouteGuard, type RouteGuardSets, removeRouteGuard, setRouteGuard } from "./route-guard.ts";
+import { ruleProtocol } from "./route-table.ts";
 import { run } from "./run.ts";
 import { releaseSysctls, writeSysctls } from "./sysctl.ts";
 
@@ -24,8 +24,6 @@ export interface GatewayRoutes {
   /** The addresses that use `containerRoutes`. */
   readonly containers: readonly string[];
   readonly containerRoutes: Readonly<Record<string, NextHop>>;
-  /** Networks that may connect to containers through this host. */
-  readonly twoWayNetworks: readonly string[];
   readonly guard: RouteGuardSets;
 }
 
@@ -62,7 +60,6 @@ export async function setGatewayRoutes(wanted: GatewayRoutes): Promise<void> {
     ...present.filter((one) => one !== address).map(addressRemoval),
   ]);
   await writeSysctls({ [bridgeForwarding]: "1" });
-  await allowEntering(overlayBridge, wanted.twoWayNetworks);
 }
 
 /** The guard goes last. */
@@ -74,7 +71,6 @@ export async function removeGatewayRoutes(): Promise<void> {
     ...(await routeChanges(tables.host, {}, "")),
     ...routeAddresses(await addressedLinks()).map(addressRemoval),
   ]);
-  await allowEntering(overlayBridge, []);
   await forwardFrom([], removeRouteGuard);
 }
 
@@ -97,7 +93,7 @@ async function ruleChanges(wanted: readonly string[]): Promise<readonly string[]
     .filter(({ priority, table }) => table === String(priority) && Object.values<string>(tables).includes(table))
     .map(({ priority, src, iif = "lo" }) => ruleText(String(priority), src, iif));
   return [
-    ...wanted.filter((rule) => !present.includes(rule)).map((rule) => `rule add ${rule}`),
+    ...wanted.filter((rule) => !present.includes(rule)).map((rule) => `rule add ${rule} ${ruleProtocol}`),
     ...present.filter((rule) => !wanted.includes(rule)).map((rule) => `rule del ${rule}`),
   ];
 }

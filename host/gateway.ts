@@ -129,10 +129,11 @@ function rulesOf(bridge: string, { range, leaving, entering }: Translation): rea
       ]);
   }
   for (const { ipv4, ipv6 } of entering) {
-    const isEntering = match("oifname", "==", bridge);
-    rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), isEntering, translate]);
+    // Not from the mesh: there any member can choose a source outside the range, and would get this host's address.
+    const entering = [match("iifname", "!=", bridge), match("oifname", "==", bridge), translate];
+    rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), ...entering]);
     if (ipv6 !== undefined && range.ipv6 !== undefined)
-      rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), isEntering, translate]);
+      rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), ...entering]);
   }
   return rules;
 }

@@ -7,7 +7,7 @@
  * port goes on forwarding until it receives a hello that claims the LAN. With a lease the router decides, because only it can check
  * the hello's signature.
  */
-import { linkLocalAddress } from "./bridge.ts";
+import { linkLocalAddress, sleeveMark } from "./bridge.ts";
 import {
   accept,
   assign,
@@ -26,12 +26,6 @@ import { type Table, Transaction } from "./nftables/transaction.ts";
 
 /** Of Ethernet (RFC 894): what devices on a LAN expect. */
 export const lanMtu = 1_500;
-
-/**
- * On frames of LAN devices, which are too large for VXLAN (fast-path-rules.ts), and on the frames of the router's socket. It is one
- * bit, because other programs add theirs to bridged packets: kube-proxy 0xc000, Calico 0xffff0000, the CNI plugin portmap 0x2000.
- */
-export const lanMark = 0x40;
 
 /** For local experiments (IEEE 802). Probes of the fast path have it too, so the datapath never sends it to another host. */
 export const helloEtherType = 0x88b5;
@@ -111,7 +105,6 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
     match("arp saddr ip", "==", range),
     ...(ipv6Range === undefined ? [] : [match("ip6 saddr", "==", ipv6Range)]),
   ];
-  const isAdvertisement = match("icmpv6 type", "==", "nd-neighbor-advert");
   const isUnaddressed = match("ip saddr", "==", "0.0.0.0");
   const storm = limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true });
   return {
@@ -122,7 +115,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
     ],
     hello_sent: [
       // It came through the bridge.
-      [match("meta mark", "!=", lanMark), drop],
+      [match("meta mark", "!=", sleeveMark), drop],
       [says("standby"), remove(open.name, "oifname"), remove(leased.name, "oifname"), accept],
       [says("claiming"), remove(open.name, "oifname"), update(leased.name, "oifname"), accept],
       // A router that was delayed between its claim and this hello does not open the port.
@@ -136,15 +129,27 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       ...localRules(filter),
       [match("ether saddr", "==", set(containers.name)), drop],
       ...fromMesh.map((isFromMesh) => [isFromMesh, drop]),
-      ...(ipv6Range === undefined ? [] : [[isAdvertisement, match("@th,64,128", "==", ipv6Range), drop]]),
+      [match("meta protocol", "==", "ip6"), goto("ipv6")],
       [match("meta l4proto", "==", "igmp"), goto("igmp")],
       // This source passes the reverse-path filter, so a broadcast would reach the UDP services of all hosts.
       [isUnaddressed, match("udp dport", "==", dhcpServer), goto("admitted")],
       [isUnaddressed, drop],
-      // The bridge would filter the containers' IPv6 groups (decision 0044). It also finds MLD behind an authentication header.
-      [match("icmpv6 type", "==", "mld-listener-query"), drop],
-      [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop],
       [goto("admitted")],
+    ],
+    /** Accepts what it finds, because a first fragment may end before any field. */
+    ipv6: [
+      // The bridge would filter the containers' groups after a query (decision 0044). It also finds one behind this header.
+      [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop],
+      [match("meta l4proto", "!=", ["icmpv6", "udp"]), goto("admitted")],
+      [match("udp dport", "!=", 0), goto("admitted")],
+      [match("icmpv6 type", "!=", ["mld-listener-query", "nd-neighbor-advert"]), goto("admitted")],
+      [
+        match("icmpv6 type", "==", "nd-neighbor-advert"),
+        match("@th,64,128", "!=", ipv6Range ?? "::"),
+        goto("admitted"),
+      ],
+      [match("frag frag-off", "==", 0xfff8), goto("admitted")],
+      [drop],
     ],
     /** As for containers (spoof-rules.ts). A general query ends no membership, and a switch that snoops needs the answers. */
     igmp: [
@@ -154,7 +159,12 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
     ],
     admitted: [
       [match("meta pkttype", "==", ["broadcast", "multicast"]), storm, drop],
-      [update(devices.name, "ether saddr"), remove(remotes.name, "ether saddr"), assign("meta mark", lanMark), accept],
+      [
+        update(devices.name, "ether saddr"),
+        remove(remotes.name, "ether saddr"),
+        assign("meta mark", sleeveMark),
+        accept,
+      ],
       // The set of devices is full.
       [drop],
     ],
@@ -179,7 +189,7 @@ export function lanRules(port: string, filter: LanFilter): Transaction {
   const to = new Transaction(family, name);
   to.addTable();
   for (const one of Object.values(lanSets)) to.addSet(one);
-  for (const chain of ["hello_received", "hello_sent", "igmp", "admitted"]) to.addChain(chain);
+  for (const chain of ["hello_received", "hello_sent", "ipv6", "igmp", "admitted"]) to.addChain(chain);
   to.addChain("arriving", { type: "filter", hook: "ingress", priority: 0, device: port });
   to.addChain("leaving", { type: "filter", hook: "egress", priority: 0, device: port });
   for (const [chain, rules] of Object.entries(chainsOf(filter))) to.replaceRules(chain, rules);

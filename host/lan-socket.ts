@@ -2,8 +2,9 @@
 import { closeSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
 import { loadAddon } from "./addon.ts";
+import { sleeveMark } from "./bridge.ts";
 import { hostError } from "./error.ts";
-import { helloEtherType, lanMark } from "./lan-rules.ts";
+import { helloEtherType } from "./lan-rules.ts";
 
 export class LanSocket {
   readonly #port: number;
@@ -12,7 +13,7 @@ export class LanSocket {
   /** `port`: the interface's index. @throws HOST_REQUIREMENT_MISSING */
   constructor(port: number) {
     this.#port = port;
-    this.#descriptor = loadAddon().openLanSocket(port, helloEtherType, lanMark);
+    this.#descriptor = loadAddon().openLanSocket(port, helloEtherType, sleeveMark);
     if (this.#descriptor >= 0) return;
     const text = `cannot open a packet socket (${getSystemErrorName(this.#descriptor)}). The router needs CAP_NET_RAW`;
     throw hostError("HOST_REQUIREMENT_MISSING", text, { missing: "packet socket" });

@@ -28,6 +28,8 @@ export const probePort = 9;
 export interface RouteGuardSets {
   /** Addresses behind the bridge for which the host is open without routes too (gateway.ts). */
   readonly open: readonly Interval[];
+  /** Containers that use routes. They never leave by this host's own routes, whatever becomes of the routing rules. */
+  readonly routed: readonly Interval[];
   /** Destinations that this host announces. */
   readonly forwarded: readonly Interval[];
   /** The part of `forwarded` that is not masqueraded, and may connect to containers. */
@@ -96,8 +98,9 @@ export function bridgedRouteGuard(
   const forwarding = [
     [fromMesh, toMesh, accept],
     [isNotIpv4, accept],
-    [fromMesh, isIn("ip saddr", "open"), accept],
     [fromMesh, fromRange, isIn("ip daddr", "forwarded"), accept],
+    [fromMesh, isIn("ip saddr", "routed"), drop],
+    [fromMesh, isIn("ip saddr", "open"), accept],
     [fromMesh, drop],
     // With br_netfilter, bridged frames pass this hook too.
     ...bridges

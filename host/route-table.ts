@@ -10,6 +10,8 @@ import { run } from "./run.ts";
 
 /** The control port's number, so that users recognize the table. */
 export const routeTable = "6783";
+/** For `ip rule add`. systemd-networkd deletes the rules of every other protocol. */
+export const ruleProtocol = "protocol kernel";
 /** Before the main table's 32766. */
 const preferences = { main: 6_781, mesh: 6_782 } as const;
 
@@ -28,8 +30,8 @@ export async function ensureRouteRules(range: Cidr, netns?: string): Promise<voi
   await deleteRules(present, netns);
   await ipBatch(
     [
-      `rule add pref ${preferences.main} to ${to} lookup main suppress_prefixlength 0`,
-      `rule add pref ${preferences.mesh} to ${to} lookup ${routeTable}`,
+      `rule add pref ${preferences.main} to ${to} lookup main suppress_prefixlength 0 ${ruleProtocol}`,
+      `rule add pref ${preferences.mesh} to ${to} lookup ${routeTable} ${ruleProtocol}`,
     ],
     netns,
   );

@@ -1,8 +1,9 @@
 /**
  * The guard of a mesh that routes. Containers' packets leave the host through the sleeve, or directly to an owner that
  * agreed on a direct path. Packets are accepted from the sleeve, from a tunnel (routed-tunnels.ts guards its outer
- * packets), or with source addresses of blocks whose owners agreed on a plain route. Everything else is dropped and counted, whatever the routes say, so a missing or wrong route never sends a
- * container's packet unencrypted. Packets from outside for another host are not forwarded, so no packet loops while
+ * packets), or from the segments and blocks of owners that agreed on a plain route. Everything else is dropped and counted,
+ * whatever the routes say, so a missing or wrong route never sends a container's packet unencrypted.
+ * Packets from outside for another host are not forwarded, so no packet loops while
  * hosts disagree on an owner. As in a mesh of one segment, the host itself answers only its containers' DNS questions,
  * and probes of other hosts' own addresses.
  */
@@ -33,6 +34,9 @@ export const agreed = {
   formerTunnelPeers: tunnelEnds("former_tunnel_peers"),
 } as const satisfies Record<string, NamedSet>;
 
+/** The interfaces on which plain routes were agreed. They stay while the consent is the same, for `formerBlocks` too. */
+export const segments: NamedSet = { name: "segments", key: "ifname" };
+
 /** Addresses outside the mesh with which this host's containers may exchange packets: `weave route add --two-way`. */
 export const outside: NamedSet = { name: "outside", key: "ipv4_addr", flags: ["interval"] };
 
@@ -50,6 +54,7 @@ export function guardChains(port: number): readonly GuardChain[] {
   const toContainers = match("oifname", "==", overlayBridge);
   // The sleeve and the tunnels.
   const fromOtherHosts = match("iifname", "==", "weave-*");
+  const fromSegment = match("iifname", "==", set(segments.name));
   const toTunnel = match("oifname", "==", "weave-rt-*");
   const toAgreedHop = match(["oifname", "rt ip nexthop"], "==", set(nextHops.name));
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
@@ -66,8 +71,8 @@ export function guardChains(port: number): readonly GuardChain[] {
         [fromContainers, counterNamed("unconsented"), drop],
         [fromOtherHosts, toContainers, accept],
         [fromOtherHosts, ...refused],
-        [isFrom(blocks), toContainers, accept],
-        [isFrom(formerBlocks), toContainers, accept],
+        [isFrom(blocks), fromSegment, toContainers, accept],
+        [isFrom(formerBlocks), fromSegment, toContainers, accept],
         [isFrom(outside), toContainers, accept],
         [isFrom(blocks), ...refused],
         [match("oifname", "==", ours), ...refused],
@@ -95,7 +100,7 @@ export function guardChains(port: number): readonly GuardChain[] {
 export function routedGuard(port: number, forget: boolean): Transaction {
   const to = new Transaction(routedTable.family, routedTable.name);
   to.addTable();
-  for (const one of Object.values(agreed)) {
+  for (const one of [...Object.values(agreed), segments]) {
     to.addSet(one);
     if (forget) to.flushSet(one);
   }

@@ -70,6 +70,8 @@ function guardChains(present: readonly Tunnel[], { range, port }: TunnelSettings
       name: "tunnels_leaving",
       hook: filter("output", -300),
       rules: [
+        // Any user can send UDP. Forwarded packets have no socket, and the router's probes are root's.
+        ...ofTunnels(match("meta skuid", "!=", 0), counterNamed("unconsented"), drop),
         ...ofTunnels(isPeer("ip daddr", agreed.tunnelPeers), accept),
         ...ofTunnels(counterNamed("unconsented"), drop),
       ],

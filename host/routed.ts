@@ -16,7 +16,7 @@ import { removeTable } from "./nftables/remove-table.ts";
 import type { Element, Interval } from "./nftables/rules.ts";
 import { Transaction } from "./nftables/transaction.ts";
 import { ensureRouteRules, removeRouteTable, routeRulesHold } from "./route-table.ts";
-import { agreed, guardChains, outside, routedGuard, routedTable } from "./routed-rules.ts";
+import { agreed, guardChains, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
 import { removeTunnel, tunnels } from "./routed-tunnels.ts";
 import { writeSysctls } from "./sysctl.ts";
 import { overlayTap } from "./tap.ts";
@@ -190,6 +190,10 @@ export async function setRoutedConsent(
   const [change, nothing] = [changes(), changes()];
   for (const [set] of wanted) for (const one of [change, nothing]) one.flushSet(set);
   for (const [set, keys] of wanted) change.addElements(set, keys.map(lasting));
+  change.addElements(
+    segments,
+    [...new Set(nextHops.map(([device]) => device))].map((key) => ({ key })),
+  );
   try {
     await commit(change, netns);
   } catch (error) {

@@ -202,6 +202,8 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
   delivered: [
     [fromOverlay, isArp, match("arp daddr ip", "==", linkLocalAddress), drop],
     [fromOverlay, isIpv4, toLinkLocal, drop],
+    // This source passes the reverse-path filter, so a broadcast would reach the UDP services of a host without an address.
+    [match("ip saddr", "==", "0.0.0.0"), match("meta l4proto", "!=", "igmp"), drop],
   ],
 };
 const arriving: Hook = { type: "filter", hook: "prerouting", priority: -300 };

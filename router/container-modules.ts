@@ -6,6 +6,7 @@ import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
 import type { SqliteStore } from "../base/store.ts";
 import { containersOf } from "../containers/attach.ts";
+import { Entrances } from "../containers/entrances.ts";
 import { exposureOf } from "../containers/exposure.ts";
 import { Machines } from "../containers/machines.ts";
 import { RefusedSenders } from "../containers/refused-senders.ts";
@@ -108,12 +109,17 @@ export function containerModules(parts: ContainerModuleParts) {
       event: report,
     },
   );
+  const entrances: Entrances = new Entrances(
+    { store, networks, ipam, routes: () => routes.destinations() },
+    { range: config.range, origins: config.exposeFrom },
+  );
   const { routes, handlers: routesApi } = routesModule({
     core,
     key,
     port: config.port,
     request,
     report,
+    guardEntrances: () => entrances.apply(),
     async addressChanged() {
       await Promise.all([dnsAddress.restore(), parts.allowForwarding()]);
     },
@@ -142,7 +148,15 @@ export function containerModules(parts: ContainerModuleParts) {
     { mtu, mac: name },
   );
   const exposure = exposureOf(
-    { request, networks, ipam, event: report, hidden: () => dnsAddress.restore(), changed: () => routes.follow() },
+    {
+      request,
+      networks,
+      entrances,
+      ipam,
+      event: report,
+      hidden: () => dnsAddress.restore(),
+      changed: () => routes.follow(),
+    },
     { mtu, mac: name, range: config.range },
   );
   const flows = new HostFlows(config.countFlows, (reason) => report(event("warn", "flows-not-counted", { reason })));
@@ -154,6 +168,7 @@ export function containerModules(parts: ContainerModuleParts) {
     docker,
     containers,
     machines,
+    entrances,
     exposure,
     flows,
     refusedSenders,

@@ -273,6 +273,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     containers,
     dnsAddress,
     names,
+    more.entrances,
     exposure,
     // Allocates this host's own address, so it comes after the claims.
     kernelPath,
@@ -321,6 +322,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     now,
     containers,
     machines: more.machines,
+    entrances: more.entrances,
     exposure,
     policy,
     lan,

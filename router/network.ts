@@ -22,6 +22,7 @@ import {
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import { removeDnsAddress } from "../host/dns-address.ts";
 import { removeDockerDns } from "../host/docker-dns.ts";
+import { entrancesTable } from "../host/entrances.ts";
 import {
   closeControlPorts,
   ensureFastPathDevices,
@@ -240,6 +241,7 @@ export async function takeDownNetwork(): Promise<void> {
   await removeBridge(overlayBridge);
   await isolateNetworks([]);
   await removeTranslation();
+  await removeTable(entrancesTable);
   await removeSpoofTable();
   await removeMigrationTargets();
   await endCountingFlows();

@@ -6,6 +6,7 @@ import { cidrContains, formatEndpoint, type Ipv4 } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { Delegations } from "../cni/delegations.ts";
 import type { Containers } from "../containers/attach.ts";
+import type { Entrances } from "../containers/entrances.ts";
 import type { Exposure } from "../containers/exposure.ts";
 import type { Machines } from "../containers/machines.ts";
 import { overlayOfRouter } from "../containers/overlay.ts";
@@ -49,6 +50,7 @@ export interface OperationsParts {
   readonly containers: Containers;
   readonly machines: Machines;
   readonly exposure: Exposure;
+  readonly entrances: Entrances;
   readonly networks: Networks;
   /** As `drive.request`, and allocations avoid the subnets of separate networks. */
   readonly request: Drive<RouterStatus>["request"];
@@ -214,6 +216,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
         range: config.range,
         recordsChanged: () => parts.names.readClients(),
         assurePassage: () => parts.assurePassage(),
+        delegationsChanged: () => parts.entrances.apply(),
       }),
       dockerNetworks: parts.dockerNetworks,
       delegations: new Delegations(),

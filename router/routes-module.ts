@@ -19,6 +19,7 @@ interface RoutesModuleParts {
   readonly port: number;
   readonly request: ReturnType<typeof requestUnlessRefused>;
   readonly report: (event: EventOutput) => void;
+  readonly guardEntrances: () => Promise<void>;
   readonly addressChanged: () => Promise<void>;
 }
 
@@ -43,6 +44,7 @@ export function routesModule(parts: RoutesModuleParts): { routes: MeshRoutes; ha
       core.status().datapath.peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs),
     // The fast path and the tunnels of a routed mesh use the next two.
     hostPorts: [port, port + 1, port + 2].filter((one) => one <= 65_535),
+    guardEntrances: parts.guardEntrances,
     addressChanged: parts.addressChanged,
     event: parts.report,
   });

@@ -9,6 +9,7 @@ import type { RequestIpam } from "../containers/address-requests.ts";
 import { type AddressOwner, hostsPrefix } from "../containers/owners.ts";
 import type { Attachment } from "../host/attachment.ts";
 import { overlayBridge } from "../host/bridge.ts";
+import type { EntranceGuard } from "../host/entrances.ts";
 import { forwardsEverywhere } from "../host/forwarding-interfaces.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "../host/gateway-routes.ts";
 import type { Task } from "../host/periodic.ts";
@@ -36,6 +37,8 @@ export interface MeshRoutesPorts extends AnnouncementsPorts {
   hearsPeers(): boolean;
   /** The control and VXLAN ports, which containers must not reach. */
   readonly hostPorts: readonly number[];
+  /** Updates the guard that reads `destinations`. */
+  guardEntrances(): Promise<void>;
   /** The bridge got its address for routes, or lost it and perhaps all its routes. */
   addressChanged(): Promise<void>;
   event(event: EventOutput): void;
@@ -150,6 +153,16 @@ export class MeshRoutes {
     return host === this.#ports.self || this.#probes.answers(address);
   }
 
+  /** The addresses to which this host forwards, and the part of them that may connect to containers. */
+  async destinations(): Promise<Pick<EntranceGuard, "announced" | "twoWay">> {
+    const { routes } = this.announcements.own();
+    const { range } = this.#ports.ipam();
+    if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [] };
+    const place = { range, ...(await this.#surroundings()) };
+    const twoWay = routes.filter((route) => route.twoWay);
+    return { announced: forwardedBy(routes, place), twoWay: forwardedBy(twoWay, place) };
+  }
+
   /** The host's own networks, as last read. */
   networks(): readonly Cidr[] {
     return this.#networks ?? [];
@@ -183,7 +196,10 @@ export class MeshRoutes {
       containers: [...this.#containers.values()].flat(),
     });
     // The kernel does not report a change of this setting.
-    await this.#change([plan, await forwardsEverywhere()], () => setGatewayRoutes(plan));
+    await this.#change([plan, await forwardsEverywhere()], async () => {
+      await this.#ports.guardEntrances();
+      await setGatewayRoutes(plan);
+    });
     await this.#useAddress(address);
     this.#reportGateways(elections);
     if (own.routes.length > 0 && own.address !== address) await this.announcements.setAddress(address);
@@ -197,6 +213,7 @@ export class MeshRoutes {
     this.#address = undefined;
     await this.#ports.addressChanged();
     await this.#ports.request({ kind: "release", owner, address: undefined });
+    await this.#ports.guardEntrances();
     this.#reportGateways([]);
     this.#networks = undefined;
     this.#peers = undefined;

@@ -3,7 +3,7 @@ import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../b
 import type { PeerKey } from "../base/peer-name.ts";
 import type { GatewayRoutes, NextHop } from "../host/gateway-routes.ts";
 import type { Interval } from "../host/nftables/rules.ts";
-import { type Range, rangeOf } from "../ipam-crdt/range.ts";
+import { joined, type Range, rangeOf } from "../ipam-crdt/range.ts";
 import type { AnnouncedRoute } from "./announcement.ts";
 import { addressesBehind, difference, everywhere, isDefault, notPublic, overlap } from "./destinations.ts";
 import type { Election } from "./election.ts";
@@ -59,9 +59,9 @@ export function planOf(input: PlanInput): GatewayRoutes {
       ...ownWays,
       ...remote.map(via),
     ]),
-    twoWayNetworks: networksOf(twoWay(own)).map(formatCidr),
     guard: {
       open: intervalsOf(open),
+      routed: intervalsOf(joined(input.containers.map((start) => ({ start, end: start + 1 })))),
       forwarded: forwardedBy(own, input),
       twoWay: forwardedBy(twoWay(own), input),
       masqueraded: intervalsOf(difference(behind(remote), behind(twoWay(remote)))),

@@ -13,10 +13,11 @@ interface Options {
 /** Prints the host's addresses, one a line, without prefix length. */
 export async function expose(
   addresses: readonly string[],
-  { json = false, name, network }: Options & { readonly name?: string },
+  { json = false, name, network, from }: Options & { readonly name?: string; readonly from?: readonly string[] },
 ): Promise<void> {
   const client = new WeaveClient();
-  const exposed = await explainingWait(client.call("POST /v1/expose", { addresses, network }), json);
+  const request = { addresses, network, from: from?.filter((origin) => origin !== "") };
+  const exposed = await explainingWait(client.call("POST /v1/expose", request), json);
   if (name !== undefined)
     await client.call("POST /v1/names", { container: "weave:expose", name, addresses: exposed.addresses });
   print({ json }, exposed, addressesText);

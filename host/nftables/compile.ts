@@ -41,6 +41,11 @@ const ipv4 = 2;
 /** NFT_SOCKET_CGROUPV2 */
 const socketCgroup = 3;
 const registerBytes = 16;
+const assignments = {
+  "meta mark": { type: "mark", store: { name: "meta", key: metaKeys.mark, sreg: first } },
+  "meta priority": { type: "classid", store: { name: "meta", key: metaKeys.priority, sreg: first } },
+  "ct zone": { type: "zone", store: { name: "ct", key: trackedKeys.zone, sreg: first } },
+} as const;
 
 export function compile(rule: Rule, context: RuleContext): readonly Expression[] {
   const compiler = new RuleCompiler(context);
@@ -82,11 +87,14 @@ class RuleCompiler {
       const type = this.#select(statement.decide);
       this.#put({ name: "lookup", sreg: first, dreg: verdictRegister, ...this.#map(type, "verdict", statement.map) });
     } else if ("assign" in statement) {
-      const isMark = statement.assign === "meta mark";
-      this.#load(isMark ? "mark" : "zone", statement.source);
-      this.#put(
-        isMark ? { name: "meta", key: metaKeys.mark, sreg: first } : { name: "ct", key: trackedKeys.zone, sreg: first },
-      );
+      const { type, store } = assignments[statement.assign];
+      this.#load(type, statement.source);
+      this.#put(store);
+    } else if ("addToMark" in statement) {
+      const xor = bytesOf("mark", statement.addToMark);
+      this.#select("meta mark");
+      this.#put({ name: "bitwise", sreg: first, dreg: first, len: xor.length, mask: xor.map((byte) => ~byte), xor });
+      this.#put(assignments["meta mark"].store);
     } else if ("change" in statement) {
       const { key, data, each } = statement;
       // Before anything is loaded: to look for a header takes a register.

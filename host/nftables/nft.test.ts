@@ -10,6 +10,7 @@ import { commit } from "./kernel.ts";
 import {
   accept,
   add,
+  addToMark,
   assign,
   counter,
   counterNamed,
@@ -127,6 +128,11 @@ const inet: TableCase = {
     ["icmp type redirect drop", [match("icmp type", "==", "redirect"), drop]],
     ["ct state established,related accept", [match("ct state", "==", ["established", "related"]), accept]],
     ["ct state new counter name total", [match("ct state", "==", "new"), counterNamed("total")]],
+    ["meta mark set meta mark | 0x40", [addToMark(0x40)]],
+    [
+      "meta priority != 6783:0 meta priority set 6783:0",
+      [match("meta priority", "!=", 0x67830000), assign("meta priority", 0x67830000)],
+    ],
     ["ct status dnat accept", [match("ct status", "==", "dnat"), accept]],
     [
       "ct original ip saddr . ct reply ip saddr @selves accept",

@@ -49,6 +49,8 @@ export interface Limit {
   readonly isOver?: boolean;
 }
 
+export type Assignable = "meta mark" | "meta priority" | "ct zone";
+
 export type Statement =
   | VerdictStatement
   | { readonly match: Selection; readonly operator: Operator; readonly operand: Operand }
@@ -58,7 +60,8 @@ export type Statement =
   | { readonly counter: string }
   | { readonly limitPerSecond: Limit }
   | { readonly log: { readonly prefix: string; readonly group: number; readonly snaplen: number } }
-  | { readonly assign: "meta mark" | "ct zone"; readonly source: Source }
+  | { readonly assign: Assignable; readonly source: Source }
+  | { readonly addToMark: number }
   | {
       readonly change: "add" | "update" | "delete";
       readonly set: string;
@@ -136,7 +139,9 @@ export const limitPerSecond = (limit: Limit): Statement => ({ limitPerSecond: li
 /** To the programs that listen to a group of nfnetlink_log; `snaplen`: bytes of each packet. */
 export const log = (prefix: string, group: number, snaplen: number): Statement => ({ log: { prefix, group, snaplen } });
 
-export const assign = (what: "meta mark" | "ct zone", source: Source): Statement => ({ assign: what, source });
+export const assign = (what: Assignable, source: Source): Statement => ({ assign: what, source });
+/** Sets these bits of the packet's mark, and keeps those of other programs. */
+export const addToMark = (bits: number): Statement => ({ addToMark: bits });
 
 /** Adds an element or renews its timeout; `each`: a counter or a limit that each element has. */
 export const update = (name: string, key: Selection, each?: Statement): Statement => ({

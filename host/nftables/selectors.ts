@@ -17,6 +17,7 @@ export interface Selected {
 /** NFT_META_* */
 export const metaKeys = {
   protocol: 1,
+  priority: 2,
   mark: 3,
   iif: 4,
   oif: 5,
@@ -68,6 +69,7 @@ const table = {
   "meta mark": meta("mark", "mark"),
   /** Matches the bits of its mask. */
   "meta mark &": meta("mark_bits", "mark"),
+  "meta priority": meta("classid", "priority"),
   "meta skuid": meta("uid", "skuid"),
   "ct state": tracked("ct_state", "state"),
   "ct status": tracked("ct_status", "status"),
@@ -121,6 +123,8 @@ const table = {
   /** Which kind of address the routes know it as. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */
   "fib saddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 1 } },
   "fib daddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 } },
+  /** `local` only for an address of the interface by which the packet came. */
+  "fib daddr . iif type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 | 8 } },
   /** 0 (`missing`) unless a route leads back to it by the interface it came by. NFT_FIB_RESULT_OIF, NFTA_FIB_F_IIF and _PRESENT */
   "fib saddr . iif oif": { type: "ifindex", load: { name: "fib", result: 1, flags: 1 | 8 | 32 } },
 } as const satisfies Record<string, Selected>;

@@ -23,6 +23,7 @@ const networks = { ip: 0x0800, arp: 0x0806, ip6: 0x86dd };
 
 const table = {
   boolean: { number: 39, bytes: 1, order: "host" },
+  classid: { number: 23, bytes: 4, order: "host" },
   ct_state: {
     number: 26,
     bytes: 4,
@@ -71,7 +72,7 @@ const table = {
       "mld2-listener-report": 143,
     },
   },
-  fib_addrtype: { number: 38, bytes: 4, order: "host", names: { local: 2 } },
+  fib_addrtype: { number: 38, bytes: 4, order: "host", names: { local: 2, broadcast: 3, multicast: 5 } },
   ifindex: { number: 20, bytes: 4, order: "host" },
   ifname: { number: 41, bytes: 16, order: "host" },
   igmp_type: { number: 42, bytes: 1, order: "big", names: { "membership-query": 0x11 } },

@@ -15,6 +15,7 @@ import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import type { NamesOptions } from "../../dns/host-names.ts";
 import { nameOf } from "../../dns/registration.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { isOrigin } from "../../host/entrances.ts";
 import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
 import { parseToken, type Token } from "../../members/invitation.ts";
 import type { Established } from "../../policy/compiler/frame.ts";
@@ -70,6 +71,8 @@ export interface RouterConfig extends ServerOptions {
   readonly identity: "keep" | "new" | undefined;
   /** Pods wait until the Kubernetes agent has said what policies they have. */
   readonly expectPolicy: boolean;
+  /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
+  readonly exposeFrom: readonly string[];
   /** What becomes of connections that a new policy forbids. */
   readonly policyEstablished: Established;
   readonly dns: NamesOptions;
@@ -199,6 +202,7 @@ function checked(
     logFile: logFile === "-" ? undefined : checkPath(settings.get("log-file"), defaults.logFile),
     identity: choice(settings.get("identity"), ["keep", "new"], undefined) as "keep" | "new" | undefined,
     expectPolicy: flag(settings.get("expect-policy")),
+    exposeFrom: checkOrigins(settings.get("expose-from")),
     policyEstablished: choice(settings.get("policy-established"), ["keep", "cut"], "keep") as Established,
     dns: checkDns(settings),
     floodFilter: choice(
@@ -227,6 +231,16 @@ function checkDns(settings: ReadonlyMap<string, Setting>): NamesOptions {
     ttl: integer(settings.get("dns-ttl"), 0, ttlSecondsMax, defaults.dnsTtlSeconds),
     listenAt: flag(settings.get("no-dns")) ? [] : [...new Set([linkLocalAddress, ...listenAt])],
   };
+}
+
+function checkOrigins(setting: Setting | undefined): readonly string[] {
+  const origins = setting?.value.split(/[\s,]+/).filter((text) => text !== "") ?? [];
+  const wrong = origins.find((text) => !isOrigin(text));
+  if (setting === undefined || wrong === undefined) return origins;
+  throw invalidSetting(
+    setting.source,
+    `${JSON.stringify(wrong)} is not a valid interface such as eth1, or network such as 10.244.0.0/16`,
+  );
 }
 
 function checkTargets(targets: readonly string[]): readonly string[] {

@@ -5,7 +5,9 @@
 import { beforeAll, expect, test } from "vitest";
 import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
+import { processesOf } from "../../lab/host-process.ts";
 import { labKill, labStart } from "../../lab/power.ts";
+import { hostNamed, readLab } from "../../lab/state.ts";
 import { addressOf } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
@@ -111,15 +113,39 @@ test("opens nothing else: no other network, no host, no control port, and no con
   const seen = await Promise.all(closed.map(async ([from, to]) => [from, to, await site.seenAs(from, to)]));
   expect(seen.filter(([, , address]) => address !== undefined)).toEqual([]);
 
-  // `weave expose` still opens the host.
+  // `weave expose` opens the host at its address on the mesh, and at no other.
   const { addresses } = await lab.client("h1").call("POST /v1/expose", {});
-  await site.becomes("h1c1", addressOf(lab, "h1"), lab.address("h1c1"));
+  const exposed = addresses[0]?.split("/")[0] ?? "";
+  await site.becomes("h1c1", exposed, lab.address("h1c1"));
   // As a pod whose gateway is its host.
-  await lab.ok("h1c2", "ip", "route", "replace", "default", "via", addresses[0]?.split("/")[0] ?? "");
+  await lab.ok("h1c2", "ip", "route", "replace", "default", "via", exposed);
   await site.becomes("h1c2", machine, second);
+  expect(await site.seenAs("h1c2", addressOf(lab, "h1"))).toBeUndefined();
   await lab.client("h1").call("POST /v1/hide", {});
-  expect(await site.seenAs("h1c1", addressOf(lab, "h1"))).toBeUndefined();
   await Promise.all(servers.map((server) => server.stop()));
+});
+
+test("keeps a container with --route default from leaving by its own host, also without the routing rules", async () => {
+  await lab.client("h1").call("POST /v1/expose", {});
+  await connectGateway("h1");
+  await site.becomes("h1", internet, siteAddressOf("h1"));
+  await site.becomes("h1c1", internet, second);
+  const rules: { protocol: string }[] = JSON.parse(await lab.ok("h1", "ip", "-d", "-j", "rule"));
+  // systemd-networkd deletes all others.
+  expect(rules.filter(({ protocol }) => protocol !== "kernel")).toEqual([]);
+
+  const [router] = await processesOf(hostNamed(await readLab(lab.name), "h1"), "router");
+  process.kill(router?.pid ?? Number.NaN, "SIGSTOP");
+  try {
+    await lab.ok("h1", "ip", "rule", "del", "pref", "6790");
+    expect(await site.seenAs("h1c1", internet)).toBeUndefined();
+  } finally {
+    process.kill(router?.pid ?? Number.NaN, "SIGCONT");
+  }
+  await site.becomes("h1c1", internet, second);
+  await lab.ok("h1", "ip", "link", "del", "site");
+  await lab.client("h1").call("POST /v1/hide", {});
+  await lab.ok("h1", "sysctl", "-w", "net.ipv4.ip_forward=0");
 });
 
 test("does not make a gateway a router between its other networks, unless its owner does", async () => {

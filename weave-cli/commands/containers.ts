@@ -71,16 +71,18 @@ export function addContainerCommands(program: Command): void {
   command(program, {
     usage: "expose [addresses...]",
     summary: "Give this host an address on the mesh",
-    details: `The host and all containers of the network can then reach each other. ${addressHelp}`,
+    details: `The host and all containers of the network can then reach each other. Other machines can connect to containers through this host only with --from, which replaces the earlier list; --from "" empties it. ${addressHelp}`,
     examples: [
       ["expose", ""],
       ["expose net:10.2.1.0/24", "one address of this subnet"],
+      ["expose --from wg0", "machines behind the interface wg0 reach containers too"],
       ["expose --name gateway", "with the DNS name gateway.weave.local"],
     ],
   })
     .option("--name <NAME>", "DNS name of this host on the mesh")
     .option("--network <NAME>", "the network (default: weave)")
-    .action(async (addresses: string[], options: Json & { name?: string; network?: string }) =>
+    .option("--from <ORIGIN>", "let an interface or a network connect to containers; may be repeated", repeated)
+    .action(async (addresses: string[], options: Json & { name?: string; network?: string; from?: string[] }) =>
       (await import("../expose.ts")).expose(addresses, options),
     );
 
