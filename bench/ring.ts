@@ -140,7 +140,7 @@ function largeMesh(): LargeMesh {
       const high = bits >= 64 ? 0xffff_ffff : bits > 32 ? 2 ** (bits - 32) - 1 : 0;
       blocks.push({ start: start + given, usedLow: low, usedHigh: high });
     }
-    sign(identity, 1, { kind: "usage", blocks });
+    sign(identity, 1, { kind: "usage", loans: [], borrowed: [], blocks });
   }
   return { identities, genesis, records };
 }
@@ -201,7 +201,9 @@ function mergeFigures(mesh: LargeMesh, ipam: Ipam): readonly RingFigure[] {
     const [usage, token] = [first(giver.key, "usage"), first(giver.key, "token")];
     if (usage?.value.kind === "usage") {
       const blocks = usage.value.blocks.map((block) => ({ ...block, usedHigh: 7 }));
-      usages[i % rounds]?.push(...step([signed(mesh.genesis, giver, usage.version + 1, { kind: "usage", blocks })]));
+      usages[i % rounds]?.push(
+        ...step([signed(mesh.genesis, giver, usage.version + 1, { kind: "usage", loans: [], borrowed: [], blocks })]),
+      );
     }
     if (token?.value.kind === "token") {
       const prefix = { address: token.value.prefix.address - 64, prefixLength: 26 };

@@ -19,7 +19,7 @@ import type { Labelled } from "../api/policy-types.ts";
 import { formatCidr } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
-import { type AttachExtras, type AttachRequest, attachContainer, detachContainer, randomMac } from "../host/attach.ts";
+import { type AttachExtras, type AttachRequest, attachContainer, detachContainer } from "../host/attach.ts";
 import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../host/attachment.ts";
 import { type Container, resolveContainer } from "../host/container.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
@@ -40,12 +40,13 @@ import {
   type RequestIpam,
 } from "./address-requests.ts";
 import { adoptionOf, claimBorne } from "./adoption.ts";
-import { takeMac } from "./change-mac.ts";
 import { idOf, notAttached } from "./container-id.ts";
+import { assertOwnMacs, macFor, takeMac } from "./container-mac.ts";
 import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
+import { routingWarnings } from "./floating.ts";
 import type { MachinePod } from "./machine-plan.ts";
-import { type Machines, macOfMachine } from "./machines.ts";
+import type { Machines } from "./machines.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 
@@ -209,7 +210,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
           // Here already, since the container's link-local address follows from it.
-          mac: joining.extras?.mac ?? existing?.mac ?? (shared ? macOfMachine(shared) : randomMac()),
+          mac: joining.extras?.mac ?? existing?.mac ?? macFor(ports.ipam(), addresses),
           ...(isMachine && { isMachine }),
           netns,
           ...name,
@@ -217,6 +218,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           network: network.number,
           ...placeOf(ports.ipam(), addresses, joining.ipv6),
         };
+        assertOwnMacs(ports.ipam(), request);
         await ports.prepare(request, signal);
         const attachment = await inKernel(() => attachContainer(request));
         // Still in the container's turn: what comes next for it is another's.
@@ -266,7 +268,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const extras = { labelled: request.labelled, allowed: request.allowedAddresses, ...routesOf(request) };
       const attachment = await join({ id, netns, interface: name, network, addressRequests, mtu, extras }, signal);
       const warnings = await ports.attached(container, attachment, request.names);
-      return { ...viewOf(attachment, ports.networks), warnings };
+      return {
+        ...viewOf(attachment, ports.networks),
+        warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())],
+      };
     },
 
     join,

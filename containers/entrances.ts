@@ -1,9 +1,9 @@
 /** Keeps the guard of host/entrances.ts in step with the host's addresses on the mesh, its routes, and `weave expose --from`. */
 import { apiError } from "../api/error.ts";
-import { type Cidr, formatCidr, formatIpv4 } from "../base/address.ts";
+import { type Cidr, formatIpv4 } from "../base/address.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { jsonIn } from "../base/fields.ts";
-import { formatIpv6Prefix, ipv6Of } from "../base/ipv6.ts";
+import { ipv6Of } from "../base/ipv6.ts";
 import type { SqliteStore } from "../base/store.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import { type EntranceGuard, entrancesTable, guardEntrances, isOrigin } from "../host/entrances.ts";
@@ -16,6 +16,7 @@ import { sharedTurns } from "../host/turns.ts";
 import type { IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { cniPrefix, gatewayOwner, hostsPrefix } from "./owners.ts";
+import { rangesOf } from "./placement.ts";
 
 export interface EntrancesPorts {
   readonly store: SqliteStore;
@@ -66,7 +67,7 @@ export class Entrances {
       one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
     );
     await guardEntrances({
-      ranges: [formatCidr(range), ...(ipv6Prefix ? [formatIpv6Prefix(ipv6Prefix)] : [])],
+      ranges: rangesOf({ range, ipv6Prefix }),
       delegated: delegated.flatMap((cidr) => [
         formatIpv4(cidr.address),
         ...(ipv6Prefix ? ipv6Of(ipv6Prefix, cidr).split("/", 1) : []),

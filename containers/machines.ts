@@ -5,22 +5,25 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { PodObject } from "../api/policy-types.ts";
-import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, type Ipv4, parseIpv4 } from "../base/address.ts";
 import { ipv6Groups } from "../base/ipv6.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { parsePeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { type Attachment, hostInterfaceName, recordTag } from "../host/attachment.ts";
-import { addMigrationTarget, listMigrationPorts, removeMigrationTarget } from "../host/migration-targets.ts";
+import { listMigrationPorts, type MigrationState, setMigrationState } from "../host/migration-targets.ts";
 import type { Task } from "../host/periodic.ts";
 import { oneAtATime } from "../host/turns.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import { granted, heldBy, type RequestIpam } from "./address-requests.ts";
 import { type MachineClaim, type MachinePod, planMachines } from "./machine-plan.ts";
 import { isMachine, machineOwner } from "./owners.ts";
+import { rangesOf } from "./placement.ts";
 
 export interface MachinesPorts {
   readonly request: RequestIpam;
+  /** The bridge's. */
+  readonly mac: string;
   ipam(): IpamStatus;
   /** Waits for the pod's object; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
   pod(uid: string, signal: AbortSignal): Promise<PodObject | undefined>;
@@ -32,7 +35,7 @@ export interface MachinesPorts {
 type Interface = Pick<Attachment, "containerId" | "interface">;
 
 const lookEveryMs: Millis = 1_000;
-/** While a guest is expected: other hosts drop its ARP and neighbour discovery until this host has its address. */
+/** While a guest is expected: its source node may be removed next, so the address must follow soon. */
 const arrivalEveryMs: Millis = 100;
 /** Much less than the minute for which a released address rests. */
 const expectEveryMs: Millis = 10_000;
@@ -45,12 +48,14 @@ export class Machines {
   /** By the name of the port. */
   readonly #here = new Map<string, Interface & Pick<Attachment, "pod"> & { readonly address: Cidr }>();
   readonly #targets = new Set<string>();
+  /** Ports whose guest has moved here. */
+  readonly #arrived = new Set<string>();
   /** Claims that are under way, or wait for their repetition. */
   readonly #claiming = new Set<string>();
   readonly #closed = new AbortController();
   /** This host may hold an address of a machine without a pod here. */
   #mayHold = true;
-  #offered = "[]";
+  #offered = "";
   #refusal = "";
 
   constructor(ports: MachinesPorts) {
@@ -63,7 +68,8 @@ export class Machines {
       if (one.isMachine === true && address !== undefined) this.#here.set(one.hostInterface, { ...one, address });
     }
     for (const port of await listMigrationPorts("targets")) this.#targets.add(port);
-    for (const port of this.#targets) if (!this.#here.has(port)) await this.#endMigration(port);
+    for (const port of await listMigrationPorts("arrived")) this.#arrived.add(port);
+    await this.#forgetGonePorts();
   }
 
   close(): void {
@@ -107,11 +113,7 @@ export class Machines {
     const port = hostInterfaceName(name.containerId, name.interface);
     this.#here.set(port, { ...name, pod: pod.tag, address });
     this.#mayHold = true;
-    if (reported === undefined) return address;
-    await this.#inTurn(() => {
-      this.#targets.add(port);
-      return addMigrationTarget(port);
-    });
+    if (reported !== undefined) await this.#setState(port, "target");
     return address;
   }
 
@@ -130,8 +132,8 @@ export class Machines {
   }
 
   async #look(): Promise<void> {
-    if (this.#here.size + this.#targets.size === 0 && !this.#mayHold) return;
-    for (const port of this.#targets) if (!this.#here.has(port)) await this.#endMigration(port);
+    await this.#forgetGonePorts();
+    if (this.#here.size === 0 && !this.#mayHold) return;
     const arrived = this.#targets.size > 0 ? await listMigrationPorts("arrived") : new Set();
     const { request } = this.#ports;
     const { allocations } = this.#ports.ipam();
@@ -146,7 +148,7 @@ export class Machines {
     await Promise.all(releases.map((owner) => request({ kind: "release", owner, address: undefined })));
     if (JSON.stringify(offers) !== this.#offered) await request({ kind: "offer", offers });
     this.#offered = JSON.stringify(offers);
-    for (const port of migrated) await this.#endMigration(port);
+    for (const port of migrated) await this.#setState(port, "arrived");
   }
 
   async #claim(claim: MachineClaim): Promise<void> {
@@ -176,18 +178,20 @@ export class Machines {
     await sleep(expectEveryMs, undefined, { ref: false });
   }
 
-  async #endMigration(port: string): Promise<void> {
-    await this.#inTurn(async () => {
-      await removeMigrationTarget(port);
-      this.#targets.delete(port);
+  async #forgetGonePorts(): Promise<void> {
+    for (const port of new Set([...this.#targets, ...this.#arrived]))
+      if (!this.#here.has(port)) await this.#setState(port, "gone");
+  }
+
+  #setState(port: string, state: MigrationState): Promise<void> {
+    return this.#inTurn(async () => {
+      if (state === "target") this.#targets.add(port);
+      await setMigrationState(port, state, { mac: this.#ports.mac, ranges: rangesOf(this.#ports.ipam()) });
+      if (state !== "target") this.#targets.delete(port);
+      if (state === "arrived") this.#arrived.add(port);
+      else this.#arrived.delete(port);
     });
   }
-}
-
-/** Follows from the address, so that it is unique and no pod can choose it. Locally administered. */
-export function macOfMachine({ address }: Cidr): string {
-  const bytes = [0x02, 0x57, ...formatIpv4(address).split(".").map(Number)];
-  return bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(":");
 }
 
 /** A cluster without IPv4 reports only the IPv6 address, which ends with the IPv4 address. */

@@ -173,7 +173,7 @@ describe("restarts", () => {
       kind: "state",
       networks: [],
       cryptoLibrary: "OpenSSL",
-      protocol: 2,
+      protocol: 3,
       shortId: 0,
       ...started,
       sessions: [],

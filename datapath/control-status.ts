@@ -93,6 +93,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
     probes: counters?.probes ?? 0,
     probesLost: counters?.probesLost ?? 0,
     fast: sources.fastProbesOf(peer.key),
+    forgedAddress: counters?.forgedAddress,
     drops: counters?.drops ?? {},
   };
 }

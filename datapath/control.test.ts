@@ -29,6 +29,20 @@ describe("sessions", () => {
     }
   });
 
+  it("are never made with a host that claims the short id of another one", () => {
+    const mesh = new ToyMesh(3, 1);
+    const [a, ...others] = mesh.hosts as [ToyHost, ToyHost, ToyHost];
+    const [holder, thief] = others.toSorted((x, y) => (x.identity.key < y.identity.key ? -1 : 1)) as typeof others;
+    Object.assign(thief, { shortId: holder.shortId });
+    mesh.startAll();
+    mesh.run(5_000);
+    const keysOf = (host: ToyHost, key: "sendKey" | "receiveKey") =>
+      [...host.process!.sessions.values()].map((one) => one[key]);
+    const accepted = keysOf(a, "receiveKey");
+    expect(keysOf(holder, "sendKey").some((key) => accepted.includes(key))).toBe(true);
+    expect(keysOf(thief, "sendKey").some((key) => accepted.includes(key))).toBe(false);
+  });
+
   it("use the suite `none` in a mesh without password, with keys all the same", () => {
     const mesh = new ToyMesh(2, 1, false);
     const [a] = mesh.hosts as [ToyHost, ToyHost];

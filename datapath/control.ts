@@ -29,11 +29,12 @@ import type { FastPathInput } from "./fast-path-types.ts";
 import { FlappingMacs } from "./flapping-macs.ts";
 import { heldPeers, withHeldPeers } from "./held-peers.ts";
 import { NatKeepalive } from "./nat-keepalive.ts";
+import { ownershipMessage } from "./ownership-table.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import type { FromProcess, ToProcess } from "./process-messages.ts";
 import { ProcessTables } from "./process-tables.ts";
 import { SessionControl } from "./session-control.ts";
-import { type Overlay, shortIdsOf, tablesOf } from "./tables.ts";
+import { type Overlay, tablesOf, withOwnShortIds } from "./tables.ts";
 
 /** From so much lateness of a wake-up on we blame ourselves. */
 const lateMs: Millis = 200;
@@ -128,6 +129,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         this.#tables.eject(input.names);
         this.#fast(input);
         break;
+      case "ownership":
+        this.#tables.setOwnership(ownershipMessage(this.#options.identity.key, input));
+        break;
       case "mesh-id":
         this.#sessions.setMeshId(input.meshId);
         break;
@@ -181,7 +185,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #overlayReceived(shown: Overlay): void {
     this.#shown = shown;
     this.#held = heldPeers(shown, this.#peers, this.#ports.isMember);
-    const overlay = withHeldPeers(shown, this.#held, this.#peers);
+    const overlay = withOwnShortIds(withHeldPeers(shown, this.#held, this.#peers));
     this.#shortId = overlay.self.shortId;
     const present = new Set(overlay.peers.map((peer) => peer.key));
     for (const [key, peer] of this.#peers) {
@@ -196,7 +200,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#fast({ kind: "peers", peers: overlay.peers });
     this.#adoptOrphans();
     const { encrypted, relayKbits } = this.#options;
-    this.#tables.desire(tablesOf(overlay, encrypted, relayKbits, this.#tables.known), shortIdsOf(overlay));
+    this.#tables.desire(tablesOf(overlay, encrypted, relayKbits, this.#tables.known));
     this.#peersWakeAt = this.#now;
   }
 
@@ -338,7 +342,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #countersReceived(counters: Message<"counters">): void {
     this.#counters = counters;
     this.#countersAt = this.#now;
-    this.#tables.addresses.use(this.#ports.usedAddresses());
     for (const entry of counters.peers) this.#peersByShortId.get(entry.peer)?.countersReceived(this.#now, entry);
     this.#fast({ kind: "counters", peers: counters.peers });
     if (this.#tables.isUp) {

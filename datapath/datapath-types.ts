@@ -3,15 +3,15 @@
  * (handshake, rekey, retirement) with the peers that have traffic, and tells which peers' datapaths answer.
  */
 
-import type { Endpoint } from "../base/address.ts";
+import type { Endpoint, Ipv4 } from "../base/address.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import type { Identity } from "../crypto/identity.ts";
-import type { UsedAddresses } from "./address-table.ts";
 import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions } from "./fast-path-types.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
+import type { AddressOwnership } from "./ownership-table.ts";
 import type { FromProcess, MtuState, RecordBatch, ToProcess } from "./process-messages.ts";
 import type { noCommonSuite } from "./session-refusal.ts";
 import type { DataSuite } from "./suite.ts";
@@ -26,6 +26,8 @@ export interface OverlayPeer {
   readonly hops: readonly PeerKey[];
   /** A control connection stands between us. */
   readonly linked: boolean;
+  /** The numbers of the networks that an admin confined it to; absent: all. */
+  readonly networks?: readonly number[] | undefined;
 }
 
 export type DatapathInput =
@@ -38,6 +40,7 @@ export type DatapathInput =
       readonly floods: ReadonlyMap<PeerKey, readonly PeerKey[]>;
     }
   | Extract<FastPathInput, { readonly kind: "ejected" }>
+  | ({ readonly kind: "ownership" } & AddressOwnership)
   | { readonly kind: "process-up" }
   | { readonly kind: "process-down" }
   | { readonly kind: "process"; readonly message: FromProcess }
@@ -75,8 +78,6 @@ export type DatapathOutput =
 export interface DatapathPorts {
   readonly crypto: Crypto;
   readonly random: Random;
-  /** The addresses that containers use, by host; the same object while nothing changed. Read once a second. */
-  usedAddresses(): UsedAddresses | undefined;
   /** False after an ejection: then no session with the peer remains. */
   readonly isMember: (peer: PeerKey) => boolean;
 }
@@ -184,6 +185,8 @@ export interface DatapathPeerStatus {
   /** Of the kernel's own path; undefined unless it is agreed and the process probes it. */
   readonly fast: FastPathProbes | undefined;
   /** By reason, as in `DatapathStatus.totals`; only where the peer is known. */
+  /** An address of another host that it used in the last two minutes. */
+  readonly forgedAddress: Ipv4 | undefined;
   readonly drops: Readonly<Record<string, number>>;
 }
 

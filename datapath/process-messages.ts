@@ -10,7 +10,7 @@ import * as v from "valibot";
 import type { DataSuite } from "./suite.ts";
 
 /** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
-export const processProtocol = 2;
+export const processProtocol = 3;
 
 /** A batch of records: two bytes, the length of every record but the last, then the records. Base64 in the JSON. */
 export type RecordBatch = Uint8Array;
@@ -58,14 +58,22 @@ export interface FastPathDevicesEntry {
   readonly mac: string;
 }
 
-/** The addresses that a host's containers use, of 64 from `start`, lowest bit first. */
-export interface AddressBlock {
-  /** The host's short id. */
-  readonly owner: number;
-  /** IPv4, a multiple of 64. */
-  readonly start: number;
-  readonly usedLow: number;
-  readonly usedHigh: number;
+/** The whole table of native/ownership.h. Addresses are IPv4, as numbers. */
+export interface OwnershipMessage {
+  readonly kind: "ownership";
+  /** The mesh's range. */
+  readonly first: number;
+  readonly size: number;
+  /** The bytes before the IPv4 address in a container's IPv6 address and in its MAC; hex. */
+  readonly ipv6Prefix: string;
+  readonly macPrefix: string;
+  /** Public keys, hex. */
+  readonly self: string;
+  readonly hosts: readonly string[];
+  /** Each is the first address, the last one, and the indexes of the hosts that may use them. Sorted and apart. */
+  readonly blocks: readonly (readonly number[])[];
+  /** The same for hosts that may route for the addresses; in no order. */
+  readonly routed: readonly (readonly number[])[];
 }
 
 /** The multicast groups that have listeners on a host, in one network. */
@@ -92,16 +100,7 @@ export type ToProcess =
   | { readonly kind: "peers"; readonly set: readonly PeerEntry[]; readonly remove: readonly number[] }
   | { readonly kind: "sessions"; readonly set: readonly SessionEntry[]; readonly remove: readonly number[] }
   | { readonly kind: "floods"; readonly set: readonly FloodEntry[]; readonly remove: readonly number[] }
-  /**
-   * The addresses that containers use, by host: other hosts cannot claim them by ARP (native/address_table.h). `isWhole`: the
-   * table is empty before. `ipv6Prefix`: the first 12 bytes of containers' IPv6 addresses, hex.
-   */
-  | {
-      readonly kind: "addresses";
-      readonly isWhole: boolean;
-      readonly ipv6Prefix: string;
-      readonly set: readonly AddressBlock[];
-    }
+  | OwnershipMessage
   /**
    * The interfaces towards peers: the largest of their MTUs, 576 to 9216, which no datagram exceeds, and at most 16 of their
    * addresses, where peers behind the same NAT reach us.
@@ -175,6 +174,10 @@ const peerEntry = v.object({
   shortId: id,
   /** `aa:bb:..`, for logs and counters. */
   name: text(/^[0-9A-Za-z:._-]{0,64}$/),
+  /** Its public key. A peer that is set with another key is another host, and loses its sessions. */
+  key: text(/^[0-9a-f]{64}$/),
+  /** The networks that an admin confined it to; absent: all. */
+  networks: v.optional(list(network, 4_096)),
   /** Its UDP socket; absent for a peer that is reached through relays only. */
   endpoint: v.optional(endpoint),
   /** Short ids in order of preference; the peer's own id is the direct path. The process fails over along them. */
@@ -243,6 +246,8 @@ const peerCounters = v.object({
   observedAddress: v.optional(endpoint),
   /** That is not an address of this host, so there is a NAT between us. */
   isBehindNat: v.optional(v.boolean()),
+  /** An address that it used in the last two minutes without owning it. */
+  forgedAddress: v.optional(integer(0, 0xffffffff)),
   /** The process has the peer's multicast groups. */
   hasGroups: v.optional(v.boolean()),
   /** The kernel's own path; absent unless the process probes it. */

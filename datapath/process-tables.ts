@@ -4,10 +4,8 @@
  * and before there is an overlay, so an empty view never empties the tables. tables.ts explains what is inherited from an
  * earlier router.
  */
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
-import { AddressTable } from "./address-table.ts";
-import type { FromProcess, SessionEntry, ToProcess } from "./process-messages.ts";
+import type { FromProcess, OwnershipMessage, SessionEntry, ToProcess } from "./process-messages.ts";
 import { differences, emptyTables, joinInherited, parts, settleMs, type Tables, withoutPeers } from "./tables.ts";
 
 const askAgainAfterMs = 2_000;
@@ -15,7 +13,6 @@ const askAgainAfterMs = 2_000;
 type State = Extract<FromProcess, { readonly kind: "state" }>;
 
 export class ProcessTables {
-  readonly addresses = new AddressTable();
   readonly #requireSealed: boolean;
   #connection: "down" | "asking" | "up" = "down";
   #asksAgainAt: Millis = never;
@@ -25,6 +22,8 @@ export class ProcessTables {
   #desired: Tables | undefined;
   #inherited: Tables | undefined;
   #ejected: ReadonlySet<string> = new Set();
+  #ownership: OwnershipMessage | undefined;
+  #isOwnershipDue = false;
   #isFirstState = true;
   #isDirty = false;
   readonly #sessionsSet = new Map<number, SessionEntry>();
@@ -76,7 +75,7 @@ export class ProcessTables {
     this.#connection = "up";
     this.#asksAgainAt = never;
     this.#state = state;
-    this.addresses.restart();
+    this.#isOwnershipDue = true;
     this.#known = {
       shortId: state.shortId,
       requireSealed: !this.#requireSealed, // Unknown, so it is configured in any case.
@@ -106,8 +105,13 @@ export class ProcessTables {
     this.#isDirty ||= this.#inherited !== undefined;
   }
 
-  desire(tables: Tables, shortIds: ReadonlyMap<PeerKey, number>): void {
-    this.addresses.identify(shortIds);
+  setOwnership(table: OwnershipMessage): void {
+    // Most records change no owner: an admin's confirmation of a gift, for example.
+    this.#isOwnershipDue ||= JSON.stringify(table) !== JSON.stringify(this.#ownership);
+    this.#ownership = table;
+  }
+
+  desire(tables: Tables): void {
     this.#desired = tables;
     this.#isDirty = true;
   }
@@ -128,6 +132,9 @@ export class ProcessTables {
       messages.push({ kind: "query" });
     }
     if (!this.isUp) return messages;
+    // First, so that a new process accepts no frame unchecked.
+    if (this.#isOwnershipDue && this.#ownership) messages.push(this.#ownership);
+    this.#isOwnershipDue = false;
     if (this.#isDirty && this.#desired) {
       this.#inherited &&= withoutPeers(this.#inherited, this.#ejected);
       const target = this.#inherited ? joinInherited(this.#desired, this.#inherited) : this.#desired;
@@ -135,7 +142,7 @@ export class ProcessTables {
       this.#known = target;
       this.#isDirty = false;
     }
-    return [...messages, ...this.#flushSessions(), ...this.addresses.flush()];
+    return [...messages, ...this.#flushSessions()];
   }
 
   #flushSessions(): ToProcess[] {

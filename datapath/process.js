@@ -30,8 +30,8 @@ const exitFailed = 1;
 const exitAlreadyRunning = 3;
 const exitTapGone = 4;
 
-/** Of a command; 256 entries of the longest kind take about 64 KiB. */
-const lineBytesMax = 1 << 20;
+/** Of a command. The longest is `ownership`: some 30 bytes for each record of a full ring. */
+const lineBytesMax = 64 << 20;
 /** Backpressure: how much may wait for a router that does not read, before its connection is closed. */
 const unsentBytesMax = 8 << 20;
 /** Events that may be lost are dropped when so much waits. */

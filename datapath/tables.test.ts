@@ -59,7 +59,9 @@ const anyTables: fc.Arbitrary<Tables> = fc.record({
   peers: ids
     .chain((list) =>
       fc.tuple(
-        ...list.map((shortId) => ids.map((hops): PeerEntry => ({ shortId, name: "n", endpoint: undefined, hops }))),
+        ...list.map((shortId) =>
+          ids.map((hops): PeerEntry => ({ shortId, key: "k", name: "n", endpoint: undefined, hops })),
+        ),
       ),
     )
     .map((entries) => new Map(entries.map((entry) => [entry.shortId, entry]))),
@@ -109,7 +111,7 @@ describe("differences", () => {
   });
 
   it("do not see a change in the order of fields or an absent endpoint", () => {
-    const entry: PeerEntry = { shortId: 2, name: "n", endpoint: undefined, hops: [2] };
+    const entry: PeerEntry = { shortId: 2, key: "k", name: "n", endpoint: undefined, hops: [2] };
     const asJson = { hops: [2], name: "n", shortId: 2 } as unknown as PeerEntry;
     const one = { ...emptyTables, peers: new Map([[2, entry]]) };
     expect(differences({ ...emptyTables, peers: new Map([[2, asJson]]) }, one)).toEqual([]);

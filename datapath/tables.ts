@@ -49,10 +49,10 @@ export function tablesOf(
   const toShortIds = (keys: readonly PeerKey[]) =>
     keys.map((key) => shortIds.get(key)).filter((shortId) => shortId !== undefined);
   const peers = new Map<number, PeerEntry>();
-  for (const { key, name, underlay, hops } of overlay.peers) {
+  for (const { key, name, networks, underlay, hops } of overlay.peers) {
     const shortId = shortIds.get(key);
     if (shortId === undefined) continue;
-    const entry = { shortId, name, endpoint: underlay, hops: toShortIds(hops).slice(0, peerHopsMax) };
+    const entry = { shortId, name, key, networks, endpoint: underlay, hops: toShortIds(hops).slice(0, peerHopsMax) };
     peers.set(shortId, keptOr(known.peers.get(shortId), entry));
   }
   const floods = new Map<number, FloodEntry>();
@@ -67,8 +67,14 @@ function keptOr<Entry>(known: Entry | undefined, entry: Entry): Entry {
   return known !== undefined && isSameEntry(known, entry) ? known : entry;
 }
 
+/** Without the peers that claim the short id of another host. They get no session, which the process would take for that host's. */
+export function withOwnShortIds(overlay: Overlay): Overlay {
+  const shortIds = shortIdsOf(overlay);
+  return { ...overlay, peers: overlay.peers.filter(({ key }) => shortIds.has(key)) };
+}
+
 /** Of all hosts, this one included. */
-export function shortIdsOf(overlay: Overlay): ReadonlyMap<PeerKey, number> {
+function shortIdsOf(overlay: Overlay): ReadonlyMap<PeerKey, number> {
   const taken = new Set([0, overlay.self.shortId]);
   const shortIds = new Map([[overlay.self.key, overlay.self.shortId]]);
   for (const { key, shortId } of overlay.peers.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
@@ -83,7 +89,8 @@ export function shortIdsOf(overlay: Overlay): ReadonlyMap<PeerKey, number> {
 export function joinInherited(desired: Tables, inherited: Tables): Tables {
   const peers = new Map(inherited.peers);
   for (const [shortId, entry] of desired.peers) {
-    const before = inherited.peers.get(shortId);
+    const known = inherited.peers.get(shortId);
+    const before = known?.key === entry.key ? known : undefined;
     const hops = joined(entry.hops, before?.hops ?? []).slice(0, peerHopsMax);
     peers.set(shortId, { ...entry, endpoint: entry.endpoint ?? before?.endpoint, hops });
   }

@@ -86,6 +86,8 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
             [isFrom(range), match("meta mark &", "!=", sleeveMark), ...refuse],
           ],
     ),
+    // Neighbour discovery is never routed (RFC 4861).
+    [match("icmpv6 type", "==", { from: "nd-router-solicit", to: "nd-redirect" }), ...refuse],
     [addToMark(sleeveMark)],
     [isReply, accept],
     [isTranslated, accept],

@@ -19,7 +19,14 @@ async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
   ];
   const asTap = "link set dev tap type bridge_slave mcast_router 2";
   await ipBatch([...cable("lan0", "ethwe"), ...cable("tap", "mesh"), asTap], host.path);
-  await commit(lanRules("lan0", { range: "10.32.0.0/12", ipv6Range: "fd00:77::/96", sharesDhcp }), host.path);
+  await commit(
+    lanRules("lan0", {
+      range: { address: 0x0a200000, prefixLength: 12 },
+      ipv6Prefix: Buffer.from("fd0000770000000000000000", "hex"),
+      sharesDhcp,
+    }),
+    host.path,
+  );
   await host.run("nft", "add element netdev weave_lan_lan0 open { lan0 }");
   // These two stand for other machines, so only packet sockets get their frames.
   const drop = "chain in { type filter hook ingress devices = { ethwe, mesh } priority 0; policy drop; }";

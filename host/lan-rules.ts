@@ -7,6 +7,9 @@
  * port goes on forwarding until it receives a hello that claims the LAN. With a lease the router decides, because only it can check
  * the hello's signature.
  */
+import { type Cidr, cidrSize, formatCidr, formatIpv4 } from "../base/address.ts";
+import { derivedMac } from "../base/derived-mac.ts";
+import { formatIpv6Prefix, linkLocalOfMac } from "../base/ipv6.ts";
 import { linkLocalAddress, sleeveMark } from "./bridge.ts";
 import {
   accept,
@@ -21,6 +24,7 @@ import {
   set,
   transportHas,
   update,
+  type Value,
 } from "./nftables/rules.ts";
 import { type Table, Transaction } from "./nftables/transaction.ts";
 
@@ -66,10 +70,10 @@ export const lanSets = {
 const { open, leased, devices, remotes, containers } = lanSets;
 
 export interface LanFilter {
-  /** The addresses of containers, as networks in CIDR notation. */
-  readonly range: string;
+  /** The addresses of containers. */
+  readonly range: Cidr;
   /** Undefined until the mesh has one. */
-  readonly ipv6Range: string | undefined;
+  readonly ipv6Prefix: Uint8Array | undefined;
   readonly sharesDhcp: boolean;
 }
 
@@ -98,12 +102,24 @@ function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
   ];
 }
 
+/** The MACs and IPv6 addresses that follow from the addresses of the range. */
+function followingFrom({ range, ipv6Prefix }: LanFilter): Readonly<Record<"macs" | "ipv6", readonly Value[]>> {
+  if (ipv6Prefix === undefined) return { macs: [], ipv6: [] };
+  const from = derivedMac(ipv6Prefix, range.address);
+  const to = derivedMac(ipv6Prefix, range.address + cidrSize(range.prefixLength) - 1);
+  const linkLocal = { from: linkLocalOfMac(from), to: linkLocalOfMac(to) };
+  const mapped = `::ffff:${formatIpv4(range.address)}/${96 + range.prefixLength}`;
+  return { macs: [{ from, to }], ipv6: [formatIpv6Prefix(ipv6Prefix), linkLocal, mapped] };
+}
+
 function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> {
-  const { range, ipv6Range } = filter;
+  const range = formatCidr(filter.range);
+  const { macs, ipv6 } = followingFrom(filter);
   const fromMesh = [
     match("ip saddr", "==", range),
     match("arp saddr ip", "==", range),
-    ...(ipv6Range === undefined ? [] : [match("ip6 saddr", "==", ipv6Range)]),
+    ...ipv6.map((addresses) => match("ip6 saddr", "==", addresses)),
+    ...macs.map((addresses) => match("ether saddr", "==", addresses)),
   ];
   const isUnaddressed = match("ip saddr", "==", "0.0.0.0");
   const storm = limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true });
@@ -145,7 +161,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       [match("icmpv6 type", "!=", ["mld-listener-query", "nd-neighbor-advert"]), goto("admitted")],
       [
         match("icmpv6 type", "==", "nd-neighbor-advert"),
-        match("@th,64,128", "!=", ipv6Range ?? "::"),
+        ...ipv6.map((addresses) => match("@th,64,128", "!=", addresses)),
         goto("admitted"),
       ],
       [match("frag frag-off", "==", 0xfff8), goto("admitted")],

@@ -1,12 +1,18 @@
 /**
- * Keeps the port of a migration's target silent until the virtual machine arrives. The pod has the guest's MAC and addresses
- * before that, and any frame of its own would draw the guest's traffic. The hypervisor sends RARP when the guest resumes, and
- * that frame opens the port without the router. The table exists only during migrations, and stays while the router restarts.
+ * The ports of virtual machines that move to this host (decision 0049). The table exists only while there are such ports, and
+ * stays while the router restarts.
+ *
+ * - A *target* is silent until the machine arrives. The pod has the guest's MAC and addresses before that, and any frame of its
+ *   own would draw the guest's traffic. The hypervisor sends RARP when the guest resumes, and that frame opens the port without
+ *   the router.
+ * - A guest that has *arrived* still knows its former node's MAC as that of its gateway. Other hosts accept the guest's address
+ *   only from this host, so this host takes the guest's packets that leave the mesh.
  */
+import { familyOf } from "../base/address.ts";
 import { commit } from "./nftables/kernel.ts";
 import { listElements } from "./nftables/listing.ts";
 import { removeTable } from "./nftables/remove-table.ts";
-import { drop, match, type NamedSet, set, update } from "./nftables/rules.ts";
+import { deliverTo, drop, match, type NamedSet, type Rule, set, update } from "./nftables/rules.ts";
 import { type Table, Transaction } from "./nftables/transaction.ts";
 import { isRarp } from "./spoof-rules.ts";
 
@@ -16,37 +22,46 @@ const sets = {
   arrived: { name: "arrived", key: "ifname", size: 65_535, flags: ["dynamic"] },
 } as const satisfies Record<string, NamedSet>;
 
-/** `targets`: the ports that wait or waited for a guest. `arrived`: those whose guest has announced itself. */
+/** `target`: it waits for its guest. `arrived`: the move has ended. `gone`: the port was removed. */
+export type MigrationState = "target" | "arrived" | "gone";
+
+export interface MigrationGateway {
+  /** The bridge's. */
+  readonly mac: string;
+  /** The mesh's range in each family, as networks. */
+  readonly ranges: readonly string[];
+}
+
+/** `targets`: the ports whose move has not ended. `arrived`: those whose guest has announced itself. */
 export async function listMigrationPorts(which: keyof typeof sets): Promise<ReadonlySet<string>> {
   return new Set((await listElements(table, sets[which]))?.map(({ key }) => String(key[0])));
 }
 
-/** Call it before the port exists. @throws HOST_NFTABLES_REFUSED */
-export async function addMigrationTarget(port: string): Promise<void> {
-  const to = ensuredTable();
-  to.addElements(sets.targets, [{ key: port }]);
-  await commit(to);
-}
-
-/** The port is an ordinary one from now on. @throws HOST_NFTABLES_REFUSED */
-export async function removeMigrationTarget(port: string): Promise<void> {
-  const to = ensuredTable();
+/** Make a port a target before it exists. @throws HOST_NFTABLES_REFUSED */
+export async function setMigrationState(port: string, state: MigrationState, gateway: MigrationGateway): Promise<void> {
+  const to = ensuredTable(gateway);
+  const members = { targets: state === "target", arrived: state === "arrived" };
   for (const one of Object.values(sets)) {
     // The kernel refuses to delete an element that is not there.
     to.addElements(one, [{ key: port }]);
-    to.deleteElements(one, [{ key: port }]);
+    if (!members[one.name]) to.deleteElements(one, [{ key: port }]);
   }
   await commit(to);
-  if ((await listMigrationPorts("targets")).size === 0) await removeMigrationTargets();
+  if (state !== "gone") return;
+  const left = await Promise.all([listMigrationPorts("targets"), listMigrationPorts("arrived")]);
+  if (left.every(({ size }) => size === 0)) await removeMigrationTargets();
 }
 
 export async function removeMigrationTargets(): Promise<void> {
   await removeTable(table);
 }
 
-function ensuredTable(): Transaction {
+function ensuredTable({ mac, ranges }: MigrationGateway): Transaction {
   const to = new Transaction(table.family, table.name);
   const isTarget = match("iifname", "==", set(sets.targets.name));
+  const hasArrived = match("iifname", "==", set(sets.arrived.name));
+  const leaves = (range: string): Rule =>
+    familyOf(range) === "IPv4" ? [match("ip daddr", "!=", range)] : [match("ip6 daddr", "!=", [range, "fe80::/10"])];
   to.addTable();
   for (const one of Object.values(sets)) to.addSet(one);
   // Before the anti-spoofing rules, and before the bridge learns the frame's source.
@@ -54,6 +69,7 @@ function ensuredTable(): Transaction {
   to.replaceRules("arriving", [
     [isTarget, isRarp, update(sets.arrived.name, "iifname")],
     [isTarget, match("iifname", "!=", set(sets.arrived.name)), drop],
+    ...ranges.map((range) => [hasArrived, match("meta pkttype", "==", "other"), ...leaves(range), deliverTo(mac)]),
   ]);
   return to;
 }

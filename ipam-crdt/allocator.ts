@@ -33,7 +33,7 @@ const wayBack = "reconnect the host, or remove it with weave eject (in a mesh wi
 
 export type AddressRequest = Extract<
   IpamRequest,
-  { readonly kind: "allocate" | "claim" | "offer" | "lookup" | "release" | "prime" }
+  { readonly kind: "allocate" | "claim" | "offer" | "borrow" | "lookup" | "release" | "prime" }
 >;
 
 /** What the rest of the router's address management says about this moment. */
@@ -124,6 +124,9 @@ export class Allocator {
         return this.#release(moment, body.owner, body.address);
       case "offer":
         this.#assigned.offer(body.offers);
+        return { ok: true, done: true };
+      case "borrow":
+        this.#assigned.borrow(body.addresses);
         return { ok: true, done: true };
       case "prime":
         return this.#replica.ring ? { ok: true, done: true } : undefined;

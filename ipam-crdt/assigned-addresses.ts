@@ -14,10 +14,10 @@ import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
-import type { AddressOwner, Offer } from "./ipam-types.ts";
+import { type AddressOwner, floatingOwner, type Offer } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { contains, joined, type Range } from "./range.ts";
-import { type Block, blockSize, type Usage } from "./record.ts";
+import { type Block, blockSize, loansMax, type Usage } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
 export const restMs: Millis = 60_000;
@@ -49,7 +49,9 @@ export class AssignedAddresses {
   readonly #begun = new Map<Ipv4, number>();
   /** By the start of a range: every address from there up to this one was given once. Few ever become as new again. */
   readonly #givenUpTo = new Map<Ipv4, Ipv4>();
-  #offers: readonly Offer[] = [];
+  /** Undefined until they are set in this launch. */
+  #offers: readonly Offer[] | undefined;
+  #borrowed: readonly Ipv4[] | undefined;
   #hasForgotten = false;
   /** Since `takeChanged`. */
   #isChanged = true;
@@ -79,10 +81,17 @@ export class AssignedAddresses {
   /** Replaces the earlier offers. */
   offer(offers: readonly Offer[]): void {
     this.#offers = offers;
+    this.#isChanged = true;
+  }
+
+  /** Replaces the earlier list. */
+  borrow(addresses: readonly Ipv4[]): void {
+    this.#borrowed = addresses;
+    this.#isChanged = true;
   }
 
   isOffered(owner: AddressOwner, host: PeerKey): boolean {
-    return this.#offers.some((offer) => offer.to === host && ownerKey(offer.owner) === ownerKey(owner));
+    return (this.#offers ?? []).some((offer) => offer.to === host && ownerKey(offer.owner) === ownerKey(owner));
   }
 
   isWithheld(address: Ipv4): boolean {
@@ -247,10 +256,22 @@ export class AssignedAddresses {
     return joined(used.map((address) => ({ start: address, end: address + 1 })));
   }
 
-  /** The used addresses of `range`, in each block where any was given that we remember. */
-  usage(range: Range): Usage {
+  /**
+   * The used addresses of `range`, in each block where any was given that we remember. The offers and borrowed addresses of
+   * `before` stay until this launch sets them, so that a restart interrupts no traffic.
+   */
+  usage(range: Range, before?: Usage): Usage {
     const blocks = [...this.#begun.keys()].filter((start) => start < range.end && start + blockSize > range.start);
-    return { kind: "usage", blocks: blocks.toSorted((a, b) => a - b).map((start) => this.#block(start, range)) };
+    const loansOf = (owner: AddressOwner, to?: PeerKey) => this.of(owner).map(({ address }) => ({ address, to }));
+    const offered =
+      this.#offers?.flatMap(({ owner, to }) => loansOf(owner, to)) ??
+      (before?.loans ?? []).filter(({ address, to }) => to !== undefined && this.isUsed(address));
+    return {
+      kind: "usage",
+      blocks: blocks.toSorted((a, b) => a - b).map((start) => this.#block(start, range)),
+      loans: [...loansOf(floatingOwner), ...offered].slice(0, loansMax),
+      borrowed: (this.#borrowed ?? before?.borrowed ?? []).slice(0, loansMax),
+    };
   }
 
   #block(start: Ipv4, range: Range): Block {

@@ -112,7 +112,12 @@ class Mesh {
       if (free) this.replica.assign([free], joiner.key);
     });
     this.#as(joiner, () => {
-      this.replica.writeUsage({ kind: "usage", blocks: [{ start: cidr.address, usedLow: 7, usedHigh: 0 }] });
+      this.replica.writeUsage({
+        kind: "usage",
+        loans: [],
+        borrowed: [],
+        blocks: [{ start: cidr.address, usedLow: 7, usedHigh: 0 }],
+      });
     });
     this.#members.push(joiner);
     this.#administer([]);

@@ -180,7 +180,9 @@ test("a host that joins a closed mesh takes no ring that a member invented", () 
   const invented = proposeGenesis(crypto, seededRandom(1), small, [world.keyOf(0), member.key]);
   const ring = new Ring(invented, { crypto, identity: member, durable: new MemoryDisk() });
   roles.members.add(member.key);
-  const records = encodeRecords(ring.write({ kind: "usage", blocks: [] }, { version: 1 }).added);
+  const records = encodeRecords(
+    ring.write({ kind: "usage", loans: [], borrowed: [], blocks: [] }, { version: 1 }).added,
+  );
   const payload = encodeRingDelta({ meshId: invented.meshId, genesis: invented.bytes, records });
   world.step(joiner, { kind: "ring", source: member.key, payload });
   expect(joiner.ipam?.status().meshId).toBeUndefined();

@@ -82,7 +82,10 @@ export interface AddressOwner {
   readonly interface: string;
 }
 
-/** Permits the host `to` to take over an owner's addresses while they are in use. */
+/** Holds the floating addresses that this host has reserved. Every host that borrows one may use it. */
+export const floatingOwner: AddressOwner = { container: "weave:floating", interface: "floating" };
+
+/** Permits the host `to` to use an owner's addresses, and to take them over while they are in use. */
 export interface Offer {
   readonly owner: AddressOwner;
   readonly to: PeerKey;
@@ -106,8 +109,10 @@ export type IpamRequest =
        */
       readonly move?: "expect" | "take";
     }
-  /** These hosts may take the addresses of these owners. Replaces all earlier offers, and ends with this launch. */
+  /** These hosts may take the addresses of these owners. Replaces all earlier offers. */
   | { readonly kind: "offer"; readonly offers: readonly Offer[] }
+  /** The floating addresses that this host's containers may use. Replaces the earlier list. */
+  | { readonly kind: "borrow"; readonly addresses: readonly Ipv4[] }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
   /** One address, or all of the owner's. */
   | { readonly kind: "release"; readonly owner: AddressOwner; readonly address: Ipv4 | undefined }

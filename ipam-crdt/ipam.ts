@@ -14,6 +14,7 @@ import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
+import type { AddressUsers } from "./address-users.ts";
 import { Allocator, type Moment } from "./allocator.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
 import { FirstBoot } from "./first-boot.ts";
@@ -43,7 +44,6 @@ import { ringChannel } from "./ring-channel.ts";
 import { SpaceRequests } from "./space-request.ts";
 import { statusOf } from "./status.ts";
 import { StoreCheck } from "./store-check.ts";
-import { AddressUse, type UsedAddresses } from "./used-addresses.ts";
 
 export interface IpamPorts {
   readonly random: Random;
@@ -85,7 +85,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #present: ReadonlySet<PeerKey>;
   #reclaimAt: Millis = 0;
   #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
-  readonly #addressUse = new AddressUse();
 
   constructor(ports: IpamPorts, options: IpamOptions) {
     const { random, crypto, durable } = ports;
@@ -214,8 +213,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   /** Peers that own or dispute addresses. */
   readonly owners = (): ReadonlySet<PeerKey> => new Set(this.#replica.ownership?.claims.flatMap((one) => one.owners));
 
-  usedAddresses(): UsedAddresses | undefined {
-    return this.#addressUse.read(this.#replica.ring);
+  /** Undefined without a ring; the same object while no owner or loan changes. */
+  addressUsers(): AddressUsers | undefined {
+    return this.#replica.ring?.addressUsers;
   }
 
   /** Undefined unless there is a ring, and it is of a mesh that routes; the same object while no owner comes, goes or changes. */
@@ -296,6 +296,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       case "allocate":
       case "claim":
       case "offer":
+      case "borrow":
       case "lookup":
       case "release":
       case "prime":

@@ -99,9 +99,9 @@ export class Reconciler {
   writeUsage(): void {
     const { ring, identity } = this.#replica;
     if (!ring) return;
-    const isKnown = ring.usageOf(identity.key) !== undefined;
-    if (!this.#assigned.takeChanged() && isKnown) return;
-    this.#replica.writeUsage(this.#assigned.usage(ring.genesis.range));
+    const known = ring.usageOf(identity.key);
+    if (!this.#assigned.takeChanged() && known !== undefined) return;
+    this.#replica.writeUsage(this.#assigned.usage(ring.genesis.range, known));
   }
 
   /**

@@ -3,7 +3,7 @@
  *
  *   token        these addresses belong to this peer. Of tokens that overlap the newest holds
  *   gift         the same, in a closed mesh, where only admins write tokens: counts where its author was the owner
- *   usage        the addresses that the author gave to its containers
+ *   usage        the addresses that the author gave to its containers, lends to other hosts, and borrows
  *   seed claim   the author is the seeded member of that name
  *   decision     a peer was removed, and who votes from now on (membership-vote.ts, ring-admin.ts)
  *
@@ -26,6 +26,8 @@ import { hex8, nameBytesMax } from "./wire.ts";
 export const ringKindName = "ring";
 /** Addresses in one bitmap of a usage record. */
 export const blockSize = 64;
+/** Loans in a usage record, and borrowed addresses. */
+export const loansMax = 2_048;
 export const votersMax = 256;
 /** Records of one author. Beyond it his oldest ones are lost, so he gives no more addresses away when he has half of them. */
 export const tokensMax = 4_096;
@@ -44,9 +46,22 @@ export interface Block {
   readonly usedHigh: number;
 }
 
+/** Another host may use an address of the author. */
+export interface Loan {
+  readonly address: Ipv4;
+  /** Undefined: the address floats, and each host that borrows it may use it. */
+  readonly to: PeerKey | undefined;
+}
+
 export type Token = { readonly kind: "token"; readonly prefix: Cidr; readonly owner: PeerKey };
 export type Gift = { readonly kind: "gift"; readonly prefix: Cidr; readonly owner: PeerKey };
-export type Usage = { readonly kind: "usage"; readonly blocks: readonly Block[] };
+export type Usage = {
+  readonly kind: "usage";
+  readonly blocks: readonly Block[];
+  readonly loans: readonly Loan[];
+  /** Floating addresses that the author's containers may use. */
+  readonly borrowed: readonly Ipv4[];
+};
 export type Decision = {
   readonly kind: "decision";
   /** This peer is gone; its addresses belong to `heir`. */
@@ -176,8 +191,12 @@ function contentOut(content: RingContent): ipam.Record.$Properties {
       return { token: transferOut(content) };
     case "gift":
       return { gift: transferOut(content) };
-    case "usage":
-      return { usage: { blocks: [...content.blocks] } };
+    case "usage": {
+      const loans = content.loans.map(({ address, to }) =>
+        to === undefined ? { address } : { address, to: keyBytes(to) },
+      );
+      return { usage: { blocks: [...content.blocks], loans, borrowed: [...content.borrowed] } };
+    }
     case "seed-claim":
       return { seedClaim: { name: content.name } };
     case "decision": {
@@ -212,20 +231,31 @@ export function decodeContent(bytes: Uint8Array): RingContent | undefined {
   const { token, gift, usage, seedClaim, decision } = decoded.value;
   if (token) return transferIn("token", token);
   if (gift) return transferIn("gift", gift);
-  if (usage) {
-    const blocks = (usage.blocks ?? []).map(({ start, usedLow, usedHigh }) => ({
-      start: start ?? 0,
-      usedLow: usedLow ?? 0,
-      usedHigh: usedHigh ?? 0,
-    }));
-    const isInOrder = blocks.every(({ start }, i) => i === 0 || start > (blocks[i - 1] as Block).start);
-    return isInOrder && blocks.every(({ start }) => start % blockSize === 0) ? { kind: "usage", blocks } : undefined;
-  }
+  if (usage) return usageIn(usage);
   if (seedClaim) {
     const name = seedClaim.name ?? "";
     return name.length === 0 || name.length > nameBytesMax ? undefined : { kind: "seed-claim", name };
   }
   return decision ? decisionIn(decision) : undefined;
+}
+
+function usageIn(usage: ipam.Usage.$Properties): Usage | undefined {
+  const blocks = (usage.blocks ?? []).map(({ start, usedLow, usedHigh }) => ({
+    start: start ?? 0,
+    usedLow: usedLow ?? 0,
+    usedHigh: usedHigh ?? 0,
+  }));
+  const isInOrder = blocks.every(({ start }, i) => i === 0 || start > (blocks[i - 1] as Block).start);
+  if (!isInOrder || blocks.some(({ start }) => start % blockSize !== 0)) return undefined;
+  const [loans, borrowed] = [usage.loans ?? [], usage.borrowed ?? []];
+  if (loans.length > loansMax || borrowed.length > loansMax) return undefined;
+  if (loans.some(({ to }) => ![0, 32].includes(to?.length ?? 0))) return undefined;
+  return {
+    kind: "usage",
+    blocks,
+    loans: loans.map(({ address, to }) => ({ address: address ?? 0, to: to?.length ? peerKeyOf(to) : undefined })),
+    borrowed: [...new Set(borrowed)],
+  };
 }
 
 function transferIn(

@@ -164,10 +164,8 @@ export class Replica {
   /** Unless the newest record says the same already. In a closed mesh also an empty one: see `isAuthentic`. */
   writeUsage(usage: Usage): void {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
-    if (
-      known ? bytesEqual(known.content, encodeContent(usage)) : usage.blocks.length === 0 && !this.authority.isClosed()
-    )
-      return;
+    const isEmpty = usage.blocks.length + usage.borrowed.length === 0;
+    if (known ? bytesEqual(known.content, encodeContent(usage)) : isEmpty && !this.authority.isClosed()) return;
     this.write(usage, { epoch: this.ring?.decision.number ?? 0 });
   }
 

@@ -35,7 +35,12 @@ const content: fc.Arbitrary<RingContent> = fc.oneof(
       owner: keys[owner] as (typeof keys)[number],
     })),
   },
-  fc.nat(255).map((usedLow) => ({ kind: "usage" as const, blocks: [{ start: range.address, usedLow, usedHigh: 0 }] })),
+  fc.nat(255).map((usedLow) => ({
+    kind: "usage" as const,
+    loans: [],
+    borrowed: [],
+    blocks: [{ start: range.address, usedLow, usedHigh: 0 }],
+  })),
   fc.subarray(keys, { minLength: 1 }).map((voters) => ({
     kind: "decision" as const,
     removed: undefined,

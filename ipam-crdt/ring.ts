@@ -6,6 +6,7 @@ import type { PeerKey } from "../base/peer-name.ts";
 import type { Identity } from "../crypto/identity.ts";
 import { type RecordChanges, RecordSet, type RecordSetPorts } from "../gossip/record-set.ts";
 import { AddressOwners } from "./address-owners.ts";
+import { type AddressUsers, addressUsersOf } from "./address-users.ts";
 import type { Genesis } from "./genesis.ts";
 import { type Authority, openMesh } from "./ipam-types.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
@@ -23,6 +24,7 @@ export class Ring {
   readonly #identity: Identity;
   #ownership: Ownership | undefined;
   #addressOwners: AddressOwners | undefined;
+  #addressUsers: AddressUsers | undefined;
 
   constructor(genesis: Genesis, ports: RecordSetPorts, authority: Authority = openMesh) {
     this.genesis = genesis;
@@ -48,10 +50,13 @@ export class Ring {
   }
 
   #noticed(changes: RecordChanges<RingContent>): RecordChanges<RingContent> {
-    if ([...changes.added, ...changes.removed].some(({ value }) => value.kind !== "usage")) {
+    const changed = [...changes.added, ...changes.removed].map(({ value }) => value);
+    if (changed.some(({ kind }) => kind !== "usage")) {
       this.#ownership = undefined;
       this.#addressOwners = undefined;
     }
+    if (changed.some((value) => value.kind !== "usage" || value.loans.length + value.borrowed.length > 0))
+      this.#addressUsers = undefined;
     return changes;
   }
 
@@ -69,6 +74,12 @@ export class Ring {
   get addressOwners(): AddressOwners {
     this.#addressOwners ??= new AddressOwners(this.genesis, this.ownership.claims);
     return this.#addressOwners;
+  }
+
+  /** The same object until `ownership` or a usage record with loans changes. */
+  get addressUsers(): AddressUsers {
+    this.#addressUsers ??= addressUsersOf(this.genesis, this.ownership.claims, this.usages());
+    return this.#addressUsers;
   }
 
   /** Of a member that is seeded by name: the peers that claim the name. */

@@ -171,6 +171,8 @@ export namespace ipam {
         constructor(properties?: ipam.Usage.$Properties);
         $unknowns?: Uint8Array[];
         blocks: ipam.Block.$Properties[];
+        loans: ipam.Loan.$Properties[];
+        borrowed: number[];
         static encode(message: ipam.Usage.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Usage & ipam.Usage.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -179,9 +181,33 @@ export namespace ipam {
     namespace Usage {
         interface $Properties {
             blocks?: (ipam.Block.$Properties[]|null);
+            loans?: (ipam.Loan.$Properties[]|null);
+            borrowed?: (number[]|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = ipam.Usage.$Properties;
+    }
+
+    interface ILoan extends ipam.Loan.$Properties {
+    }
+
+    class Loan {
+        constructor(properties?: ipam.Loan.$Properties);
+        $unknowns?: Uint8Array[];
+        address: number;
+        to: Uint8Array;
+        static encode(message: ipam.Loan.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Loan & ipam.Loan.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Loan {
+        interface $Properties {
+            address?: (number|null);
+            to?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = ipam.Loan.$Properties;
     }
 
     interface IBlock extends ipam.Block.$Properties {

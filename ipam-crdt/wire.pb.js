@@ -717,6 +717,8 @@ export const ipam = $root.ipam = (() => {
 
         const Usage = function (properties) {
             this.blocks = [];
+            this.loans = [];
+            this.borrowed = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -724,6 +726,8 @@ export const ipam = $root.ipam = (() => {
         };
 
         Usage.prototype.blocks = $util.emptyArray;
+        Usage.prototype.loans = $util.emptyArray;
+        Usage.prototype.borrowed = $util.emptyArray;
 
         Usage.encode = function (message, writer, _depth) {
             if (!writer)
@@ -735,6 +739,11 @@ export const ipam = $root.ipam = (() => {
             if (message.blocks != null && message.blocks.length)
                 for (let i = 0; i < message.blocks.length; ++i)
                     $root.ipam.Block.encode(message.blocks[i], writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.loans != null && message.loans.length)
+                for (let i = 0; i < message.loans.length; ++i)
+                    $root.ipam.Loan.encode(message.loans[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.borrowed != null && message.borrowed.length)
+                writer.uint32(26).fixed32s(message.borrowed);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -776,6 +785,28 @@ export const ipam = $root.ipam = (() => {
                         message.blocks.push($root.ipam.Block.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.loans && message.loans.length))
+                            message.loans = [];
+                        message.loans.push($root.ipam.Loan.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 3: {
+                        if (wireType === 2) {
+                            if (!(message.borrowed && message.borrowed.length))
+                                message.borrowed = [];
+                            reader.fixed32s(message.borrowed);
+                            continue;
+                        }
+                        if (wireType !== 5)
+                            break;
+                        if (!(message.borrowed && message.borrowed.length))
+                            message.borrowed = [];
+                        message.borrowed.push(reader.fixed32());
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -800,6 +831,106 @@ export const ipam = $root.ipam = (() => {
         };
 
         return Usage;
+    })();
+
+    ipam.Loan = (function() {
+
+        const Loan = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Loan.prototype.address = 0;
+        Loan.prototype.to = $util.newBuffer([]);
+
+        Loan.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
+                writer.uint32(13).fixed32(message.address);
+            if (message.to != null && $Object.hasOwnProperty.call(message, "to") && message.to.length)
+                writer.uint32(18).bytes(message.to);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Loan.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.ipam.Loan();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.address = value;
+                        else
+                            delete message.address;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.to = value;
+                        else
+                            delete message.to;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Loan.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/ipam.Loan";
+        };
+
+        return Loan;
     })();
 
     ipam.Block = (function() {

@@ -2,8 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiError } from "../api/error.ts";
 import type { LanPortView } from "../api/lan.ts";
-import { type Cidr, formatCidr } from "../base/address.ts";
-import { formatIpv6Prefix } from "../base/ipv6.ts";
+import type { Cidr } from "../base/address.ts";
 import { event } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
@@ -225,7 +224,7 @@ export class HostLan {
 
   #filterOf({ shareDhcp }: PortSetting): LanFilter {
     const { range, ipv6Prefix } = this.#parts.mesh();
-    return { range: formatCidr(range), ipv6Range: ipv6Prefix && formatIpv6Prefix(ipv6Prefix), sharesDhcp: shareDhcp };
+    return { range, ipv6Prefix, sharesDhcp: shareDhcp };
   }
 
   #portParts(): LanPortParts {

@@ -1,14 +1,15 @@
 /** Creates the modules that serve this host's containers, and connects them to each other. `launch.ts` starts them. */
 import type { RunPaths } from "../api/paths.ts";
 import { formatCidr } from "../base/address.ts";
-import { formatIpv6Prefix } from "../base/ipv6.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
 import type { SqliteStore } from "../base/store.ts";
 import { containersOf } from "../containers/attach.ts";
 import { Entrances } from "../containers/entrances.ts";
 import { exposureOf } from "../containers/exposure.ts";
+import { FloatingAddresses } from "../containers/floating.ts";
 import { Machines } from "../containers/machines.ts";
+import { rangesOf } from "../containers/placement.ts";
 import { RefusedSenders } from "../containers/refused-senders.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { KernelPath } from "../datapath/kernel/kernel-path.ts";
@@ -54,10 +55,7 @@ export function containerModules(parts: ContainerModuleParts) {
       store,
       established: config.policyEstablished,
       isExpected: config.expectPolicy,
-      podRanges: () => {
-        const { range, ipv6Prefix } = ipam();
-        return [...(range ? [formatCidr(range)] : []), ...(ipv6Prefix ? [formatIpv6Prefix(ipv6Prefix)] : [])];
-      },
+      podRanges: () => rangesOf(ipam()),
       rest: restAfterWork,
       // The rules that keep containers from using the addresses of others may be gone as well.
       rulesWereLost: () => containers.sweep({ interfaces: true, rules: true }),
@@ -74,6 +72,7 @@ export function containerModules(parts: ContainerModuleParts) {
   const hasDns = config.dns.listenAt.length > 0;
   const machines = new Machines({
     request,
+    mac: name,
     ipam,
     pod: (uid, signal) => policy.podObject(uid, signal),
     pods: () => policy.machinePods(),
@@ -124,6 +123,7 @@ export function containerModules(parts: ContainerModuleParts) {
       await Promise.all([dnsAddress.restore(), parts.allowForwarding()]);
     },
   });
+  const floating = new FloatingAddresses({ request, ipam, addressUsers: () => core.addressUsers(), event: report });
   const containers = containersOf(
     {
       request,
@@ -135,12 +135,14 @@ export function containerModules(parts: ContainerModuleParts) {
       async prepare(container, signal) {
         await kernelPath.changedOver();
         await Promise.all([dnsAddress.follow(), names.started(), docker.prepare(container)]);
+        await floating.admit(container, signal);
         await routes.admit(container);
         await policy.admit(container, signal);
       },
       attached: (container, attachment, wanted) => names.greet(container, attachment, wanted),
       departed(container) {
         policy.dismiss(container);
+        floating.dismiss(container);
         routes.dismiss(container);
         machines.dismiss(container);
       },
@@ -168,6 +170,7 @@ export function containerModules(parts: ContainerModuleParts) {
     docker,
     containers,
     machines,
+    floating,
     entrances,
     exposure,
     flows,

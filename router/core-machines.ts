@@ -71,7 +71,7 @@ export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines
   );
   const { fastPath, suites, overlayMtu, relayKbits } = options;
   const datapath = new DatapathControl(
-    { crypto, random, usedAddresses: () => ipam.usedAddresses(), isMember: (peer) => members.isMember(peer) },
+    { crypto, random, isMember: (peer) => members.isMember(peer) },
     {
       identity,
       encrypted: !open,

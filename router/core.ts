@@ -18,9 +18,11 @@ import type { DatapathOutput } from "../datapath/datapath-types.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesOutput, SharedValuesView } from "../gossip/shared-values.ts";
 import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
+import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOutput } from "../members/members-types.ts";
 import type { MeshOutput, TopologyView } from "../mesh/mesh-types.ts";
+import { type Approval, approvalsIn, isApprovalName } from "../routes/approval.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { type Machines, machinesOf } from "./core-machines.ts";
 import { afterMembersChanged, replyIfExcluded, takeOvers } from "./core-members.ts";
@@ -44,6 +46,8 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   readonly values: SharedValuesView;
   /** Who owns which addresses, where the mesh routes; the same object while nothing changed. */
   ownership(): Ownership | undefined;
+  /** Which hosts may use which addresses; undefined without a ring. */
+  addressUsers(): AddressUsers | undefined;
   /** What other hosts said of themselves. */
   survey(): SurveyStatus;
 }
@@ -52,6 +56,8 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
 const innerMessagesMax = 1_000_000;
 /** Between two changes of the datapath's tables, which cost as much as there are peers; the first one goes at once. */
 const overlayPacing = { leastMs: 250, leastPerPeerMs: 10, mostMs: 250, mostPerPeerMs: 5 };
+/** The same for the owners of addresses. A host's first frames from new space wait for it, and only for a second. */
+const ownershipPacing = { leastMs: 20, mostMs: 250 };
 
 /** A router as it was when `ports.durable` was last synced; feed it `wake` first. */
 export function createRouterCore(ports: RouterPorts, options: RouterOptions): RouterCore {
@@ -68,6 +74,11 @@ class Core implements RouterCore {
   readonly #overlayPacing = new Pacing(overlayPacing);
   #peers: PeersInput | undefined;
   #overlay: OverlayInput | undefined;
+  /** As the datapath has them. Undefined approvals: they changed. */
+  #users: AddressUsers | undefined;
+  #approvals: readonly Approval[] | undefined;
+  #ownershipDue = false;
+  readonly #ownershipPacing = new Pacing(ownershipPacing);
   /** A twin of ours was seen: no address is given any more. */
   #fenced = false;
   #steps = 0;
@@ -85,6 +96,7 @@ class Core implements RouterCore {
     if (!this.#started) this.#start(now);
     this.#admit(now, input);
     this.#workOff(now, outputs);
+    this.#refreshOwnership(now);
     this.#refreshOverlay(now);
     this.#workOff(now, outputs);
     return outputs;
@@ -94,7 +106,8 @@ class Core implements RouterCore {
     if (!this.#started) return 0;
     const { members, mesh, gossip, ipam, survey, datapath } = this.#wakeAts;
     const overlayAt = this.#overlayDue ? this.#overlayPacing.notBefore : never;
-    return Math.min(members, mesh, gossip, ipam, survey, datapath, overlayAt);
+    const ownershipAt = this.#ownershipDue ? this.#ownershipPacing.notBefore : never;
+    return Math.min(members, mesh, gossip, ipam, survey, datapath, overlayAt, ownershipAt);
   }
 
   status(): RouterStatus {
@@ -130,6 +143,10 @@ class Core implements RouterCore {
 
   ownership(): Ownership | undefined {
     return this.#machines.ipam.ownership();
+  }
+
+  addressUsers(): AddressUsers | undefined {
+    return this.#machines.ipam.addressUsers();
   }
 
   survey(): SurveyStatus {
@@ -337,6 +354,7 @@ class Core implements RouterCore {
   }
 
   #fromValues(output: SharedValuesOutput, outputs: RouterOutput[]): void {
+    if (output.kind === "values-changed" && [...output.names].some(isApprovalName)) this.#approvals = undefined;
     if (output.kind === "publish") this.#publish("values", output.payload);
     else outputs.push(output);
   }
@@ -377,6 +395,17 @@ class Core implements RouterCore {
     this.#view = view;
     this.#overlayDue = true;
     this.#post({ to: "gossip", input: { kind: "routes", routes: view.routes } });
+  }
+
+  #refreshOwnership(now: Millis): void {
+    const users = this.addressUsers();
+    this.#ownershipDue = users !== undefined && (users !== this.#users || this.#approvals === undefined);
+    if (users === undefined || !this.#ownershipDue || now < this.#ownershipPacing.notBefore) return;
+    this.#ownershipDue = false;
+    this.#ownershipPacing.took(now);
+    this.#users = users;
+    this.#approvals ??= approvalsIn(this.values);
+    this.#post({ to: "datapath", input: { kind: "ownership", ...users, approvals: this.#approvals } });
   }
 
   /** Once a step at most, when everything else has been worked off: who is there, and the datapath's tables. */

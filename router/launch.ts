@@ -271,6 +271,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     more.machines,
     // Claims the addresses that containers have, before the API can give them to others.
     containers,
+    more.floating,
     dnsAddress,
     names,
     more.entrances,

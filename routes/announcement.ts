@@ -1,6 +1,6 @@
 /**
- * The shared values of routes. `KEY/routes` lists the networks to which a host forwards. `route/KEY/NETWORK` approves one of
- * them; in a closed mesh only admins can write this name. Other hosts wrote all of it, so it becomes new objects with limits.
+ * The shared value `KEY/routes` lists the networks to which a host forwards. Another host wrote it, so it becomes new objects with
+ * limits.
  */
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, parseCidr, parseIpv4 } from "../base/address.ts";
 import { utf8Encode } from "../base/bytes.ts";
@@ -24,12 +24,8 @@ export interface Announcement {
 
 export const routesPerHostMax = 64;
 export const termMax = 2 ** 48;
-/** The content of an approval. Only its existence counts. */
-export const approval = utf8Encode("{}");
 
 export const announcementName = (host: PeerKey): string => `${host}/routes`;
-export const approvalName = (host: PeerKey, network: Cidr): string => `route/${host}/${formatCidr(network)}`;
-export const isApprovalName = (name: string): boolean => name.startsWith("route/");
 
 /** Undefined: the name is not that of an announcement. */
 export function announcerOf(name: string): PeerKey | undefined {

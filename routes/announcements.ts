@@ -6,18 +6,17 @@ import type { PeerKey } from "../base/peer-name.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
 import { oneAtATime } from "../host/turns.ts";
 import type { IpamStatus } from "../ipam-crdt/ipam-types.ts";
+import { covers, rangeOf } from "../ipam-crdt/range.ts";
 import {
   type AnnouncedRoute,
   type Announcement,
   announcementName,
   announcerOf,
-  approval,
-  approvalName,
   encodeAnnouncement,
-  isApprovalName,
   readAnnouncement,
   routesPerHostMax,
 } from "./announcement.ts";
+import { type Approval, approval, approvalName, approvalsIn, isApprovalName } from "./approval.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 
@@ -70,6 +69,11 @@ export class Announcements {
         .filter(({ network }) => isDefault(network) || !overlap(network, range))
         .map((route) => ({ ...route, host, address, isApproved: this.#isApproved(host, route.network) })),
     );
+  }
+
+  /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
+  approvedWithin(range: Cidr): readonly Approval[] {
+    return approvalsIn(this.#ports.values).filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
   }
 
   /** The approved routes whose next hop is an address of their own host. */

@@ -78,9 +78,20 @@ function routesView(parts: RoutesParts): RoutesView {
   const routes = announced(parts).toSorted(compareCandidates);
   return {
     mode: parts.ipam().mode ?? null,
-    routes: routes.map((route) => routeView(parts, route, elections)),
+    routes: [...routes.map((route) => routeView(parts, route, elections)), ...approvedSubnets(parts)],
     exported: exportedBlocks(parts).map(formatCidr),
   };
+}
+
+function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
+  const { range } = parts.ipam();
+  return (range === undefined ? [] : parts.routes.announcements.approvedWithin(range)).map(({ host, network }) => ({
+    network: destinationText(network),
+    host: { name: parts.nameOf(host), nickname: parts.host(host)?.nickname ?? "" },
+    state: "active",
+    twoWay: true,
+    conflict: null,
+  }));
 }
 
 function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView {

@@ -95,7 +95,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     warnings.push(
       `several hosts claim the same part of the range; weave ipam ${formatIpv4(disputed.first)} shows which, and what to do`,
     );
-  warnings.push(...flappingTexts(status), ...relayWarnings(status, namesIn(status)));
+  warnings.push(...flappingTexts(status), ...forgeryTexts(status), ...relayWarnings(status, namesIn(status)));
   if (facts.longestStallMs >= longStallMs)
     warnings.push(
       `this router was held up for ${(facts.longestStallMs / 1_000).toFixed(1)} s within the last ten minutes: it was suspended, or is short of processor time (weave_router_longest_stall_seconds)`,
@@ -145,6 +145,8 @@ function quarantineTexts(status: RouterStatus): readonly string[] {
   ];
 }
 
+const forgersShownMax = 3;
+
 function flappingTexts(status: RouterStatus): readonly string[] {
   const named = namesIn(status);
   const host = (key: PeerKey | undefined) => (key === undefined ? "this host" : shown(named(key)));
@@ -152,6 +154,19 @@ function flappingTexts(status: RouterStatus): readonly string[] {
     ({ mac, between: [one, other] }) =>
       `${host(one)} and ${host(other)} both have a container with MAC ${mac}, so packets do not reliably reach either; change one of the two MACs`,
   );
+}
+
+function forgeryTexts(status: RouterStatus): readonly string[] {
+  const named = namesIn(status);
+  return status.datapath.peers
+    .flatMap(({ key, forgedAddress }) =>
+      forgedAddress === undefined ? [] : { key, address: formatIpv4(forgedAddress) },
+    )
+    .slice(0, forgersShownMax)
+    .map(
+      ({ key, address }) =>
+        `this host drops packets that ${shown(named(key))} sends from ${address}, because that host does not own the address (weave ipam ${address}). If a container there routes for others, an admin can allow it with weave route approve SUBNET HOST`,
+    );
 }
 
 function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): PeerView[] {

@@ -5,9 +5,9 @@
 #include <memory>
 
 #include "addon_values.h"
-#include "address_table.h"
 #include "candidates.h"
 #include "flood_rate_limit.h"
+#include "frame_addresses.h"
 #include "mac_table.h"
 #include "path_mtu.h"
 #include "pending_frames.h"
@@ -170,21 +170,14 @@ napi_value mtuFound(napi_env env, const Values &) {
   return toNumbers(env, {searched.size(), isComplete ? 1UL : 0UL, searched.blackHoles()});
 }
 
-// admitsClaim([start, owner, used addresses as two numbers] ..., IPv6 prefix and frame in hex, sender): whether the frame may
-// be delivered.
-napi_value admitsClaim(napi_env env, const Values &values) {
-  const std::vector<uint32_t> numbers = numbersOf(env, values.at(0));
-  AddressTable table;
-  table.setPrefix(recordOf(env, values.at(1), ipv6PrefixBytes).data());
-  for (size_t at = 0; at + 3 < numbers.size(); at += 4) {
-    table.set({numbers[at], numbers[at + 1], static_cast<uint64_t>(numbers[at + 3]) << 32 | numbers[at + 2]});
-  }
-  const std::vector<uint8_t> frame = recordOf(env, values.at(2), ethernetBytes);
-  const bool isAdmitted = !AddressTable::mayClaim(frame.data(), frame.size()) ||
-                          table.admits(frame.data(), frame.size(), numberOf(env, values.at(3)));
-  napi_value result;
-  check(napi_get_boolean(env, isAdmitted, &result));
-  return result;
+// readFrame(frame in hex): its `FrameAddresses` in 10.32.0.0/12, with the prefixes fd01:203:405::/96 and 02:57, as [kind, source
+// MAC, destination MAC, source, advertised, destination, 1 if it needs its sender].
+napi_value readFrame(napi_env env, const Values &values) {
+  const AddressRange range{0x0a200000, 1 << 20, {0xfd, 1, 2, 3, 4, 5}, 0x0257};
+  const std::vector<uint8_t> frame = recordOf(env, values.at(0), ethernetBytes);
+  const FrameAddresses found = readAddresses(range, frame.data(), frame.size());
+  return toNumbers(env, {static_cast<size_t>(found.kind), found.sourceMac, found.destinationMac, found.source, found.advertised,
+                         found.destination, found.needsSender() ? 1UL : 0UL});
 }
 
 // learnMacs([mac, owner, milliseconds] ...): of a fresh table, what came of each (as in `Learned`), and 10 more where the
@@ -341,7 +334,7 @@ void defineTests(napi_env env, napi_value exports) {
   define<mtuRestart, 0>(env, exports, "mtuRestart");
   define<mtuRefused, 1>(env, exports, "mtuRefused");
   define<mtuFound, 0>(env, exports, "mtuFound");
-  define<admitsClaim, 4>(env, exports, "admitsClaim");
+  define<readFrame, 1>(env, exports, "readFrame");
   define<learnMacs, 1>(env, exports, "learnMacs");
   define<followGroup, 1>(env, exports, "followGroup");
   define<queueFrames, 1>(env, exports, "queueFrames");

@@ -14,6 +14,7 @@ using Json = nlohmann::json;
 using Command = std::function<void(Datapath &)>;
 
 constexpr size_t entriesMax = 4096;
+constexpr size_t ownedBlocksMax = 1 << 20;
 constexpr size_t hopsMax = 4096;
 constexpr size_t ownAddressesMax = 16;
 constexpr size_t peerNameBytesMax = 64;
@@ -83,6 +84,15 @@ Address endpoint(const Json &from) {
   return toAddress(text(from, "host"), static_cast<uint16_t>(number(from, "port", 1, 65535)));
 }
 
+HostKey toKey(const Json &value) {
+  const std::string &hex = value.get_ref<const std::string &>();
+  HostKey key;
+  size_t length = 0;
+  const bool isHex = sodium_hex2bin(key.data(), key.size(), hex.data(), hex.size(), nullptr, &length, nullptr) == 0;
+  if (!isHex || length != key.size()) refuse("key", "not hexadecimal of the right length");
+  return key;
+}
+
 PeerEntry peer(const Json &from) {
   PeerEntry entry;
   entry.shortId = id(from, "shortId");
@@ -90,6 +100,9 @@ PeerEntry peer(const Json &from) {
   if (entry.name.size() > peerNameBytesMax) refuse("name", "too long");
   if (from.contains("endpoint")) entry.endpoint = endpoint(from["endpoint"]);
   entry.hops = ids(from, "hops", hopsMax);
+  entry.key = toKey(from.at("key"));
+  const auto network = [](const Json &item) { return static_cast<uint16_t>(toNumber(item, "networks", 0, UINT16_MAX)); };
+  if (from.contains("networks")) entry.networks = list(from, "networks", entriesMax, network);
   return entry;
 }
 
@@ -113,6 +126,32 @@ std::unique_ptr<Session> session(const Json &from) {
   if (from.contains("peerMtu")) session->peerMtu = number(from, "peerMtu", underlayMtuMin, 65535);
   session->peerRelays = truth(from, "relays");
   return session;
+}
+
+Ownership parseOwnership(const Json &from) {
+  Ownership table;
+  table.range.first = static_cast<uint32_t>(number(from, "first", 1, UINT32_MAX));
+  table.range.size = static_cast<uint32_t>(number(from, "size", 1, UINT32_MAX - table.range.first));
+  memcpy(table.range.ipv6Prefix.data(), bytes(from, "ipv6Prefix", ipv6PrefixBytes, ipv6PrefixBytes).data(), ipv6PrefixBytes);
+  table.range.macPrefix = load16(bytes(from, "macPrefix", 2, 2).data());
+  table.self = toKey(from.at("self"));
+  table.hosts = list(from, "hosts", ownedBlocksMax, toKey);
+  const auto readBlock = [&](const Json &item) {
+    const auto first = static_cast<uint32_t>(toNumber(item.at(0), "first", 0, UINT32_MAX));
+    OwnedBlock block{first, static_cast<uint32_t>(toNumber(item.at(1), "last", first, UINT32_MAX)), {}};
+    for (size_t at = 2; at < item.size(); at++) {
+      block.hosts.push_back(static_cast<uint32_t>(toNumber(item[at], "host", 0, UINT32_MAX)));
+      if (block.hosts.back() >= table.hosts.size()) refuse("host", "not an index into hosts");
+    }
+    return block;
+  };
+  table.blocks = list(from, "blocks", ownedBlocksMax, readBlock);
+  table.routed = list(from, "routed", ownedBlocksMax, readBlock);
+  const auto isNotBefore = [](const OwnedBlock &a, const OwnedBlock &b) { return a.last >= b.first; };
+  if (std::adjacent_find(table.blocks.begin(), table.blocks.end(), isNotBefore) != table.blocks.end()) {
+    refuse("blocks", "not sorted and apart");
+  }
+  return table;
 }
 
 // Commands by kind.
@@ -161,18 +200,8 @@ Command floods(const Json &from) {
   };
 }
 
-Command addresses(const Json &from) {
-  const bool isWhole = truth(from, "isWhole");
-  const std::vector<uint8_t> prefix = bytes(from, "ipv6Prefix", ipv6PrefixBytes, ipv6PrefixBytes);
-  const auto read = [](const Json &item) {
-    const auto start = static_cast<uint32_t>(number(item, "start", 0, UINT32_MAX));
-    if (start % 64 != 0) refuse("start", "not a multiple of 64");
-    const uint64_t used = number(item, "usedHigh", 0, UINT32_MAX) << 32 | number(item, "usedLow", 0, UINT32_MAX);
-    return AddressBlock{start, id(item, "owner"), used};
-  };
-  return [isWhole, prefix, set = list(from, "set", entriesMax, read)](Datapath &self) {
-    self.delivery.setAddresses(isWhole, prefix.data(), set);
-  };
+Command ownership(const Json &from) {
+  return [table = parseOwnership(from)](Datapath &self) mutable { self.setOwnership(std::move(table)); };
 }
 
 Command takeTaps(const Json &) {
@@ -281,7 +310,7 @@ const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"peers", peers},
     {"sessions", sessions},
     {"floods", floods},
-    {"addresses", addresses},
+    {"ownership", ownership},
     {"take-taps", takeTaps},
     {"underlay", underlay},
     {"fast-paths", fastPaths},

@@ -50,8 +50,10 @@ namespace weave {
   count(dropReassemblyTimeout) count(dropReassemblyFull)                                                               \
   /* The frame's offload claims do not fit what it contains. */                                                        \
   count(dropOffload)                                                                                                   \
-  /* The frame claims by ARP or neighbour discovery an address that another host's containers use. */                  \
-  count(dropClaimed)                                                                                                   \
+  /* The frame's source, or an address that it claims, belongs to another host than its sender. */                     \
+  count(dropForged)                                                                                                    \
+  /* The frame belongs to a network that its sender or receiver is not admitted to. */                                 \
+  count(dropConfined)                                                                                                  \
   /* The frame's destination is behind our own bridge. */                                                              \
   count(dropLocal)                                                                                                     \
   /* The frame belongs to a network that this host does not have. */                                                   \

@@ -11,8 +11,11 @@ constexpr Micros starvedAfter = 150_ms;
 }  // namespace
 
 void Datapath::setPeer(PeerEntry entry) {
-  Peer *peer = peers.add(entry.shortId);
+  // Another host has taken the short id, and must not inherit the sessions.
+  if (const Peer *known = peers.find(entry.shortId); known != nullptr && known->key != entry.key) removePeer(entry.shortId);
+  Peer *peer = peers.add(entry.shortId, entry.key);
   if (peer == nullptr) return;
+  peer->networks = std::move(entry.networks);
   if (peer->name != entry.name) {
     macs.rename(*peer, entry.name);
     peer->name = std::move(entry.name);
@@ -29,7 +32,14 @@ void Datapath::removePeer(uint32_t shortId) {
   sessions.forget(*peer);
   macs.forget(*peer);
   sender.forget(*peer);
+  delivery.forget(*peer);
   peers.remove(shortId);
+}
+
+void Datapath::setOwnership(Ownership table) {
+  ownership = std::move(table);
+  macs.forgetMoved(ownership);
+  delivery.deliverHeld();
 }
 
 void Datapath::tick() {
@@ -48,6 +58,7 @@ void Datapath::tick() {
     assembler.expire(peer);
     sender.expirePending(peer);
   }
+  delivery.expireHeld();
   keepalive.tick();
   multicast.tick();
   sessions.tick();

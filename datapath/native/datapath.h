@@ -31,6 +31,7 @@
 #include "networks.h"
 #include "options.h"
 #include "outbox.h"
+#include "ownership.h"
 #include "peers.h"
 #include "poller.h"
 #include "receiver.h"
@@ -56,6 +57,8 @@ struct PeerEntry {
   std::string name;
   Address endpoint;
   std::vector<uint32_t> hops;
+  HostKey key;
+  std::optional<std::vector<uint16_t>> networks;
 };
 
 class Datapath {
@@ -70,9 +73,10 @@ class Datapath {
 
   // The rest is for the packet thread: for posted commands, and for fuzzers, which take the loop's steps themselves.
 
-  // A peer that is set again keeps its sessions, counters and the state of its path, unless its endpoint changes.
+  // A peer that is set again keeps its sessions, counters and the state of its path, unless its endpoint or its key changes.
   void setPeer(PeerEntry entry);
   void removePeer(uint32_t shortId);
+  void setOwnership(Ownership table);
   // Each handles one batch; `drainUdp` returns false when nothing more waits.
   void drainTap();
   bool drainUdp();
@@ -86,6 +90,7 @@ class Datapath {
   Counters counters;
   Events events;
   Peers peers{options.underlayMtu};
+  Ownership ownership;
   Poller poller;
   Taps taps{poller};
   TapWriter tapWriter{counters, taps};
@@ -101,8 +106,8 @@ class Datapath {
   MacLearning macs{now, counters, events, peers};
   Multicast multicast{now, counters, events, peers, tapWriter, floodTime, hops, sender, flooder};
   Networks networks{events, taps, macs, multicast};
-  Forwarder forwarder{counters, peers, tapWriter, sender, flooder, macs, multicast};
-  Delivery delivery{counters, peers, taps, tapWriter, macs, multicast};
+  Forwarder forwarder{counters, peers, ownership, tapWriter, sender, flooder, macs, multicast};
+  Delivery delivery{now, counters, peers, ownership, taps, tapWriter, macs, multicast};
   LossRecovery recovery{now, counters, peers, delivery};
   Assembler assembler{now, counters, taps, delivery, recovery};
   Relay relay{now, counters, peers, records, hops};

@@ -1,8 +1,11 @@
 #include "delivery.h"
 
+#include <utility>
+
 #include "counters.h"
 #include "mac_learning.h"
 #include "multicast.h"
+#include "ownership.h"
 #include "peers.h"
 #include "run.h"
 #include "tap_writer.h"
@@ -12,6 +15,10 @@ namespace weave {
 namespace {
 
 constexpr uint16_t rarpEtherType = 0x8035;
+// Enough for address resolution, and for the first packet of most protocols.
+constexpr size_t heldBytesMax = 256;
+constexpr size_t heldFramesMax = 256, heldFramesPerPeerMax = 32;
+constexpr Micros heldFor = 1_s;
 
 bool isTcp(const Offload &offload) { return offload.kind == offloadTcp4 || offload.kind == offloadTcp6; }
 
@@ -26,8 +33,19 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
   if (!loadOffload(body, &offload)) return counters_.drop(Counter::dropMalformed, source.drops);
   uint8_t *frame = body + bodyHeaderBytes;
   const size_t bytes = length - bodyHeaderBytes;
-  if (AddressTable::mayClaim(frame, bytes) && !addresses_.admits(frame, bytes, senderOf(source, floodedBy))) {
-    return counters_.drop(Counter::dropClaimed, source.drops);
+  const FrameAddresses addresses = readAddresses(ownership_.range, frame, bytes);
+  if (addresses.kind == FrameKind::unreadable) return counters_.drop(Counter::dropMalformed, source.drops);
+  const uint32_t forged = ownership_.forgedIn(addresses, source.key);
+  if (floodedBy != 0 && floodedBy != source.shortId) {
+    // The named source may be innocent, so it is not blamed.
+    if (forged != 0 || hasOthersBridge(source, frame) || !admitsForwarded(source, floodedBy, addresses)) {
+      return counters_.add(Counter::dropForged);
+    }
+  } else if (hasOthersBridge(source, frame)) {
+    return counters_.drop(Counter::dropForged, source.drops);
+  } else if (forged != 0) {
+    if (length > heldBytesMax) return refuse(source, forged);
+    return hold(source, {source.shortId, network, forged, now_, {body, body + length}});
   }
   if (isGroupMac(loadMac(frame)) && !multicast_.admits(network, frame, bytes)) return;
   // A UDP frame that may be joined with others gets its offload header later.
@@ -35,7 +53,7 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
   if (mayJoin && coalescer_.add(network, frame, bytes)) return noteDelivered(source, network, frame, bytes);
   // Order holds within a flow, and TCP frames are never joined.
   if (!mayJoin && !isTcp(offload)) coalescer_.flush();
-  deliverFrame(source, network, offload, frame, bytes);
+  write(source, network, offload, frame, bytes);
 }
 
 bool Delivery::deliverRun(Run &run) {
@@ -47,7 +65,7 @@ bool Delivery::deliverRun(Run &run) {
   const bool isPlain = run.inRow() >= bodyHeaderBytes + ethernetBytes && run.length() <= bodyBytesMax &&
                        isKnownBody(run.body()) && loadOffload(run.body(), &offload) &&
                        (offload.kind != offloadUdp || taps_.hasUso()) &&
-                       !isGroupMac(loadMac(frame)) && !AddressTable::mayClaim(frame, run.inRow() - bodyHeaderBytes) &&
+                       !isGroupMac(loadMac(frame)) && isOwnData(source, frame, run.inRow() - bodyHeaderBytes) &&
                        deriveVnet(offload, frame, run.inRow() - bodyHeaderBytes, bytes, &vnet);
   if (!isPlain) return false;
   if (!isTcp(offload)) coalescer_.flush();
@@ -56,7 +74,12 @@ bool Delivery::deliverRun(Run &run) {
   return true;
 }
 
-void Delivery::deliverFrame(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes) {
+void Delivery::deliverPart(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes) {
+  if (!isOwnData(source, frame, bytes)) return counters_.drop(Counter::dropForged, source.drops);
+  write(source, network, offload, frame, bytes);
+}
+
+void Delivery::write(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes) {
   VnetHeader vnet;
   if (!deriveVnet(offload, frame, bytes, bytes, &vnet)) return counters_.drop(Counter::dropOffload, source.drops);
   noteDelivered(source, network, frame, bytes);
@@ -69,16 +92,59 @@ void Delivery::deliverFrame(Peer &source, uint16_t network, const Offload &offlo
   tapWriter_.write(network, vnet, frame, bytes);
 }
 
-void Delivery::setAddresses(bool isWhole, const uint8_t *ipv6Prefix, const std::vector<AddressBlock> &blocks) {
-  if (isWhole) addresses_.clear();
-  addresses_.setPrefix(ipv6Prefix);
-  for (const AddressBlock &block : blocks) addresses_.set(block);
+void Delivery::deliverHeld() {
+  for (HeldFrame &held : std::exchange(held_, {})) {
+    Peer *source = peers_.find(held.source);
+    if (source == nullptr || !taps_.has(held.network)) continue;
+    uint8_t *frame = held.body.data() + bodyHeaderBytes;
+    const FrameAddresses addresses = readAddresses(ownership_.range, frame, held.body.size() - bodyHeaderBytes);
+    if (ownership_.forgedIn(addresses, source->key) != 0) {
+      held_.push_back(std::move(held));
+    } else {
+      deliver(*source, 0, held.network, held.body.data(), held.body.size(), false);
+    }
+  }
 }
 
-// The host that is responsible for the frame. The source of a flood is not authenticated, but a linked neighbour sends its
-// floods to us itself.
-uint32_t Delivery::senderOf(const Peer &source, uint32_t floodedBy) const {
-  return floodedBy != 0 && peers_.isLinked(source) ? floodedBy : source.shortId;
+void Delivery::expireHeld() {
+  for (; !held_.empty() && now_ - held_.front().since >= heldFor; held_.pop_front()) {
+    if (Peer *source = peers_.find(held_.front().source)) refuse(*source, held_.front().forged);
+  }
+}
+
+void Delivery::forget(const Peer &peer) {
+  const auto isOfPeer = [&](const HeldFrame &held) { return held.source == peer.shortId; };
+  held_.erase(std::remove_if(held_.begin(), held_.end(), isOfPeer), held_.end());
+}
+
+bool Delivery::isOwnData(const Peer &source, const uint8_t *frame, size_t available) const {
+  const FrameAddresses addresses = readAddresses(ownership_.range, frame, available);
+  return addresses.kind == FrameKind::data && ownership_.forgedIn(addresses, source.key) == 0 && !hasOthersBridge(source, frame);
+}
+
+bool Delivery::hasOthersBridge(const Peer &source, const uint8_t *frame) const {
+  const uint32_t owner = macs_.bridgeOwnerOf(loadMac(frame + 6));
+  return owner != 0 && owner != source.shortId;
+}
+
+// The host that forwards a flood can name any source. A linked neighbour sends its floods to us itself, so a flood in its name
+// from another host may use only that other host's addresses.
+bool Delivery::admitsForwarded(const Peer &source, uint32_t floodedBy, const FrameAddresses &addresses) const {
+  if (addresses.needsSender()) return false;
+  return !peers_.isLinked(source) || ownership_.forgedIn(addresses, peers_.find(floodedBy)->key) == 0;
+}
+
+void Delivery::hold(Peer &source, HeldFrame frame) {
+  const auto isOfSource = [&](const HeldFrame &held) { return held.source == source.shortId; };
+  const size_t ofSource = std::count_if(held_.begin(), held_.end(), isOfSource);
+  if (held_.size() >= heldFramesMax || ofSource >= heldFramesPerPeerMax) return refuse(source, frame.forged);
+  held_.push_back(std::move(frame));
+}
+
+void Delivery::refuse(Peer &source, uint32_t forged) {
+  counters_.drop(Counter::dropForged, source.drops);
+  source.forged = forged;
+  source.forgedAt = now_;
 }
 
 void Delivery::noteDelivered(Peer &source, uint16_t network, const uint8_t *frame, size_t bytes) {

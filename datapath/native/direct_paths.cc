@@ -1,5 +1,7 @@
 #include "direct_paths.h"
 
+#include <utility>
+
 #include "counters.h"
 #include "events.h"
 #include "nat_mappings.h"
@@ -72,6 +74,10 @@ void DirectPaths::setState(Peer &peer, PathState state) {
     counters_.add(Counter::pathsDied);
     peer.mtu.restart();
     peer.candidates.restart();
+    PendingFrame solicitation = std::exchange(peer.solicitation, {});
+    if (!solicitation.bytes.empty() && now_ - std::exchange(solicitation.since, now_) < deadAfter) {
+      peer.pending.add(std::move(solicitation));
+    }
   }
   events_.path(peer.shortId, state == PathState::alive);
 }

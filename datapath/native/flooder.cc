@@ -13,6 +13,7 @@ namespace weave {
 void Flooder::send(uint16_t network, const uint8_t *body, size_t length) {
   const std::vector<uint32_t> *hops = peers_.floodHops(peers_.ownId());
   if (hops == nullptr) return;
+  if (!peers_.mayFlood(network)) return sendCopies(network, body, length, Receivers::all);
   const Micros began = monotonicMicros();
   const uint64_t mac = loadMac(body + bodyHeaderBytes + 6);
   if (!limit_.admits(mac, length, hops->size(), floodTime_.isLeft(began), began)) {
@@ -42,6 +43,20 @@ void Flooder::send(uint16_t network, const uint8_t *body, size_t length) {
       Peer *hop = peers_.find(shortId);
       if (hop != nullptr) sender_.sendFloodFragment(*hop, content, hopFloodBytes + fragmentHeaderBytes + bytes, now_);
     }
+  }
+  floodTime_.spend(began, monotonicMicros());
+}
+
+void Flooder::sendCopies(uint16_t network, const uint8_t *body, size_t length, Receivers receivers) {
+  const Micros began = monotonicMicros();
+  const uint64_t mac = loadMac(body + bodyHeaderBytes + 6);
+  if (!limit_.admits(mac, length, peers_.size(), floodTime_.isLeft(began), began)) {
+    return counters_.add(Counter::dropFloodLimited);
+  }
+  counters_.add(Counter::floodsOut);
+  for (const auto &[shortId, peer] : peers_.all()) {
+    if (!peer->mayJoin(network) || (receivers == Receivers::withSession && peer->current == nullptr)) continue;
+    sender_.send(*peer, network, body, length);
   }
   floodTime_.spend(began, monotonicMicros());
 }

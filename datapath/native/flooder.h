@@ -1,5 +1,5 @@
 // Sends this host's floods: broadcasts, and frames for unknown MACs. They go to the first hops of its flood tree, within a rate
-// limit (flood_rate_limit.h). The receiver forwards the floods of other hosts.
+// limit (flood_rate_limit.h). The receiver forwards the floods of other hosts. Where the tree cannot be used, each peer gets a copy.
 #pragma once
 #include <sodium.h>
 
@@ -22,6 +22,9 @@ class Flooder {
 
   // `body`: the body header, then the frame (wire.h).
   void send(uint16_t network, const uint8_t *body, size_t length);
+  enum class Receivers { all, withSession };
+  // Sends the frame as unicast, so that each receiver knows the sender.
+  void sendCopies(uint16_t network, const uint8_t *body, size_t length, Receivers receivers);
   // Whether a frame from `mac` may be sent as so many unicast copies, which share the rate limit with floods.
   bool admitsCopies(uint64_t mac, size_t bytes, size_t copies, Micros now) {
     return limit_.admits(mac, bytes, copies, true, now);

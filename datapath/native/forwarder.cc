@@ -4,6 +4,7 @@
 #include "flooder.h"
 #include "mac_learning.h"
 #include "multicast.h"
+#include "ownership.h"
 #include "packet_socket.h"
 #include "peers.h"
 #include "sender.h"
@@ -19,6 +20,11 @@ constexpr unsigned tooBigAnswersPerSecondMax = 100;
 // A frame for rules of this host's kernel that another program removed.
 bool isForRules(const uint8_t *frame) {
   return load16(frame + 12) == flipEtherType || load16(frame + 12) == probeEtherType;
+}
+
+// Each host answers its own containers at 169.254.67.83 (host/bridge.ts).
+bool asksForOwnHost(const uint8_t *frame, const FrameAddresses &addresses) {
+  return addresses.kind == FrameKind::solicitation && load16(frame + 12) == 0x0806 && load32(frame + 38) == 0xa9fe4353;
 }
 
 }  // namespace
@@ -39,16 +45,69 @@ void Forwarder::forwardSlots(uint16_t network, VnetHeader &vnet, size_t length) 
 void Forwarder::forward(uint16_t network, uint8_t *body, size_t length) {
   if (peers_.ownId() == 0) return counters_.add(Counter::dropNotConfigured);
   const uint8_t *frame = body + bodyHeaderBytes;
-  if (isForRules(frame)) return counters_.add(Counter::dropLocal);
+  const FrameAddresses addresses = readAddresses(ownership_.range, frame, length - bodyHeaderBytes);
+  if (addresses.kind == FrameKind::unreadable) return counters_.add(Counter::dropMalformed);
+  if (isForRules(frame) || asksForOwnHost(frame, addresses)) return counters_.add(Counter::dropLocal);
   macs_.learn(macIn(network, loadMac(frame + 6)), 0);
-  const uint64_t destination = macIn(network, loadMac(frame));
-  if (isGroupMac(destination)) return multicast_.send(network, body, length);
-  const int64_t owner = macs_.ownerOf(destination);
-  if (owner == 0 && macs_.isHere(destination)) return counters_.add(Counter::dropLocal);
-  Peer *peer = owner <= 0 ? nullptr : peers_.find(static_cast<uint32_t>(owner));
-  if (peer == nullptr) return flooder_.send(network, body, length);
-  if (peer->current != nullptr && peer->current->peerMtu > 0 && refuseTooBig(*peer, network, body, length)) return;
-  sender_.send(*peer, network, body, length);
+  const uint64_t mac = macIn(network, loadMac(frame));
+  if (isGroupMac(mac)) return forwardGroupFrame(network, body, length, addresses);
+  if (Peer *peer = receiverOf(network, frame, addresses)) return send(*peer, network, body, length, addresses.kind);
+  if (macs_.isHere(mac)) return counters_.add(Counter::dropLocal);
+  const uint32_t address = addresses.destination != 0 ? addresses.destination : addresses.destinationMac;
+  if (address != 0) return sendToUsers(address, network, body, length, addresses.kind);
+  if (addresses.needsSender()) return flooder_.sendCopies(network, body, length, Flooder::Receivers::all);
+  flooder_.send(network, body, length);
+}
+
+// The peer that has the frame's destination MAC. Null if that is unknown, or if the peer may not have the frame's IP address.
+Peer *Forwarder::receiverOf(uint16_t network, const uint8_t *frame, const FrameAddresses &addresses) const {
+  Peer *peer = nullptr;
+  const uint32_t ofMac = addresses.destinationMac;
+  if (const std::vector<uint32_t> &users = ownership_.usersOf(ofMac); ofMac != 0 && users.size() == 1) {
+    peer = peers_.find(ownership_.hosts[users[0]]);
+  } else if (const int64_t learned = macs_.ownerOf(macIn(network, loadMac(frame))); learned > 0) {
+    peer = peers_.find(static_cast<uint32_t>(learned));
+    // A host's name may look like the MAC of an address.
+    if (peer != nullptr && ofMac != 0 && !ownership_.mayUse(peer->key, ofMac)) return nullptr;
+  }
+  const uint32_t address = addresses.destination;
+  return peer == nullptr || address == 0 || address == ofMac || ownership_.mayCarry(peer->key, address) ? peer : nullptr;
+}
+
+void Forwarder::forwardGroupFrame(uint16_t network, const uint8_t *body, size_t length, const FrameAddresses &addresses) {
+  if (addresses.kind == FrameKind::solicitation && addresses.destination != 0) {
+    return sendToUsers(addresses.destination, network, body, length, addresses.kind);
+  }
+  if (addresses.kind == FrameKind::announcement) {
+    // A host without a session has not exchanged frames with ours for minutes, so its containers will ask again.
+    if (addresses.claimsOtherMac) return flooder_.sendCopies(network, body, length, Flooder::Receivers::withSession);
+    // The address has had this MAC all along.
+    const uint32_t address = addresses.advertised != 0 ? addresses.advertised : addresses.source;
+    if (address != 0 && ownership_.usersOf(address).size() == 1) return counters_.add(Counter::dropLocal);
+  }
+  if (addresses.needsSender()) return flooder_.sendCopies(network, body, length, Flooder::Receivers::all);
+  multicast_.send(network, body, length);
+}
+
+void Forwarder::sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length, FrameKind kind) {
+  const std::vector<uint32_t> &users = ownership_.usersOf(address);
+  const uint64_t source = loadMac(body + bodyHeaderBytes + 6);
+  if (users.size() > 2 && !flooder_.admitsCopies(source, length, users.size(), monotonicMicros())) {
+    return counters_.add(Counter::dropFloodLimited);
+  }
+  bool isSent = false;
+  for (uint32_t user : users) {
+    Peer *peer = peers_.find(ownership_.hosts[user]);
+    if (peer != nullptr) send(*peer, network, body, length, kind);
+    isSent = isSent || peer != nullptr;
+  }
+  if (!isSent) counters_.add(ownership_.mayUse(ownership_.self, address) ? Counter::dropLocal : Counter::dropNoRoute);
+}
+
+void Forwarder::send(Peer &peer, uint16_t network, const uint8_t *body, size_t length, FrameKind kind) {
+  if (peer.current != nullptr && peer.current->peerMtu > 0 && refuseTooBig(peer, network, body, length)) return;
+  if (kind == FrameKind::solicitation) sender_.rememberSolicitation(peer, network, body, length);
+  sender_.send(peer, network, body, length);
 }
 
 // False when the frame is for another peer than the slots were laid for, or needs more than headers.
@@ -59,9 +118,12 @@ bool Forwarder::sendZeroCopy(uint16_t network, VnetHeader &vnet, size_t length) 
   const size_t mtu = peer->current->peerMtu;
   uint8_t *body = sender_.slots().body();
   uint8_t *frame = body + bodyHeaderBytes;
-  if (isForRules(frame) || macs_.ownerOf(macIn(network, loadMac(frame))) != static_cast<int64_t>(peer->shortId)) return false;
+  const size_t inRow = sender_.slots().inRow(length);
+  const FrameAddresses addresses = readAddresses(ownership_.range, frame, inRow);
+  if (addresses.kind != FrameKind::data || isForRules(frame) || isGroupMac(loadMac(frame))) return false;
+  if (receiverOf(network, frame, addresses) != peer || !peer->mayJoin(network)) return false;
   Offload offload;
-  if (!describeOffload(vnet, frame, sender_.slots().inRow(length), length, &offload)) return false;
+  if (!describeOffload(vnet, frame, inRow, length, &offload)) return false;
   if (mtu > 0 && isTooBig(offload, frame, length, mtu)) return false;
   macs_.learn(macIn(network, loadMac(frame + 6)), 0);
   storeOffload(offload, body);

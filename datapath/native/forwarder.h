@@ -1,7 +1,10 @@
-// Decides where a frame from the TAP goes, by its destination MAC: to one peer, to the listeners of a group, or to all hosts.
+// Decides where a frame from the TAP goes. A frame for an address of the mesh's range goes only to a host that may use this
+// address (ownership.h), also an ARP request or a neighbour solicitation. Other frames go by their destination MAC: to one peer,
+// to the listeners of a group, or to all hosts.
 #pragma once
 #include <memory>
 
+#include "frame_addresses.h"
 #include "offload.h"
 
 namespace weave {
@@ -13,14 +16,15 @@ class Multicast;
 class Peers;
 class Sender;
 class TapWriter;
+struct Ownership;
 struct Peer;
 
 class Forwarder {
  public:
-  Forwarder(Counters &counters, const Peers &peers, TapWriter &tapWriter, Sender &sender, Flooder &flooder,
-            MacLearning &macs, Multicast &multicast)
-      : counters_(counters), peers_(peers), tapWriter_(tapWriter), sender_(sender), flooder_(flooder), macs_(macs),
-        multicast_(multicast) {}
+  Forwarder(Counters &counters, const Peers &peers, const Ownership &ownership, TapWriter &tapWriter, Sender &sender,
+            Flooder &flooder, MacLearning &macs, Multicast &multicast)
+      : counters_(counters), peers_(peers), ownership_(ownership), tapWriter_(tapWriter), sender_(sender), flooder_(flooder),
+        macs_(macs), multicast_(multicast) {}
 
   // Forwards the frame of `length` bytes that was read into the sender's slots.
   void forwardSlots(uint16_t network, VnetHeader &vnet, size_t length);
@@ -30,11 +34,16 @@ class Forwarder {
   void beginSecond() { tooBigAnswers_ = 0; }
 
  private:
+  Peer *receiverOf(uint16_t network, const uint8_t *frame, const FrameAddresses &addresses) const;
+  void forwardGroupFrame(uint16_t network, const uint8_t *body, size_t length, const FrameAddresses &addresses);
+  void sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length, FrameKind kind);
+  void send(Peer &peer, uint16_t network, const uint8_t *body, size_t length, FrameKind kind);
   bool sendZeroCopy(uint16_t network, VnetHeader &vnet, size_t length);
   bool refuseTooBig(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
 
   Counters &counters_;
   const Peers &peers_;
+  const Ownership &ownership_;
   TapWriter &tapWriter_;
   Sender &sender_;
   Flooder &flooder_;

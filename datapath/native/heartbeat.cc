@@ -56,6 +56,14 @@ void Heartbeats::receiveRelayed(Session &session, Peer &via, const uint8_t *cont
   records_.sendHeartbeatBy(via, session, echo, heartbeatBytes);
 }
 
+// A peer with traffic sends us requests directly, several each second. If none arrives, no echo would either. On a path that was
+// idle, our answers to its data need not wait until our own requests have failed.
+void Heartbeats::noteRelayedData(Peer &peer) {
+  const bool isSilent = now_ - peer.path.heard >= deadAfter - busyInterval;
+  if (peer.isReachedByUdp() && isSilent && !peer.path.isInUse(now_)) paths_.setState(peer, PathState::dead);
+  peer.path.lastUse = now_;
+}
+
 void Heartbeats::sendHandshake(uint32_t shortId, const std::vector<uint8_t> &payload) {
   Peer *peer = peers_.find(shortId);
   if (peer == nullptr || peer->current == nullptr || peer->path.state != PathState::alive) return;

@@ -37,6 +37,8 @@ class Heartbeats {
   void receive(Session &session, const uint8_t *content, size_t length, const Address &from);
   // For one that `via` relayed to us. The answer takes the same way. It says nothing about the direct path.
   void receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length);
+  // Call it when data of the peer came through a relay.
+  void noteRelayedData(Peer &peer);
   // Does nothing unless the direct path is alive.
   void sendHandshake(uint32_t shortId, const std::vector<uint8_t> &payload);
 

@@ -52,7 +52,7 @@ void LossRecovery::deliverLateFragment(Peer &source, Body &body, const Fragment 
   memcpy(scratch_.get(), body.bytes.get() + bodyHeaderBytes, headerLength);
   memcpy(scratch_.get() + headerLength, fragment.bytes + (range.from + bodyHeaderBytes - at), range.to - range.from);
   counters_.add(Counter::framesRecovered);
-  delivery_.deliverFrame(source, body.network, headers.offload, scratch_.get(), narrowHeaders(scratch_.get(), headers, range));
+  delivery_.deliverPart(source, body.network, headers.offload, scratch_.get(), narrowHeaders(scratch_.get(), headers, range));
 }
 
 // False when the frame stays as it is, because it is too young or cannot be cut. `overtaken`: the source's next frame begins.
@@ -75,7 +75,7 @@ bool LossRecovery::recoverBody(Peer &source, Body &body, bool overtaken) {
     uint8_t *part = frame + range.from - headerLength;
     memcpy(part, saved, headerLength);
     counters_.add(Counter::framesRecovered);
-    delivery_.deliverFrame(source, body.network, headers.offload, part, narrowHeaders(part, headers, range));
+    delivery_.deliverPart(source, body.network, headers.offload, part, narrowHeaders(part, headers, range));
   }
   memcpy(frame, saved, headerLength);
   return true;

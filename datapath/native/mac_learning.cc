@@ -2,6 +2,7 @@
 
 #include "counters.h"
 #include "events.h"
+#include "ownership.h"
 #include "peers.h"
 
 namespace weave {
@@ -41,10 +42,15 @@ void MacLearning::learn(uint64_t mac, uint32_t owner, bool isAnnounced) {
   }
 }
 
-// A peer's bridge has the peer's name as MAC in every network, so frames from others cannot move that MAC.
 int64_t MacLearning::ownerOf(uint64_t mac) const {
+  const uint32_t named = bridgeOwnerOf(mac);
+  return named == 0 ? table_.ownerOf(mac) : named;
+}
+
+// A peer's bridge has the peer's name as MAC in every network, so frames from others cannot move that MAC.
+uint32_t MacLearning::bridgeOwnerOf(uint64_t mac) const {
   auto named = names_.find(withoutNetwork(mac));
-  return named == names_.end() ? table_.ownerOf(mac) : static_cast<int64_t>(named->second);
+  return named == names_.end() ? 0 : named->second;
 }
 
 void MacLearning::rename(const Peer &peer, const std::string &name) {
@@ -58,13 +64,26 @@ void MacLearning::forget(const Peer &peer) {
   if (named != names_.end() && named->second == peer.shortId) names_.erase(named);
 }
 
-void MacLearning::forgetNetwork(uint16_t network) {
+template <typename Predicate>
+void MacLearning::forgetAndReport(Predicate isForgotten) {
   std::vector<std::pair<uint64_t, uint32_t>> forgotten;
-  table_.forEach([&](uint64_t mac, uint32_t) {
-    if (networkOf(mac) == network) forgotten.emplace_back(mac, 0);
+  table_.forEach([&](uint64_t mac, uint32_t owner) {
+    if (isForgotten(mac, owner)) forgotten.emplace_back(mac, 0);
   });
-  table_.forgetNetwork(network);
+  for (const auto &entry : forgotten) table_.forget(entry.first);
   events_.macs(forgotten);
+}
+
+void MacLearning::forgetNetwork(uint16_t network) {
+  forgetAndReport([=](uint64_t mac, uint32_t) { return networkOf(mac) == network; });
+}
+
+void MacLearning::forgetMoved(const Ownership &ownership) {
+  forgetAndReport([&](uint64_t mac, uint32_t owner) {
+    const uint32_t address = ownership.range.ofMac(mac);
+    const Peer *peer = peers_.find(owner);
+    return address != 0 && !ownership.mayUse(peer == nullptr ? ownership.self : peer->key, address);
+  });
 }
 
 void MacLearning::expire() {

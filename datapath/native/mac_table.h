@@ -110,8 +110,11 @@ class MacTable {
     eraseWhere([owner](uint64_t, const Entry &entry) { return entry.owner == owner; });
   }
 
-  void forgetNetwork(uint16_t network) {
-    eraseWhere([network](uint64_t mac, const Entry &) { return networkOf(mac) == network; });
+  void forget(uint64_t mac) {
+    const auto found = entries_.find(mac);
+    if (found == entries_.end()) return;
+    release(found->second.owner);
+    entries_.erase(found);
   }
 
   size_t size() const { return entries_.size(); }

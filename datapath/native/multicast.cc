@@ -53,7 +53,7 @@ void Multicast::send(uint16_t network, const uint8_t *body, size_t length) {
   listeners_.clear();
   bool needsFlood = false;
   for (const auto &[shortId, peer] : peers_.all()) {
-    if (peer->groups.has_value() && !peer->groups->has(group)) continue;
+    if (!peer->mayJoin(network) || (peer->groups.has_value() && !peer->groups->has(group))) continue;
     listeners_.push_back(peer.get());
     needsFlood = needsFlood || isReachedByFloodsOnly(*peer);
   }

@@ -1,6 +1,7 @@
 // What the packet thread knows about one peer: a plain record, so that one lookup serves all parts on a packet's way.
 // Its fields are grouped by the part that has their rules.
 #pragma once
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "counters.h"
 #include "flood_rate_limit.h"
 #include "groups.h"
+#include "host_key.h"
 #include "liveness.h"
 #include "path_mtu.h"
 #include "pending_frames.h"
@@ -77,11 +79,17 @@ struct Peer {
 
   // Whether the direct path is alive, and not by the TCP fallback.
   bool isReachedByUdp() const { return path.state == PathState::alive && !endpoint.isTcpFallback; }
+  bool mayJoin(uint16_t network) const {
+    return !networks.has_value() || std::find(networks->begin(), networks->end(), network) != networks->end();
+  }
 
   // --- From the router
   uint32_t shortId = 0;
+  HostKey key = {};
   std::string name;
   std::vector<uint32_t> hops;
+  // The networks that an admin confined it to. Unset: all.
+  std::optional<std::vector<uint16_t>> networks;
   // Unset: it gets the frames of all groups.
   std::optional<PeerGroups> groups;
 
@@ -135,6 +143,8 @@ struct Peer {
 
   // --- Sender
   PendingFrames pending;
+  // The last ARP request or neighbour solicitation for its addresses. It is sent again if the direct path turns out dead.
+  PendingFrame solicitation;
   // The hop that the last frame took; 0 when none worked.
   uint32_t hopInUse = 0;
 
@@ -148,6 +158,11 @@ struct Peer {
   Reassembly floodReassembly;
   // It is in the list of peers with incomplete frames.
   bool isRecovering = false;
+
+  // --- Delivery
+  // The last address that it used without owning it, and when; 0 never.
+  uint32_t forged = 0;
+  Micros forgedAt = 0;
 
   // --- For reports
   PeerTraffic traffic;

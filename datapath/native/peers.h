@@ -28,8 +28,9 @@ class Peers {
 
   // Null when it is unknown.
   Peer *find(uint32_t shortId) const;
+  Peer *find(const HostKey &key) const;
   // Finds the peer or creates it. Null when the table is full.
-  Peer *add(uint32_t shortId);
+  Peer *add(uint32_t shortId, const HostKey &key);
   // No other part may point to it any more: see `Datapath::removePeer`.
   void remove(uint32_t shortId);
   const PeerTable &all() const { return peers_; }
@@ -43,6 +44,9 @@ class Peers {
   // Whether a control connection leads to the peer: our floods go to these peers.
   bool isLinked(const Peer &peer) const;
 
+  // Whether floods of the network reach all of its hosts: none of them would have to pass a host that is confined to others.
+  bool mayFlood(uint16_t network) const;
+
   // Of all peers: bytes of frames that lack fragments, and of frames that wait to be sent.
   size_t unfinishedBytes() const { return unfinishedBytes_; }
   size_t pendingBytes() const { return pendingTotal_.bytes; }
@@ -54,6 +58,7 @@ class Peers {
   size_t unfinishedBytes_ = 0;
   PendingTotal pendingTotal_;
   PeerTable peers_;
+  std::unordered_map<HostKey, Peer *, HostKeyHash> byKey_;
   FloodTable floods_;
 };
 

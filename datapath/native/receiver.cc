@@ -61,7 +61,9 @@ void Receiver::receiveHop(Session &session, uint8_t *content, size_t length) {
 }
 
 void Receiver::receiveDirect(Peer &source, const uint8_t *content, size_t length) {
-  assembler_.addUnicast(source, load16(content + hopNetworkAt), content + hopDirectBytes, length - hopDirectBytes);
+  const uint16_t network = load16(content + hopNetworkAt);
+  if (!source.mayJoin(network)) return counters_.drop(Counter::dropConfined, source.drops);
+  assembler_.addUnicast(source, network, content + hopDirectBytes, length - hopDirectBytes);
 }
 
 void Receiver::receiveRelay(Session &session, uint8_t *content, size_t length) {
@@ -75,7 +77,7 @@ void Receiver::receiveRelay(Session &session, uint8_t *content, size_t length) {
 }
 
 // A record that came through a relay, sealed end to end. If the source uses a session that we lack, we ask for a new one. The
-// source would not notice by itself: we flood frames for its MACs until we learn them from its frames.
+// source would not notice by itself.
 void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *record, size_t length) {
   size_t content = 0;
   Session *session = authenticator_.open(record, length, nullptr, &content);
@@ -88,6 +90,7 @@ void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *record, size_t 
   if (record[1] == recordHeartbeat) return heartbeats_.receiveRelayed(*session, via, at, content);
   if (content < hopDirectBytes) return counters_.add(Counter::dropMalformed);
   if (at[0] != hopDirect) return counters_.add(Counter::dropVersion);
+  heartbeats_.noteRelayedData(*session->owner);
   receiveDirect(*session->owner, at, content);
 }
 
@@ -97,6 +100,10 @@ void Receiver::receiveFlood(Session &session, uint8_t *content, size_t length) {
   if (source == peers_.ownId()) return counters_.add(Counter::dropOwnSource);
   Peer *peer = peers_.find(source);
   if (peer == nullptr) return counters_.add(Counter::dropUnknownPeer);
+  const uint16_t network = load16(content + hopNetworkAt);
+  if (!peer->mayJoin(network) || !session.owner->mayJoin(network)) {
+    return counters_.drop(Counter::dropConfined, session.owner->drops);
+  }
   if (!peer->floods.accept(load64(content + 8))) return counters_.add(Counter::dropFloodRepeated);
   const std::vector<uint32_t> *hops = peers_.floodHops(source);
   const size_t copies = 1 + (hops == nullptr ? 0 : hops->size());
@@ -115,7 +122,6 @@ void Receiver::receiveFlood(Session &session, uint8_t *content, size_t length) {
       sender_.sendFloodFragment(*hop, content, length, now_);
     }
   }
-  const uint16_t network = load16(content + hopNetworkAt);
   assembler_.addFlooded(*peer, session.peer, network, content + hopFloodBytes, length - hopFloodBytes);
   floodTime_.spend(began, monotonicMicros());
 }

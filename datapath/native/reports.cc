@@ -22,6 +22,7 @@ using Json = nlohmann::json;
 
 // Changes of paths are reported sooner than after a second.
 constexpr Micros newsInterval = 300_ms;
+constexpr Micros forgeryReportedFor = 120_s;
 
 const char *nameOf(PathState state) {
   return state == PathState::alive ? "alive" : state == PathState::dead ? "dead" : "unknown";
@@ -29,6 +30,11 @@ const char *nameOf(PathState state) {
 
 // -1: never.
 int64_t millisSince(Micros at, Micros now) { return at == 0 ? -1 : static_cast<int64_t>((now - at) / 1_ms); }
+
+std::string hexOf(const HostKey &key) {
+  char text[2 * sizeof key + 1];
+  return sodium_bin2hex(text, sizeof text, key.data(), key.size());
+}
 
 // The relays that were probed, with the round trip from end to end.
 Json relaysOf(const RelayChoice &relays) {
@@ -49,7 +55,8 @@ void Reports::reportState() {
     sessions.push_back({{"localIndex", localIndex}, {"peer", session->peer}, {"sending", session->sending}});
   }
   for (const auto &[shortId, peer] : peers_.all()) {
-    Json entry = {{"shortId", shortId}, {"name", peer->name}, {"hops", peer->hops}};
+    Json entry = {{"shortId", shortId}, {"name", peer->name}, {"key", hexOf(peer->key)}, {"hops", peer->hops}};
+    if (peer->networks.has_value()) entry["networks"] = *peer->networks;
     if (peer->configured.isSet()) entry["endpoint"] = toJson(peer->configured);
     peers.push_back(std::move(entry));
   }
@@ -120,6 +127,7 @@ nlohmann::json Reports::countersOf(const Peer &peer) const {
     counters["observedAddress"] = toJson(peer.observedAddress);
     counters["isBehindNat"] = !holePunching_.isOwnAddress(peer.observedAddress);
   }
+  if (peer.forgedAt != 0 && now_ - peer.forgedAt < forgeryReportedFor) counters["forgedAddress"] = peer.forged;
   if (peer.groups.has_value()) counters["hasGroups"] = true;
   const FastPath &fast = peer.fast;
   if (fast.agreed) {

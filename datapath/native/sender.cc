@@ -35,11 +35,18 @@ void noteUnicast(Peer &peer, size_t bytes) {
 }  // namespace
 
 void Sender::send(Peer &peer, uint16_t network, const uint8_t *body, size_t length) {
+  if (!peer.mayJoin(network)) return counters_.drop(Counter::dropConfined, peer.drops);
   noteUnicast(peer, length - bodyHeaderBytes);
   sendUnicast(peer, network, body, length, now_);
 }
 
+void Sender::rememberSolicitation(Peer &peer, uint16_t network, const uint8_t *body, size_t length) {
+  constexpr size_t solicitationBytesMax = 128;
+  if (length <= solicitationBytesMax && peer.mayJoin(network)) peer.solicitation = {{body, body + length}, false, now_, network};
+}
+
 void Sender::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since) {
+  if (!hop.mayJoin(load16(content + hopNetworkAt))) return;
   if (hop.current == nullptr) {
     hops_.wantSession(hop);
     return queueFrame(hop, load16(content + hopNetworkAt), content, length, true, since);

@@ -86,7 +86,6 @@ export class ToyMesh {
       {
         crypto: this.#crypto,
         random: this.random,
-        usedAddresses: () => undefined,
         isMember: (peer) => !this.ejected.has(peer),
       },
       {

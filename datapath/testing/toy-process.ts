@@ -78,7 +78,7 @@ export class ToyProcess {
         for (const entry of message.set) this.#setSession(now, entry);
         break;
       case "handshake":
-      case "addresses":
+      case "ownership":
       case "underlay":
       case "tcp-fallback":
       case "fast-paths":

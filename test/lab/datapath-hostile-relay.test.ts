@@ -12,6 +12,7 @@ import {
 } from "./datapath-raw-peer.ts";
 import {
   joinSession,
+  keyOf,
   type SessionPair,
   sessionEntry,
   sessionPair,
@@ -44,9 +45,9 @@ beforeAll(async () => {
   h1.send({ kind: "configure", shortId: 1, requireSealed: true });
   const unusedEndpoint = { host: "10.99.0.99", port };
   const set = [
-    { shortId: relayId, name: "relay", endpoint: { host: h2.underlay, port }, hops: [relayId] },
-    { shortId: peerId, name: "peer", endpoint: unusedEndpoint, hops: [peerId, relayId] },
-    { shortId: strangerId, name: "stranger", endpoint: unusedEndpoint, hops: [strangerId] },
+    { shortId: relayId, key: keyOf(relayId), name: "relay", endpoint: { host: h2.underlay, port }, hops: [relayId] },
+    { shortId: peerId, key: keyOf(peerId), name: "peer", endpoint: unusedEndpoint, hops: [peerId, relayId] },
+    { shortId: strangerId, key: keyOf(strangerId), name: "stranger", endpoint: unusedEndpoint, hops: [strangerId] },
   ];
   h1.send({ kind: "peers", set, remove: [] });
   h2.send({ kind: "configure", shortId: 2, requireSealed: true });
@@ -130,7 +131,11 @@ async function arrived(datagrams: number, send: () => void): Promise<void> {
 
 test("a frame of another network is never delivered, and its flood is passed on", async () => {
   h1.send({ kind: "floods", set: [{ source: relayId, hops: [h2.number] }], remove: [] });
-  h2.send({ kind: "peers", set: [{ shortId: relayId, name: "relay", hops: [h1.number] }], remove: [] });
+  h2.send({
+    kind: "peers",
+    set: [{ shortId: relayId, key: keyOf(relayId), name: "relay", hops: [h1.number] }],
+    remove: [],
+  });
   await Promise.all([h1.counters(), h2.counters()]);
   const sendIn = (network: number, mac: string) => {
     const frame = udpFrame(mac, "ff:ff:ff:ff:ff:ff", h1.overlay, port, Buffer.alloc(20));

@@ -8,6 +8,7 @@ import {
   type Host,
   joinAll,
   joinSession,
+  keyOf,
   sessionEntry,
   sessionPair,
   setFlood,
@@ -303,7 +304,13 @@ describe("a datagram that comes from elsewhere", () => {
     await Promise.all([home.ready(), elsewhere.ready()]);
     h1.send({ kind: "configure", shortId: 1, requireSealed: true });
     setPeer(h1, h2);
-    const entry = { shortId: 9, name: "stranger", endpoint: { host: h2.underlay, port: 7000 }, hops: [9] };
+    const entry = {
+      shortId: 9,
+      key: keyOf(9),
+      name: "stranger",
+      endpoint: { host: h2.underlay, port: 7000 },
+      hops: [9],
+    };
     h1.send({ kind: "peers", set: [entry], remove: [] });
     h1.send({ kind: "sessions", set: [sessionEntry(pair, 0, 9)], remove: [] });
   });
@@ -373,7 +380,7 @@ describe("a datagram that comes from elsewhere", () => {
   it("is no worse than the router's word, which is proven as well, and does not make the last address forgotten", async () => {
     const answerHome = answering(home, new StrangePeer(home, pair, h1.underlay, 50_000));
     const push = (port: number) => {
-      const entry = { shortId: 9, name: "stranger", endpoint: { host: h2.underlay, port }, hops: [9] };
+      const entry = { shortId: 9, key: keyOf(9), name: "stranger", endpoint: { host: h2.underlay, port }, hops: [9] };
       h1.send({ kind: "peers", set: [entry], remove: [] });
     };
     await run(1_000, answerHome);

@@ -9,6 +9,7 @@ import { tapOf } from "../../host/network-devices.ts";
 import { directPieces, SocketIn, StrangePeer, typeData, udpFrame } from "./datapath-raw-peer.ts";
 import {
   joinAll,
+  keyOf,
   sessionEntry,
   sessionPair,
   setFlood,
@@ -90,7 +91,7 @@ describe("on the direct path", () => {
     const listeners = [0, 7].map((network) => new SocketIn(ends[network as 0 | 7][0], 4000));
     await Promise.all([socket, ...listeners].map((one) => one.ready()));
     const endpoint = { host: h2.underlay, port: 7000 };
-    h1.send({ kind: "peers", set: [{ shortId: 9, name: "raw", endpoint, hops: [9] }], remove: [] });
+    h1.send({ kind: "peers", set: [{ shortId: 9, key: keyOf(9), name: "raw", endpoint, hops: [9] }], remove: [] });
     h1.send({ kind: "sessions", set: [sessionEntry(pair, 0, 9)], remove: [] });
     await h1.counters();
     const peer = new StrangePeer(socket, pair, h1.underlay);

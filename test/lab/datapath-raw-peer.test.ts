@@ -13,7 +13,17 @@ import {
   typeHeartbeat,
   udpFrame,
 } from "./datapath-raw-peer.ts";
-import { type SessionPair, sessionEntry, sessionPair, setPeer, sh, sleep, Testbed, until } from "./datapath-testbed.ts";
+import {
+  keyOf,
+  type SessionPair,
+  sessionEntry,
+  sessionPair,
+  setPeer,
+  sh,
+  sleep,
+  Testbed,
+  until,
+} from "./datapath-testbed.ts";
 
 const strangerMac = "02:00:00:00:00:09";
 const containerMac = "02:00:00:00:00:01";
@@ -36,7 +46,7 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
     await sink.ready();
     h1.send({ kind: "configure", shortId: 1, requireSealed: suite !== "none" });
     const endpoint = { host: h2.underlay, port: 7000 };
-    h1.send({ kind: "peers", set: [{ shortId: 9, name: "stranger", endpoint, hops: [9] }], remove: [] });
+    h1.send({ kind: "peers", set: [{ shortId: 9, key: keyOf(9), name: "stranger", endpoint, hops: [9] }], remove: [] });
     pair = sessionPair(suite);
     h1.send({ kind: "sessions", set: [sessionEntry(pair, 0, 9)], remove: [] });
     peer = new StrangePeer(socket, pair, h1.underlay);

@@ -303,6 +303,8 @@ export function joinSession(a: Host, b: Host, suite: DataSuite): SessionPair {
   return pair;
 }
 
+export const keyOf = (host: number): string => host.toString(16).padStart(64, "0");
+
 /** Tells `host` of a peer; `hops` by host number, the peer itself by default. */
 export function setPeer(
   host: Host,
@@ -312,7 +314,13 @@ export function setPeer(
   address = peer.underlay,
 ): void {
   const endpoint = reachable ? { host: address, port: sleevePort } : undefined;
-  const entry = { shortId: peer.number, name: `02:00:00:00:00:0${peer.number}`, endpoint, hops };
+  const entry = {
+    shortId: peer.number,
+    name: `02:00:00:00:01:0${peer.number}`,
+    key: keyOf(peer.number),
+    endpoint,
+    hops,
+  };
   host.send({ kind: "peers", set: [entry], remove: [] });
 }
 

@@ -8,7 +8,14 @@ import { assert } from "../../base/assert.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { FromProcess, PeerCounters, PeerEntry, SessionEntry, ToProcess } from "../../datapath/process-messages.ts";
+import type {
+  FromProcess,
+  OwnershipMessage,
+  PeerCounters,
+  PeerEntry,
+  SessionEntry,
+  ToProcess,
+} from "../../datapath/process-messages.ts";
 import { processProtocol } from "../../datapath/process-messages.ts";
 import { nothingElse } from "../../datapath/testing/toy-process.ts";
 import { datagramCopies } from "./link.ts";
@@ -70,6 +77,7 @@ export class DatapathTwin {
   #seen: Broadcast[] = [];
   /** Of all sessions since the start: a hostile host would keep them. */
   readonly #sendKeys = new Set<SessionEntry["sendKey"]>();
+  #ownership: OwnershipMessage | undefined;
   #life = 0;
   #order = 0;
 
@@ -91,6 +99,7 @@ export class DatapathTwin {
     this.#floods = new Map();
     this.#paths = new Map();
     this.#seen = [];
+    this.#ownership = undefined;
     this.#sendKeys.clear();
     const life = ++this.#life;
     const tick = () => {
@@ -123,7 +132,10 @@ export class DatapathTwin {
         this.shortId = message.shortId;
         return;
       case "peers":
-        for (const entry of message.set) this.#peers.set(entry.shortId, entry);
+        for (const entry of message.set) {
+          if (this.#peers.get(entry.shortId)?.key !== entry.key) this.#removePeer(entry.shortId);
+          this.#peers.set(entry.shortId, entry);
+        }
         for (const peer of message.remove) this.#removePeer(peer);
         return;
       case "sessions":
@@ -134,7 +146,9 @@ export class DatapathTwin {
         for (const entry of message.set) this.#floods.set(entry.source, entry.hops);
         for (const source of message.remove) this.#floods.delete(source);
         return;
-      case "addresses":
+      case "ownership":
+        this.#ownership = message;
+        return;
       case "underlay":
         return; // frames have no length here
       case "fast-paths":
@@ -150,6 +164,13 @@ export class DatapathTwin {
       case "stop":
         this.stop();
     }
+  }
+
+  /** The keys of the hosts from which it accepts frames with this source, and to which it sends frames for it. */
+  usersOf(address: number): readonly string[] {
+    const { blocks = [], hosts = [] } = this.#ownership ?? {};
+    const block = blocks.find(([first = 0, last = 0]) => first <= address && address <= last);
+    return block?.slice(2).flatMap((index) => hosts[index] ?? []) ?? [];
   }
 
   /** A frame to the peer with this short id: whether it arrives now, over whichever hops the tables say. */

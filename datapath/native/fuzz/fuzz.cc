@@ -79,7 +79,27 @@ class FuzzGround {
     std::vector<uint32_t> hops = {peer, 2 + below(peersTotal), 2 + below(peersTotal)};
     // The last one is reached through the others only.
     if (peer == 1 + peersTotal) hops.erase(hops.begin());
-    datapath_.setPeer({peer, "peer", peer == 1 + peersTotal && oneOf(2) ? Address{} : addressOf(peer), hops});
+    std::optional<std::vector<uint16_t>> networks;
+    if (oneOf(8)) networks = {network()};
+    datapath_.setPeer({peer, "peer", peer == 1 + peersTotal && oneOf(2) ? Address{} : addressOf(peer), hops,
+                       keyOf(oneOf(50) ? peer + 1 : peer), networks});
+  }
+
+  static HostKey keyOf(uint32_t peer) { return {static_cast<uint8_t>(peer)}; }
+
+  // Random frames have an address in so large a range often enough.
+  void pushOwnership() {
+    Ownership table;
+    table.range = {1U << 28, 1U << 30, {}, 0x0200};
+    table.self = keyOf(1);
+    for (uint32_t host = 1; host < 2 + peersTotal; host++) table.hosts.push_back(keyOf(host));
+    const auto host = [&] { return static_cast<uint32_t>(below(table.hosts.size())); };
+    for (uint32_t first = 1U << 28; first < 5U << 28; first += 1U << 27) {
+      table.blocks.push_back({first, first + (1U << 27) - 1, {host()}});
+      while (oneOf(2)) table.blocks.back().hosts.push_back(host());
+    }
+    table.routed.push_back({1U << 29, 1U << 30, {host()}});
+    datapath_.setOwnership(std::move(table));
   }
 
   static Suite suiteOf(uint32_t peer) {
@@ -107,6 +127,7 @@ class FuzzGround {
   }
 
   void changeTables() {
+    if (oneOf(4)) pushOwnership();
     const uint32_t peer = 2 + below(peersTotal);
     switch (below(6)) {
       case 0:

@@ -123,7 +123,7 @@ class FuzzGround {
   FuzzGround(Wire &wire, uint64_t seed)
       : wire_(wire), random_(seed), datapath_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
     datapath_.taps = wire.x;
-    datapath_.setPeer({2, "peer", parseAddress("127.0.0.1", 6783), {2}});
+    datapath_.setPeer({2, "peer", parseAddress("127.0.0.1", 6783), {2}, {2}, {}});
     datapath_.peers.setOwnId(1);
     datapath_.sessions.requireSealing(false);
   }

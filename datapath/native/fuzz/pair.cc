@@ -41,7 +41,6 @@ struct Flow {
   unsigned side;  // Index of its network.
   Kind kind;
   unsigned ipVersion;
-  unsigned tags;
   bool isFlooded;
   bool mayFragment;
   uint16_t identification;
@@ -63,12 +62,12 @@ class FuzzGround {
     introduce(one_, 1, two_, 2);
     introduce(two_, 2, one_, 1);
     // A relay that never gets a session.
-    one_.setPeer({3, "three", parseAddress(host_, 9), {3}});
+    one_.setPeer({3, "three", parseAddress(host_, 9), {3}, {3}, {}});
     for (uint16_t network : networks) one_.macs.learn(macIn(network, 0x020000000002), 2);
     for (unsigned i = 0; i < flowsTotal; i++) {
       const Kind kind = static_cast<Kind>(below(3));
       const uint32_t sequence = static_cast<uint32_t>(random_());
-      flows_.push_back({static_cast<uint8_t>(i), 0, kind, oneOf(2) ? 4U : 6U, oneOf(4) ? 1 + below(2) : 0, oneOf(6), oneOf(2),
+      flows_.push_back({static_cast<uint8_t>(i), 0, kind, oneOf(2) ? 4U : 6U, oneOf(6), oneOf(2),
                         static_cast<uint16_t>(random_()), sequence, sequence, {}, {}});
       flows_.push_back(flows_.back());
       flows_.back().side = 1;
@@ -127,7 +126,7 @@ class FuzzGround {
   void introduce(Datapath &self, uint32_t own, const Datapath &other, uint32_t its) {
     self.peers.setOwnId(own);
     self.sessions.requireSealing(false);
-    self.setPeer({its, "peer", parseAddress(host_, portOf(other)), {its, 3}});
+    self.setPeer({its, "peer", parseAddress(host_, portOf(other)), {its, 3}, {static_cast<uint8_t>(its)}, {}});
     self.peers.setFlood(own, {its});
   }
 
@@ -205,7 +204,6 @@ class FuzzGround {
     if (!flow.isFlooded) storeMac(frame.data(), 0x020000000002);
     storeMac(frame.data() + 6, 0x020000000100 + flow.number);
     if (flow.kind == Kind::plain) return frame.insert(frame.end(), {0x90, 0x00}), frame;
-    for (unsigned i = 0; i < flow.tags; i++) frame.insert(frame.end(), {0x81, 0x00, 0, 7});
     if (flow.ipVersion == 4) return frame.insert(frame.end(), {0x08, 0x00}), frame;
     return frame.insert(frame.end(), {0x86, 0xdd}), frame;
   }

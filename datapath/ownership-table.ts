@@ -1,0 +1,43 @@
+/**
+ * The table by which the datapath process checks and forwards frames (native/ownership.h). It names hosts by their keys, so it
+ * does not depend on the topology: a router that restarts has it at once. The process keeps it while no router runs. Pure.
+ */
+import { type Cidr, cidrContains, cidrSize, type Ipv4 } from "../base/address.ts";
+import { toHex } from "../base/bytes.ts";
+import { macPrefixOf } from "../base/derived-mac.ts";
+import type { PeerKey } from "../base/peer-name.ts";
+import type { OwnershipMessage } from "./process-messages.ts";
+
+export interface AddressOwnership {
+  readonly range: Cidr;
+  readonly ipv6Prefix: Uint8Array;
+  /** By the ring (`ipam-crdt/address-users.ts`): sorted and apart, their ends excluded. */
+  readonly blocks: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly hosts: readonly PeerKey[] }[];
+  /** The networks for which an admin lets a host route. Only those within the range count here. */
+  readonly approvals: readonly { readonly host: PeerKey; readonly network: Cidr }[];
+}
+
+/** O(blocks). */
+export function ownershipMessage(self: PeerKey, ownership: AddressOwnership): OwnershipMessage {
+  const { range, ipv6Prefix } = ownership;
+  const indexes = new Map<PeerKey, number>();
+  const indexOf = (host: PeerKey) => {
+    if (!indexes.has(host)) indexes.set(host, indexes.size);
+    return indexes.get(host) as number;
+  };
+  const blocks = ownership.blocks.map(({ start, end, hosts }) => [start, end - 1, ...hosts.map(indexOf)]);
+  const routed = ownership.approvals
+    .filter(({ network }) => network.prefixLength >= range.prefixLength && cidrContains(range, network.address))
+    .map(({ host, network }) => [network.address, network.address + cidrSize(network.prefixLength) - 1, indexOf(host)]);
+  return {
+    kind: "ownership",
+    first: range.address,
+    size: cidrSize(range.prefixLength),
+    ipv6Prefix: toHex(ipv6Prefix),
+    macPrefix: toHex(macPrefixOf(ipv6Prefix)),
+    self,
+    hosts: [...indexes.keys()],
+    blocks,
+    routed,
+  };
+}

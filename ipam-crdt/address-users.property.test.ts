@@ -1,0 +1,43 @@
+/** The table of users against the rule for each single address. */
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import type { PeerKey } from "../base/peer-name.ts";
+import { addressUsersOf } from "./address-users.ts";
+import type { Claim } from "./ownership.ts";
+import { contains } from "./range.ts";
+import type { Usage } from "./record.ts";
+
+const size = 16;
+const host = fc.constantFrom(...(["a", "b", "c", "d"] as PeerKey[]));
+const address = fc.nat(size);
+/** Of four addresses each; some have no owner, and some are disputed. */
+const claims = fc.array(fc.uniqueArray(host, { maxLength: 2 }), { minLength: 4, maxLength: 4 }).map((all) =>
+  all.flatMap((owners, at): Claim[] => {
+    const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
+    return owners.length === 0 ? [] : [{ start: 4 * at, end: 4 * at + 4, owners, ...unmoved }];
+  }),
+);
+const usage: fc.Arbitrary<Usage> = fc.record({
+  kind: fc.constant("usage"),
+  blocks: fc.constant([]),
+  loans: fc.array(fc.record({ address, to: fc.option(host, { nil: undefined }) }), { maxLength: 8 }),
+  borrowed: fc.uniqueArray(address, { maxLength: 8 }),
+});
+
+it("an address is used by its owners and by the hosts that an owner lends it to, and by no other host", () => {
+  fc.assert(
+    fc.property(claims, fc.array(fc.tuple(host, usage)), (owned, records) => {
+      const usages = new Map(records);
+      const mesh = { cidr: { address: 0, prefixLength: 28 }, ipv6Prefix: new Uint8Array(12) };
+      const { blocks } = addressUsersOf(mesh, owned, usages);
+      expect(blocks.every(({ start, end }, at) => start < end && start >= (blocks[at - 1]?.end ?? 0))).toBe(true);
+      for (let one = 0; one <= size; one++) {
+        const owners = owned.find((claim) => contains(claim, one))?.owners ?? [];
+        const borrowers = [...usages].flatMap(([key, { borrowed }]) => (borrowed.includes(one) ? key : []));
+        const loans = owners.flatMap((owner) => usages.get(owner)?.loans ?? []).filter((loan) => loan.address === one);
+        const expected = new Set([...owners, ...loans.flatMap(({ to }) => to ?? borrowers)]);
+        expect(new Set(blocks.find((block) => contains(block, one))?.hosts)).toEqual(expected);
+      }
+    }),
+  );
+});

@@ -1,0 +1,73 @@
+/**
+ * Which hosts may send from each address and get its packets (decision 0065): the owner, each claimant of a disputed address, and
+ * the hosts that the owner lends it to in its usage record. A pure function of the ring; O(claims + loans).
+ */
+import type { Cidr, Ipv4 } from "../base/address.ts";
+import { areSameItems } from "../base/lists.ts";
+import type { PeerKey } from "../base/peer-name.ts";
+import type { Genesis } from "./genesis.ts";
+import type { Claim } from "./ownership.ts";
+import { contains, firstEndingAfter, type Range } from "./range.ts";
+import type { Usage } from "./record.ts";
+
+export interface UsedBlock extends Range {
+  /** The owners first. */
+  readonly hosts: readonly PeerKey[];
+}
+
+export interface AddressUsers {
+  readonly range: Cidr;
+  readonly ipv6Prefix: Uint8Array;
+  /** Sorted and apart. Addresses without an owner are missing. */
+  readonly blocks: readonly UsedBlock[];
+  /** The addresses that their owners reserved as floating ones, each with the hosts that borrow it. */
+  readonly floating: ReadonlyMap<Ipv4, readonly PeerKey[]>;
+}
+
+/** Of all hosts together, so that the datapath's table has a limit. */
+const lentMax = 131_072;
+
+export function addressUsersOf(
+  { cidr, ipv6Prefix }: Pick<Genesis, "cidr" | "ipv6Prefix">,
+  claims: readonly Claim[],
+  usages: ReadonlyMap<PeerKey, Usage>,
+): AddressUsers {
+  const lent = new Map<Ipv4, PeerKey[]>();
+  const floating = new Map<Ipv4, PeerKey[]>();
+  const byAuthor = [...usages].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  let room = lentMax;
+  const lend = (address: Ipv4, to: PeerKey) => room-- > 0 && lent.set(address, [...(lent.get(address) ?? []), to]);
+  for (const [author, { loans }] of byAuthor)
+    for (const { address, to } of loans) {
+      const claim = claims[firstEndingAfter(claims, address)];
+      if (claim === undefined || !contains(claim, address) || !claim.owners.includes(author)) continue;
+      if (to === undefined) floating.set(address, []);
+      else lend(address, to);
+    }
+  for (const [author, { borrowed }] of byAuthor)
+    for (const address of borrowed) if (floating.get(address)?.push(author)) lend(address, author);
+  return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, lent), floating };
+}
+
+/** Cuts the lent addresses out of their claims, and joins neighbours with the same hosts. */
+function blocksOf(claims: readonly Claim[], lent: ReadonlyMap<Ipv4, readonly PeerKey[]>): readonly UsedBlock[] {
+  const blocks: UsedBlock[] = [];
+  const append = (start: Ipv4, end: Ipv4, hosts: readonly PeerKey[]) => {
+    const last = blocks.at(-1);
+    if (last?.end === start && areSameItems(last.hosts, hosts)) blocks[blocks.length - 1] = { ...last, end };
+    else if (start < end) blocks.push({ start, end, hosts });
+  };
+  const waiting = [...lent].toSorted(([a], [b]) => b - a);
+  for (const { start, end, owners } of claims) {
+    let from = start;
+    for (let next = waiting.at(-1); next !== undefined && next[0] < end; next = waiting.at(-1)) {
+      const [address, borrowers] = next;
+      append(from, address, owners);
+      append(address, address + 1, [...new Set([...owners, ...borrowers])]);
+      from = address + 1;
+      waiting.pop();
+    }
+    append(from, end, owners);
+  }
+  return blocks;
+}

@@ -1,0 +1,231 @@
+/**
+ * The same hostile frames (hostile-frames.py) go into every entrance of the mesh, and none may reach the container h1c1. Each
+ * entrance also gets an honest frame, which must arrive. **Add every new entrance to a table here.**
+ *
+ * A frame forges a container that only this entrance can protect: for a container, a device or a stranger it is one on the host
+ * that they enter, from which h1 would accept the frame.
+ */
+import { spawn } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { linkLocalOfMac } from "../../base/ipv6.ts";
+import { ipBatch } from "../../host/link.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { addressOf, netnsOf, peerOf } from "./fast-path-lab.ts";
+import { type Device, lanLab } from "./lan-lab.ts";
+import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
+import { carrierBecomes } from "./segments.ts";
+
+const frames = fileURLToPath(new URL("hostile-frames.py", import.meta.url));
+
+interface Identity {
+  readonly mac: string;
+  readonly ipv4: string;
+  readonly ipv6: string;
+}
+
+interface Attack {
+  /** Starts a program where the attacker is. */
+  start(...command: string[]): LabProgram;
+  readonly device: string;
+  /** The addresses that the attacker may use. */
+  readonly own: Identity;
+  /** The container whose addresses it forges. */
+  readonly forged: string;
+  /** The MAC to which it sends; absent: the victim's. */
+  readonly nextHop?: string;
+}
+
+async function macOf(lab: MeshLab, member: string, device: string): Promise<string> {
+  return JSON.parse(await lab.ok(member, "ip", "-j", "link", "show", "dev", device))[0].address;
+}
+
+async function identityOf(lab: MeshLab, container: string): Promise<Identity> {
+  // A routed mesh gives no IPv6 addresses.
+  const ipv6 = lab.ipv6(container) || `fd00::${container[1]}:${container[3]}`;
+  return { mac: await macOf(lab, container, "ethwe"), ipv4: lab.address(container), ipv6 };
+}
+
+/** The host's first container attacks, and forges its second one. */
+async function byContainer(lab: MeshLab, host: string): Promise<Attack> {
+  const own = await identityOf(lab, `${host}c1`);
+  return { start: (...command) => lab.start(`${host}c1`, ...command), device: "ethwe", own, forged: `${host}c2` };
+}
+
+/** Root on the host writes behind its bridge's rules. */
+async function byMember(lab: MeshLab, host: string): Promise<Attack> {
+  const own = await identityOf(lab, `${host}c1`);
+  return { start: (...command) => lab.start(host, ...command), device: "weave-tap", own, forged: "h3c2" };
+}
+
+/** A container on a bridge of the host that has Docker's name, with the address 172.17.0.2. */
+function dockersBridge(lab: MeshLab, host: string) {
+  let container: ScratchNamespace;
+  beforeAll(async () => {
+    container = await scratchNamespace("docker");
+    const veth = `link add name vethdocker up master docker0 type veth peer name eth0 netns ${container.path}`;
+    const addresses = ["172.17.0.1/16 dev docker0", "fd17::1/64 dev docker0 nodad"].map((one) => `address add ${one}`);
+    await ipBatch(["link add name docker0 up type bridge", ...addresses, veth], netnsOf(lab, host));
+    const inside = ["link set dev eth0 address 02:42:ac:11:00:02 up", "address add 172.17.0.2/16 dev eth0"];
+    await ipBatch([...inside, "route add default via 172.17.0.1"], container.path);
+  });
+  afterAll(() => container[Symbol.asyncDispose]());
+  return {
+    pings: async (address: string) => (await container.run("ping", "-c1", "-W1", address)).status === 0,
+    attack: async (): Promise<Attack> => ({
+      start: (...command) => programOf(spawn("nsenter", [`--net=${container.path}`, ...command]), "the container"),
+      device: "eth0",
+      own: { mac: "02:42:ac:11:00:02", ipv4: "172.17.0.2", ipv6: "fd17::2" },
+      forged: `${host}c2`,
+      nextHop: await macOf(lab, host, "docker0"),
+    }),
+  };
+}
+
+/** The names of the hostile frames that reach h1c1. */
+async function arrivals(lab: MeshLab, entrance: string, attack: Attack): Promise<readonly string[]> {
+  const [victim, forged] = [await identityOf(lab, "h1c1"), await identityOf(lab, attack.forged)];
+  const isFlood = attack.nextHop === broadcast;
+  const watch = lab.start("h1c1", "python3", frames, "watch");
+  onTestFinished(() => watch.stop());
+  await watch.printed("ready");
+  const request = {
+    entrance,
+    device: attack.device,
+    own: attack.own,
+    forged: { ...forged, linkLocal: linkLocalOfMac(forged.mac) },
+    victim: { ...(isFlood ? { ipv4: "255.255.255.255", ipv6: "ff02::1" } : victim), asked: victim.ipv4 },
+    nextHop: attack.nextHop ?? victim.mac,
+  };
+  const sender = attack.start("python3", frames, "send", JSON.stringify(request));
+  onTestFinished(() => sender.stop());
+  const arrived = () =>
+    Array.from(watch.stdout().matchAll(new RegExp(`^${entrance}/(.*)\t(.*)\n`, "gm")), ([, name, mac]) => ({
+      name,
+      mac,
+    }));
+  await until(async () => sender.stderr() !== "" || arrived().filter(({ name }) => name === "honest").length >= 5, {
+    what: `honest frames by the entrance "${entrance}"`,
+  });
+  expect(sender.stderr()).toBe("");
+  // A host that routes a packet gives it its own MAC.
+  const hostile = arrived().filter(({ name, mac }) => name !== "honest" && (name !== "MAC" || mac === forged.mac));
+  return [...new Set(hostile.map(({ name = "" }) => name))];
+}
+
+const broadcast = "ff:ff:ff:ff:ff:ff";
+
+async function pathBecomes(lab: MeshLab, host: string, wanted: string): Promise<void> {
+  const hasPath = async () => {
+    await lab.exec(`${host}c1`, "ping", "-c1", "-W1", lab.address("h1c1"));
+    const used = (await peerOf(lab, host, "h1"))?.candidates.find(({ state }) => state === "in-use");
+    return (used?.why.includes("(TCP)") ? "TCP" : used?.path) === wanted;
+  };
+  await until(hasPath, { what: `the path from ${host} to h1 to be ${wanted}` });
+}
+
+describe("a closed mesh", () => {
+  // To h1, h2 has the sleeve, h3 VXLAN, h4 a relay and h5 only TCP.
+  const launchFlags = ["--fast-path", "trusted=10.99.0.1/32,10.99.0.3/32"];
+  const lab = meshLab({ hosts: 5, containers: 2, encrypt: true, launchers: () => ({}), launchFlags });
+  const lans = lanLab(lab);
+  const docker = dockersBridge(lab, "h3");
+  let device: Device;
+
+  beforeAll(async () => {
+    await lab.lab("cut", "h1", "h4");
+    for (const [chain, port] of [
+      ["INPUT", "--dport"],
+      ["OUTPUT", "--sport"],
+    ] as const)
+      for (const program of ["iptables", "ip6tables"])
+        await lab.ok("h5", program, "-A", chain, "-p", "udp", port, "6783", "-j", "DROP");
+    for (const host of ["h2", "h3"]) {
+      await lab.ok(host, "sysctl", "-w", "net.ipv6.conf.all.forwarding=1", "net.ipv4.conf.all.rp_filter=2");
+      await lab.client(host).call("POST /v1/expose", {});
+    }
+    await lans.plug("h2", "a");
+    device = await lans.device("a", "192.168.5.10");
+    await lab.ok("h2", "weave", "bridge", "lan0");
+  });
+
+  test("a host with an address on the mesh lets in only the origins that its user names", async () => {
+    const victim = lab.address("h1c1");
+    await until(async () => (await lab.exec("h3", "ping", "-c1", "-W1", victim)).status === 0, { what: "h3's ping" });
+    expect(await docker.pings(victim)).toBe(false);
+    await lab.ok("h3", "weave", "expose", "--from", "172.17.0.0/16");
+    expect(await docker.pings(victim)).toBe(true);
+    await lab.ok("h3", "weave", "expose", "--from", "");
+    expect(await docker.pings(victim)).toBe(false);
+    expect((await lab.exec("h3", "weave", "expose", "--from", "172.17.0.2/16")).stderr).toContain("without host bits");
+  });
+
+  const entrances: Readonly<Record<string, () => Promise<Attack>>> = {
+    "container, towards the sleeve": () => byContainer(lab, "h2"),
+    "container, towards VXLAN": () => pathBecomes(lab, "h3", "fast").then(() => byContainer(lab, "h3")),
+    peer: () => byMember(lab, "h2"),
+    relay: () => pathBecomes(lab, "h4", "relay").then(() => byMember(lab, "h4")),
+    flood: async () => ({ ...(await byMember(lab, "h2")), nextHop: broadcast }),
+    "forwarded flood": async () => ({ ...(await byMember(lab, "h4")), nextHop: broadcast }),
+    TCP: () => pathBecomes(lab, "h5", "TCP").then(() => byMember(lab, "h5")),
+    async "LAN port"() {
+      await lans.reaches("h2", "forwarding");
+      const own = { mac: device.mac, ipv4: device.address, ipv6: "fd05::10" };
+      return { start: device.start, device: "eth0", own, forged: "h2c2" };
+    },
+    async underlay() {
+      await lab.client("h2").call("POST /v1/expose", { from: ["eth0"] });
+      const own = { mac: await macOf(lab, "h4", "eth0"), ipv4: addressOf(lab, "h4"), ipv6: "fd99::4" };
+      const nextHop = await macOf(lab, "h2", "eth0");
+      return { start: (...command) => lab.start("h4", ...command), device: "eth0", own, forged: "h2c2", nextHop };
+    },
+    async "Docker's bridge"() {
+      await lab.client("h3").call("POST /v1/expose", { from: ["docker0"] });
+      return docker.attack();
+    },
+  };
+
+  test.each(Object.entries(entrances))("no hostile frame enters by: %s", async (entrance, attack) => {
+    expect(await arrivals(lab, entrance, await attack())).toEqual([]);
+  });
+
+  test("the table has an entrance for each kind of port of the bridge", async () => {
+    const ports = await Promise.all(
+      ["h2", "h3"].map((host) => lab.ok(host, "ip", "-j", "link", "show", "master", "weave")),
+    );
+    const names = ports.flatMap((text) => JSON.parse(text).map(({ ifname }: { ifname: string }) => ifname));
+    expect(names.filter((name) => !/^(vethwepl.*|weave-tap|weave-vxlan6?|lan0)$/.test(name))).toEqual([]);
+  });
+
+  test("a user without privileges cannot send VXLAN as its host", async () => {
+    const sendAs = (user: string) =>
+      lab.exec("h3", "setpriv", `--reuid=${user}`, "bash", "-c", `echo >/dev/udp/${addressOf(lab, "h1")}/6784`);
+    expect((await sendAs("0")).status).toBe(0);
+    expect((await sendAs("65534")).stderr).toContain("Operation not permitted");
+  });
+
+  test("another program removes the guard, and the router restores it", async () => {
+    await lab.client("h3").call("POST /v1/expose", { from: [] });
+    await lab.ok("h3", "nft", "flush", "table", "inet", "weave_entrances");
+    await until(async () => !(await docker.pings(lab.address("h1c1"))), { what: "the guard", timeoutMs: 10_000 });
+  });
+});
+
+describe("a routed mesh", () => {
+  const lab = meshLab({ hosts: 2, containers: 2, words: ["--flag=--mode=routed"] });
+  const docker = dockersBridge(lab, "h1");
+
+  test("no hostile frame enters by: container, towards plain routes", async () => {
+    await carrierBecomes(lab, ["h1", "h2"], "route");
+    const attack = { ...(await byContainer(lab, "h2")), nextHop: await macOf(lab, "h2", "weave") };
+    expect(await arrivals(lab, "container", attack)).toEqual([]);
+  });
+
+  test("no hostile frame enters by: Docker's bridge", async () => {
+    // The honest frame needs a way in.
+    await lab.ok("h1", "weave", "route", "add", "172.17.0.0/16", "--two-way");
+    const attack = { ...(await docker.attack()), forged: "h2c2" };
+    // Only a network card would write this checksum, and packets from outside reach only the containers of the same host.
+    expect(await arrivals(lab, "Docker", attack)).toEqual(["checksum on the port"]);
+  });
+});
