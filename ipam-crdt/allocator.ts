@@ -96,11 +96,13 @@ export class Allocator {
   cancel(now: Millis, request: number): void {
     const body = this.#pending.get(request);
     this.#pending.delete(request);
-    if (body?.kind === "claim") this.#assigned.restUnused(body.address.address, now);
+    if (body?.kind === "claim") this.#assigned.restClaimed(body.address.address, now);
   }
 
   /** Our store has caught up with what others hold of it. */
   caughtUp(moment: Moment): void {
+    const { identity, ownership } = this.#replica;
+    this.#assigned.caughtUp(joined(ownership?.claims.filter(({ owners }) => owners.includes(identity.key)) ?? []));
     const subnet = this.#options.defaultSubnet ?? this.#replica.ring?.genesis.cidr;
     if (subnet) this.#assigned.restUntold(this.#ownedWithin(givable(subnet)), moment.now);
   }
@@ -213,7 +215,7 @@ export class Allocator {
       return { ok: true, addresses: [] };
     const failure = this.#failure(outcome, wanted);
     // It may rest at its owner, so no other container here gets it: neither before the claim, nor if the claim is too late.
-    if (failure || this.#assigned.restsFor(address, moment.now) === 0) this.#assigned.restUnused(address, moment.now);
+    if (failure || this.#assigned.restsFor(address, moment.now) === 0) this.#assigned.restClaimed(address, moment.now);
     return failure;
   }
 

@@ -8,7 +8,8 @@
  *
  * The next address is the lowest that was never given in a block already begun, then the least recently released, then the
  * lowest of a new block. So an address is not used again at once, while caches, names and policies still know its old
- * container, and usage records stay short. Durable under `ipam/allocation/` and `ipam/rest/`. Cost of a pick: O(our ranges).
+ * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/rest/` and `ipam/forgot`. Cost of a pick:
+ * O(our ranges).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
@@ -16,7 +17,7 @@ import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { type AddressOwner, floatingOwner, type Offer } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
-import { contains, joined, type Range } from "./range.ts";
+import { contains, isWithinAny, joined, type Range, within } from "./range.ts";
 import { type Block, blockSize, loansMax, type Usage } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
@@ -30,6 +31,12 @@ const cursorsMax = 4_096;
 
 const allocationPrefix = "ipam/allocation/";
 const restPrefix = "ipam/rest/";
+/** Present from the discovery that the store is an old copy until it has caught up. */
+const forgotKey = "ipam/forgot";
+
+/** The stored value of a rest. */
+const restReason = { released: 1, claimed: 2 } as const;
+type RestReason = (typeof restReason)[keyof typeof restReason];
 
 interface Allocation {
   readonly owner: AddressOwner;
@@ -45,6 +52,8 @@ export class AssignedAddresses {
   readonly #told = new Set<Ipv4>();
   /** When each was freed, oldest first. */
   readonly #freed = new Map<Ipv4, Millis>();
+  /** The part of `#freed` that we asked another host for. */
+  readonly #claimed = new Set<Ipv4>();
   /** Given or freed addresses by block: what makes a block begun. */
   readonly #begun = new Map<Ipv4, number>();
   /** By the start of a range: every address from there up to this one was given once. Few ever become as new again. */
@@ -53,6 +62,8 @@ export class AssignedAddresses {
   #offers: readonly Offer[] | undefined;
   #borrowed: readonly Ipv4[] | undefined;
   #hasForgotten = false;
+  /** Our ranges when an old copy of the store had caught up, until `restUntold` has used them. */
+  #forgottenIn: readonly Range[] = [];
   /** Since `takeChanged`. */
   #isChanged = true;
 
@@ -71,7 +82,11 @@ export class AssignedAddresses {
       else this.#remember(address, { owner: { container, interface: name }, prefixLength });
       this.#begin(address, 1);
     }
-    for (const key of durable.keys(restPrefix)) this.#rest(Number.parseInt(key.slice(restPrefix.length), 16), now);
+    for (const key of durable.keys(restPrefix)) {
+      const address = Number.parseInt(key.slice(restPrefix.length), 16);
+      this.#rest(address, now, durable.get(key)?.[0] === restReason.claimed);
+    }
+    this.#hasForgotten = durable.get(forgotKey) !== undefined;
   }
 
   holder(address: Ipv4): AddressOwner | undefined {
@@ -142,8 +157,7 @@ export class AssignedAddresses {
   }
 
   allocate(owner: AddressOwner, { address, prefixLength }: Cidr): void {
-    if (this.#freed.delete(address)) this.#begin(address, -1);
-    this.#outbox.persist(restPrefix + hex8(address), undefined);
+    this.#endRest(address);
     if (!this.isUsed(address)) this.#begin(address, 1);
     this.#withheld.delete(address);
     this.#remember(address, { owner, prefixLength });
@@ -161,8 +175,7 @@ export class AssignedAddresses {
   /** A container of ours has it, and we do not know which. False when that was known, or the container is. */
   withhold(address: Ipv4): boolean {
     if (this.#withheld.has(address) || this.#told.has(address)) return false;
-    if (this.#freed.delete(address)) this.#begin(address, -1);
-    this.#outbox.persist(restPrefix + hex8(address), undefined);
+    this.#endRest(address);
     if (this.#allocated.has(address)) this.#forgetHolder(address);
     else this.#begin(address, 1);
     this.#withheld.add(address);
@@ -188,30 +201,54 @@ export class AssignedAddresses {
     this.#forgetHolder(address);
     this.#withheld.delete(address);
     this.#begin(address, -1);
-    this.#rest(address, now);
     this.#outbox.persist(allocationPrefix + hex8(address), undefined);
-    this.#outbox.persist(restPrefix + hex8(address), Uint8Array.of(1));
+    this.restUnused(address, now);
     this.#isChanged = true;
   }
 
   /** No container has it now, but one may have had it until a moment ago. */
   restUnused(address: Ipv4, now: Millis): void {
+    this.#storeRest(address, now, restReason.released);
+  }
+
+  /** We asked its owner for this one address. The owner gives it even if it rests there, so it rests here too. */
+  restClaimed(address: Ipv4, now: Millis): void {
+    this.#storeRest(address, now, restReason.claimed);
+  }
+
+  #storeRest(address: Ipv4, now: Millis, reason: RestReason): void {
     if (this.isUsed(address)) return;
-    this.#rest(address, now);
-    this.#outbox.persist(restPrefix + hex8(address), Uint8Array.of(1));
+    this.#rest(address, now, reason === restReason.claimed);
+    this.#outbox.persist(restPrefix + hex8(address), Uint8Array.of(reason));
   }
 
   /** Our store is an old copy. Other hosts may not know what we gave last: these addresses rest, too. */
   forgot(): void {
     this.#hasForgotten = true;
+    this.#outbox.persist(forgotKey, Uint8Array.of(1));
   }
 
-  /** The addresses that would have been next, as soon as we know what is ours and before other hosts give us more. */
-  restUntold(ours: readonly Range[], now: Millis): void {
-    if (!this.#hasForgotten || ours.length === 0) return;
+  /**
+   * The store check has ended, and we own or dispute `ours` (sorted). Ends the rest of other hosts' addresses, because their
+   * owner knows which of them rest and does not donate those. Otherwise we would skip the space that it gives us, and ask
+   * again until neither host has a usable address.
+   */
+  caughtUp(ours: readonly Range[]): void {
+    for (const address of this.#freed.keys())
+      if (!isWithinAny(ours, address) && !this.#claimed.has(address)) this.#forgetFreed(address);
+    if (!this.#hasForgotten) return;
     this.#hasForgotten = false;
+    this.#forgottenIn = ours;
+    this.#outbox.persist(forgotKey, undefined);
+  }
+
+  /** Once after `forgot`: the addresses of `ours` that would have been next rest. Space that we got later is not affected. */
+  restUntold(ours: readonly Range[], now: Millis): void {
+    const uncertain = this.#forgottenIn.flatMap((range) => within(ours, range));
+    if (uncertain.length === 0) return;
+    this.#forgottenIn = [];
     for (let count = 0; count < untoldMax; count++) {
-      const next = this.#lowestNeverGiven(ours);
+      const next = this.#lowestNeverGiven(uncertain);
       if (next === undefined) return;
       this.restUnused(next, now);
     }
@@ -296,20 +333,27 @@ export class AssignedAddresses {
     this.#byOwner.set(key, addresses);
   }
 
-  #rest(address: Ipv4, now: Millis): void {
+  #rest(address: Ipv4, now: Millis, isClaimed: boolean): void {
     if (this.#freed.size >= freedMax) {
       const [oldest] = this.#freed.keys();
       if (oldest !== undefined) this.#forgetFreed(oldest);
     }
     if (!this.#freed.delete(address)) this.#begin(address, 1);
     this.#freed.set(address, now);
+    if (isClaimed) this.#claimed.add(address);
+    else this.#claimed.delete(address);
   }
 
-  #forgetFreed(address: Ipv4): void {
-    this.#freed.delete(address);
-    this.#givenUpTo.clear();
-    this.#begin(address, -1);
+  #endRest(address: Ipv4): void {
+    if (this.#freed.delete(address)) this.#begin(address, -1);
+    this.#claimed.delete(address);
     this.#outbox.persist(restPrefix + hex8(address), undefined);
+  }
+
+  /** The address counts as never given. */
+  #forgetFreed(address: Ipv4): void {
+    this.#endRest(address);
+    this.#givenUpTo.clear();
   }
 
   #begin(address: Ipv4, by: number): void {
@@ -320,7 +364,7 @@ export class AssignedAddresses {
   }
 }
 
-export function blockOf(address: Ipv4): Ipv4 {
+function blockOf(address: Ipv4): Ipv4 {
   return address - (address % blockSize);
 }
 

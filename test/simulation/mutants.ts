@@ -177,8 +177,8 @@ export const mutants: readonly Mutant[] = [
     seed: 33,
     faults: ["kill"],
     file: "ipam-crdt/assigned-addresses.ts",
-    find: "for (const key of durable.keys(restPrefix)) this.#rest(",
-    replace: "for (const key of durable.keys(restPrefix).slice(0, 0)) this.#rest(",
+    find: "for (const key of durable.keys(restPrefix)) {",
+    replace: "for (const key of durable.keys(restPrefix).slice(0, 0)) {",
   },
   {
     name: "resting addresses are donated",
