@@ -58,9 +58,9 @@ describe("what is left of a range", () => {
     expect(ledger.freeIn(61_000, small)).toBe(5);
   });
 
-  it("is nothing where its owner forgot what it gave", () => {
+  it("lacks the addresses of an owner that forgot what it gave, and no others", () => {
     const ledger = new AddressLedger();
     ledger.doubt([{ start: address + 2, end: address + 4 }]);
-    expect(ledger.freeIn(0, small)).toBe(0);
+    expect(ledger.freeIn(0, small)).toBe(4);
   });
 });

@@ -5,9 +5,7 @@
  */
 import { type Cidr, cidrSize, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
-import { blockOf } from "../../ipam-crdt/assigned-addresses.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
-import { blockSize } from "../../ipam-crdt/record.ts";
 
 /** A container's interface on one host. */
 export interface Holder {
@@ -93,13 +91,9 @@ export class AddressLedger {
     return undefined;
   }
 
-  /**
-   * The owner forgot which of these addresses it had assigned, and lets the blocks rest except for the addresses that
-   * other records show in use.
-   */
+  /** The owner forgot which of these addresses it had assigned, and may let them rest. */
   doubt(ranges: readonly Range[]): void {
-    for (const { start, end } of ranges)
-      this.#doubted.push({ start: blockOf(start), end: blockOf(end - 1) + blockSize });
+    this.#doubted.push(...ranges);
   }
 
   /** The holder asked for release: from now on it does not use the address, whatever becomes of the request. */

@@ -12,7 +12,10 @@ import type { Host } from "./host.ts";
 interface Owned {
   readonly at: Millis;
   readonly mesh: string | undefined;
+  /** By its own ring. */
   readonly ranges: readonly Range[];
+  /** False while it checks its store, and after its ejection. */
+  readonly assigns: boolean;
 }
 
 /** The world's. */
@@ -22,7 +25,7 @@ interface OwnershipPorts {
   violate(rule: string): void;
 }
 
-const nothing: Owned = { at: 0, mesh: undefined, ranges: [] };
+const nothing: Owned = { at: 0, mesh: undefined, ranges: [], assigns: false };
 
 export class OwnershipChecker {
   /** How often one host's ranges were compared with all others. */
@@ -41,7 +44,7 @@ export class OwnershipChecker {
     this.#changed.add(host);
   }
 
-  /** As of its last change. */
+  /** As of its last change, also if it does not assign from them yet. */
   rangesOf(host: Host): readonly Range[] {
     return this.#owned.get(host)?.ranges ?? [];
   }
@@ -79,7 +82,7 @@ export class OwnershipChecker {
       if (other === host || theirs.mesh === undefined) continue;
       const pair = `${host.nickname} and ${other.nickname}`;
       if (theirs.mesh !== own.mesh) this.#ports.violate(`${pair} are of different meshes`);
-      const shared = overlapOf(own.ranges, theirs.ranges);
+      const shared = own.assigns && theirs.assigns ? overlapOf(own.ranges, theirs.ranges) : undefined;
       if (shared === undefined || this.#ports.excuses.covers(shared)) continue;
       if (host.identity === other.identity) {
         // The host and its clone have not met yet: space that one of them got since belongs to both.
@@ -96,8 +99,8 @@ function ownedBy(host: Host, at: Millis): Owned {
   const ipam = host.ipam;
   if (!ipam?.meshId) return { ...nothing, at };
   const mesh = toHex(ipam.meshId);
-  const gives = (ipam.state === "ready" || ipam.state === "unconfirmed") && !(host.ejected && host.leaving);
-  return { at, mesh, ranges: gives ? (ipam.owned ?? []) : [] };
+  const assigns = (ipam.state === "ready" || ipam.state === "unconfirmed") && !(host.ejected && host.leaving);
+  return { at, mesh, ranges: ipam.owned, assigns };
 }
 
 /** The first address that is in both; both are sorted. */

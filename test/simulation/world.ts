@@ -81,6 +81,8 @@ export class World {
   readonly #clones = new Map<Host, Clone>();
   /** When the last copy was taken that each host's disk was put back to. */
   readonly #copies = new Map<Host, Millis>();
+  /** Hosts whose store is an old copy. Their ranges are known only when the store check ends. */
+  readonly #catchingUp = new Set<Host>();
   readonly #cuts = new Map<string, number>();
   readonly #log: ((line: string) => void) | undefined;
 
@@ -292,7 +294,7 @@ export class World {
    */
   restored(index: number, takenAt: Millis, containers: Containers): void {
     const host = this.host(index);
-    this.ledger.doubt(this.ownership.rangesOf(host));
+    this.#catchingUp.add(host);
     if (containers === "gone") this.ledger.forgetHost(index);
     if (containers === "hidden") this.ledger.orphan(this.time.now, index);
     this.#copies.set(host, takenAt);
@@ -335,6 +337,9 @@ export class World {
   #onEvent(host: Host, event: EventOutput): void {
     this.eventCounts.set(event.name, (this.eventCounts.get(event.name) ?? 0) + 1);
     if (event.name === "connection-up" || event.name === "connection-down") this.linksChangedAt = this.time.now;
+    if (event.name === "store-outdated") this.#catchingUp.add(host);
+    if ((event.name === "store-confirmed" || event.name === "store-unconfirmed") && this.#catchingUp.delete(host))
+      this.ledger.doubt(host.ipam?.owned ?? []);
     if (event.name === "store-unconfirmed" && this.excuses.isWatched(host)) {
       // The space from which it may assign addresses as of this step, which has not been checked yet.
       this.excuses.excuse(host, host.ipam?.owned ?? []);
