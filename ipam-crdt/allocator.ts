@@ -163,11 +163,7 @@ export class Allocator {
     if (held) this.#assigned.told(held.address);
     if (held) return { ok: true, addresses: [held] };
     const pickIn = (windows: readonly Range[] | undefined) =>
-      windows &&
-      this.#assigned.pick(
-        windows.flatMap((window) => within(this.#ownedWithin(window), givable(subnet))),
-        moment.now,
-      );
+      windows && this.#pick(within(windows, givable(subnet)), moment.now);
     const preferred = preferredIn(subnet, avoid.flat());
     let address = pickIn(preferred);
     if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
@@ -178,6 +174,16 @@ export class Allocator {
     const given = { address, prefixLength: subnet.prefixLength };
     this.#assigned.allocate(owner, given);
     return { ok: true, addresses: [given] };
+  }
+
+  /** Confirmed addresses first: any member can send us a gift without a request, and take it back once a container uses it. */
+  #pick(windows: readonly Range[], now: Millis): Ipv4 | undefined {
+    const pickFrom = (ours: readonly Range[]) =>
+      this.#assigned.pick(
+        windows.flatMap((window) => within(ours, window)),
+        now,
+      );
+    return pickFrom(this.#replica.confirmed()) ?? pickFrom(this.#replica.owned());
   }
 
   #claim(moment: Moment, claim: ClaimRequest): IpamReply | undefined {

@@ -16,7 +16,7 @@ import { proposeGenesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
 import { type Claim, compareAge } from "./ownership.ts";
-import { alignedBlocks, contains, covers, type Range, rangeOf, sizeOf, within } from "./range.ts";
+import { alignedBlocks, contains, covers, isWithinAny, type Range, rangeOf, sizeOf, within } from "./range.ts";
 import { ownerId, type RingContent, type RingRecord, versionStep } from "./record.ts";
 import { Replica } from "./replica.ts";
 import { Ring } from "./ring.ts";
@@ -36,6 +36,7 @@ const authority: Authority = {
 };
 const range = { address: 0x0a090000, prefixLength: 28 };
 const size = 16;
+const addresses = Array.from({ length: size }, (_, at) => range.address + at);
 /** Everybody owns a part: the worst case, as after the conversion of a mesh with a password. */
 const genesis = proposeGenesis(crypto, seededRandom(9), range, keys);
 
@@ -255,6 +256,43 @@ it("honest hosts keep what they own, own nothing twice and agree, whatever a mem
   );
 });
 
+/** Plays a step, and returns the addresses that an honest host gave away in it. */
+function givenIn(mesh: Mesh, one: Step): readonly number[] {
+  const claims = () => (one.kind === "give" ? addresses.map((at) => mesh.claimOf(at, one.from)) : []);
+  const before = claims();
+  mesh.play(one);
+  const after = claims();
+  return addresses.filter((_, i) => one.kind === "give" && compareAge(before[i] as Claim, after[i] as Claim) !== 0);
+}
+
+it("an address stays with its honest owner from the moment that the only active admin has a token for it", () => {
+  // The second admin signs no token: it neither confirms nor gives.
+  const ofOneAdmin = step.filter((one) => !((one.kind === "confirm" || one.kind === "give") && one.from === 1));
+  fc.assert(
+    fc.property(fc.array(ofOneAdmin, { maxLength: 40, size: "max" }), (steps) => {
+      const mesh = new Mesh();
+      const confirmed = new Map<number, string>();
+      /** "KEY ADDRESS" of each honest gift: nothing is promised to its author any more. */
+      const given = new Set<string>();
+      const expectKept = (viewer: number) => {
+        for (const [address, owner] of confirmed)
+          if (!given.has(`${owner} ${address}`)) expect(mesh.claimOf(address, viewer).owners).toEqual([owner]);
+      };
+      for (const one of steps) {
+        for (const address of givenIn(mesh, one)) if ("from" in one) given.add(`${keys[one.from]} ${address}`);
+        expectKept(0);
+        for (const address of addresses) {
+          const { owners, gift } = mesh.claimOf(address);
+          if (!gift && owners.length === 1 && owners[0] !== keys[liar]) confirmed.set(address, owners.join());
+        }
+      }
+      mesh.meet();
+      for (const viewer of honest.keys()) expectKept(viewer);
+    }),
+    { numRuns: Number(process.env["WEAVE_TEST_CASES"] ?? 150) },
+  );
+});
+
 const victim = 2;
 const settle: Step = { kind: "settle" };
 const gives = (owner: number, { bits = 0, steps = 1, at = 0 }): Step => ({
@@ -286,4 +324,17 @@ it("a member gets no address back by a gift as old as the token with which an ad
 
 it("a member can take back a gift that no admin has confirmed, as docs/threats.md says", () => {
   expect(check([gives(victim, {}), gives(liar, {})]).claimOf(liarsShare.start).owners).toEqual([keys[liar]]);
+});
+
+it("a member can take back a confirmed gift through a second admin that lacks the token", () => {
+  const mesh = new Mesh();
+  mesh.play(gives(victim, {}));
+  mesh.send(victim, 0);
+  mesh.confirm(0);
+  mesh.send(0, victim);
+  expect(isWithinAny(mesh.at(victim).confirmed(), liarsShare.start)).toBe(true);
+  mesh.play({ kind: "aim", to: 1, at: 0, bits: 0, owner: liar, steps: 5 });
+  mesh.confirm(1);
+  mesh.meet();
+  expect(mesh.claimOf(liarsShare.start).owners).toEqual([keys[liar]]);
 });

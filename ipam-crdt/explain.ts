@@ -62,14 +62,15 @@ export function explainPeer({ replica }: ExplanationParts, key: PeerKey): PeerEx
   };
 }
 
-function claimsExplained({ owners, start, end, epoch, version, author }: Claim): readonly ClaimExplanation[] {
+function claimsExplained({ owners, start, end, epoch, version, author, gift }: Claim): readonly ClaimExplanation[] {
   return owners.map((peer) => {
     const isTaken = epoch > 0 && version === 1;
-    const kind = version % versionStep === 0 ? "gift" : "confirmed";
-    const gift = author === undefined ? undefined : ({ kind, from: author, peer } as const);
+    const tokenKind = version % versionStep === 0 ? "gift" : "confirmed";
+    const kind = gift ? "unconfirmed" : tokenKind;
+    const transfer = author === undefined ? undefined : ({ kind, from: author, peer } as const);
     const origin = isTaken
       ? ({ kind: "decision", number: epoch, peer } as const)
-      : (gift ?? ({ kind: "first-boot", peer } as const));
+      : (transfer ?? ({ kind: "first-boot", peer } as const));
     return { owner: peer, range: { start, end }, origin };
   });
 }

@@ -264,6 +264,8 @@ export type Origin =
   | { readonly kind: "first-boot"; readonly peer: PeerKey }
   /** `from` gave them: a donation, a hand-over, or the end of a dispute. */
   | { readonly kind: "gift"; readonly from: PeerKey; readonly peer: PeerKey }
+  /** The same in a closed mesh, until an admin confirms it: `from` can take them back. */
+  | { readonly kind: "unconfirmed"; readonly from: PeerKey; readonly peer: PeerKey }
   /** The admin `from` confirmed what another host had given. */
   | { readonly kind: "confirmed"; readonly from: PeerKey; readonly peer: PeerKey }
   /** The decision of this number took them from a peer that was removed. */

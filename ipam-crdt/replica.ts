@@ -16,7 +16,7 @@ import { decodeGenesis, type Genesis } from "./genesis.ts";
 import { type Authority, openMesh } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { compareAge, type Ownership } from "./ownership.ts";
-import { alignedBlocks, overlapping, overlaps, type Range, rangeOf, sizeOf, without } from "./range.ts";
+import { alignedBlocks, joined, overlapping, overlaps, type Range, rangeOf, sizeOf, without } from "./range.ts";
 import {
   crowdedRecords,
   encodeContent,
@@ -57,6 +57,7 @@ export class Replica {
   #newerUsage: Usage | undefined;
   #unixMs = 0;
   #wasCrowded = false;
+  #confirmed: { readonly ownership: Ownership; readonly ranges: readonly Range[] } | undefined;
 
   constructor(
     {
@@ -236,6 +237,19 @@ export class Replica {
   /** Ranges that are ours and undisputed. */
   owned(): readonly Range[] {
     return this.ownership?.owned.get(this.identity.key) ?? [];
+  }
+
+  /** The part of `owned` that does not depend on a gift, which its giver could still take back (ownership.ts). */
+  confirmed(): readonly Range[] {
+    const { ownership, identity } = this;
+    if (!ownership) return [];
+    if (this.#confirmed?.ownership !== ownership) {
+      const claims = ownership.claims.filter(
+        ({ owners, gift }) => !gift && owners.length === 1 && owners[0] === identity.key,
+      );
+      this.#confirmed = { ownership, ranges: joined(claims.map(({ start, end }) => ({ start, end }))) };
+    }
+    return this.#confirmed.ranges;
   }
 
   /** Of the latest refused records. */

@@ -146,6 +146,8 @@ function originText(origin: Origin, name: Shown): string {
       return `first boot gave it to ${name(origin.peer)}`;
     case "gift":
       return `${name(origin.from)} gave it to ${name(origin.peer)}`;
+    case "unconfirmed":
+      return `${name(origin.from)} gave it to ${name(origin.peer)}, and no admin has confirmed that yet`;
     case "confirmed":
       return `another host gave it to ${name(origin.peer)}, and the admin ${name(origin.from)} confirmed that`;
     case "decision":
