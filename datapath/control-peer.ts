@@ -152,6 +152,7 @@ export class ControlPeer {
     if (sent || received) this.trafficAt = now;
     if (counters.heardMs >= 0) this.liveness.heard(now - counters.heardMs);
     if (counters.path === "alive") this.liveness.well(now);
+    if (counters.path === "dead") this.liveness.foundDead(now);
     this.#mindSilence(now, sent, received);
     this.#mindDeafness(now);
     const own = this.sessions.own;

@@ -261,6 +261,16 @@ describe("whose datapath answers", () => {
     expect(established()).toBe(before + 1);
   });
 
+  it("is tried with one new session also if the path died while no router ran, so that only the counters show it", () => {
+    const { mesh, a, established } = settledPair(15);
+    const before = established();
+    a.process!.path = "dead";
+    mesh.run(4_000);
+    expect(established()).toBe(before + 1);
+    mesh.run(60_000);
+    expect(established()).toBe(before + 1);
+  });
+
   it("is tried with new sessions, ever more seldom, while it is silent, though nothing is sent to it", () => {
     const { mesh, a, b, established } = settledPair(17);
     const before = established();

@@ -19,6 +19,7 @@ export class Liveness {
   /** A datagram, or a report that the path is alive. */
   #wellAt: Millis = -never;
   #diedAt: Millis = -never;
+  #isPathReported = false;
   #alive = false;
   /** Silence does not make the peer dead before this. */
   #pardonedUntil: Millis = -never;
@@ -53,8 +54,14 @@ export class Liveness {
 
   /** The direct path died or lives again. */
   path(now: Millis, lives: boolean): void {
+    this.#isPathReported = true;
     this.#diedAt = lives ? -never : now;
     if (lives) this.heard(now);
+  }
+
+  /** The counters show a dead path. The process reports a death only once, so an earlier router may have got the report. */
+  foundDead(now: Millis): void {
+    if (!this.#isPathReported) this.path(now, false);
   }
 
   /** This router was late. */

@@ -390,7 +390,8 @@ export class DatapathTwin {
       const heardMs = path.heardAt === -never ? -1 : this.#time.now - path.heardAt;
       const hop = path.alive ? peer : 0;
       const counts = { framesOut: 0, bytesOut: 0, framesIn: 0, bytesIn: 0, relayed: 0 };
-      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: "unknown" });
+      const hasDied = !path.alive && path.answeredAt !== -never;
+      peers.push({ peer, ...counts, ...nothingElse, hop, rttMicros: -1, heardMs, path: hasDied ? "dead" : "unknown" });
     }
     return { kind: "counters", totals: {}, peers, macs: 0 };
   }
