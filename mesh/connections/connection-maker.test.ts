@@ -116,6 +116,20 @@ describe("the connection maker", () => {
     expect(Math.max(...gaps.map(({ gap }) => gap))).toBeLessThanOrEqual(45_000);
   });
 
+  it("retries soon after the first refusal that follows an outage, and ever later after further ones", () => {
+    const maker = makerOf();
+    maker.addTarget(0, "10.0.0.1");
+    const delayAfter = (end: ConnectionEnd) => {
+      const now = maker.wakeAt();
+      for (const { connection } of dial(maker, maker.wake(now, 9))) maker.ended(now, connection, end);
+      return maker.wakeAt() - now;
+    };
+    for (let i = 0; i < 20; i++) delayAfter(refused);
+    const delays = Array.from({ length: 12 }, () => delayAfter({ code: "ejected", message: "", byRemote: true }));
+    expect(delays[0]).toBeLessThan(3_000);
+    expect(delays.at(-1)).toBeGreaterThanOrEqual(30_000);
+  });
+
   it("counts refusals for want of room from the moment it is connected to others, and spares a full peer's other addresses", () => {
     const full: ConnectionEnd = { code: "connection-limit", message: "", byRemote: true };
     const maker = makerOf([1, 2].map((i) => ({ host: `10.0.1.${i}`, port: 6783 })));

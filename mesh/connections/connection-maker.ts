@@ -15,7 +15,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId } from "../mesh-types.ts";
 import { targetsMax } from "../wire.ts";
 import type { ConnectionEnd } from "./connection.ts";
-import { type Destination, destination, isLiteral, isPeerFull, retryDelayMs } from "./destination.ts";
+import { type Destination, destination, isLiteral, isPeerFull, needsUserAction, retryDelayMs } from "./destination.ts";
 import { DialHistory } from "./dial-history.ts";
 import { Referrals } from "./referrals.ts";
 import { UnknownPeerDials } from "./unknown-peer-dials.ts";
@@ -114,7 +114,7 @@ export class ConnectionMaker {
   addTarget(now: Millis, target: string): boolean {
     const known = this.#targets.get(target);
     if (known) {
-      if (known.state === "waiting") Object.assign(known, { dueAt: now, failures: 0, eagerSince: now });
+      if (known.state === "waiting") Object.assign(known, { dueAt: now, failures: 0, userErrors: 0, eagerSince: now });
       return false;
     }
     if (this.#targets.size >= targetsMax || !parseHostPort(target, this.#defaultPort)) return false;
@@ -199,6 +199,7 @@ export class ConnectionMaker {
       }
       const dueAt = now + this.#deference(peer) * 0.5;
       Object.assign(at, { state: "waiting", failures: 0, dueAt, eagerSince: now, lastEnd: end, nextCandidate: 0 });
+      at.userErrors = 0;
       at.lastEndAt = now;
     }
   }
@@ -340,8 +341,9 @@ export class ConnectionMaker {
     at.nextCandidate = 0;
     if (at.target !== undefined) at.candidates = [];
     at.refusals = isPeerFull(end) && this.#connected.size > 0 ? at.refusals + 1 : 0;
+    at.userErrors = needsUserAction(end) ? at.userErrors + 1 : 0;
     const peer = { isUnknown: this.#isUnknown(at), isReached: at.peer !== undefined && this.#known.reaches(at.peer) };
-    at.dueAt = now + retryDelayMs(now, at, end, peer, randomFraction(this.#random));
+    at.dueAt = now + retryDelayMs(now, at, peer, randomFraction(this.#random));
   }
 
   /** A peer of the topology that never answered here, and was never a neighbour. */

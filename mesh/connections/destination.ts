@@ -23,6 +23,8 @@ export interface Destination {
   failures: number;
   /** Failures in a row because the peer was full, while we had other neighbours. */
   refusals: number;
+  /** Failures in a row that only the user can fix. The quick retries of a network outage must not lengthen their back-off. */
+  userErrors: number;
   dueAt: Millis;
   eagerSince: Millis;
   connectedAt: Millis;
@@ -49,6 +51,7 @@ export function destination(
     metAt: [],
     failures: 0,
     refusals: 0,
+    userErrors: 0,
     dueAt,
     eagerSince: now,
     connectedAt: never,
@@ -110,13 +113,12 @@ const forFullTarget: Backoff = { firstMs: 120_000, maxMs: 300_000 };
 export function retryDelayMs(
   now: Millis,
   at: Destination,
-  end: ConnectionEnd,
   { isUnknown, isReached }: { readonly isUnknown: boolean; readonly isReached: boolean },
   fraction: number,
 ): Millis {
   if (at.refusals > 0)
     return backoffMs(at.refusals, fraction, at.target !== undefined && isReached ? forFullTarget : forFullPeer);
-  if (needsUserAction(end)) return backoffMs(at.failures, fraction, afterUserError);
+  if (at.userErrors > 0) return backoffMs(at.userErrors, fraction, afterUserError);
   if (isUnknown) return backoffMs(at.failures, fraction, forUnknownPeer);
   return backoffMs(at.failures, fraction, now - at.eagerSince < eagerForMs ? eager : patient);
 }
