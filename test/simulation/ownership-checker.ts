@@ -5,7 +5,7 @@
 import { formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Range, within } from "../../ipam-crdt/range.ts";
+import type { Range } from "../../ipam-crdt/range.ts";
 import type { Excuses } from "./excuses.ts";
 import type { Host } from "./host.ts";
 
@@ -44,11 +44,6 @@ export class OwnershipChecker {
     this.#changed.add(host);
   }
 
-  /** As of its last change, also if it does not assign from them yet. */
-  rangesOf(host: Host): readonly Range[] {
-    return this.#owned.get(host)?.ranges ?? [];
-  }
-
   /**
    * All ranges that the host owned at some moment from then on. If it forgets that it gave a part away, it takes that
    * part for its own.
@@ -61,16 +56,17 @@ export class OwnershipChecker {
 
   check(): void {
     if (this.#changed.size === 0) return;
-    for (const host of this.#changed) {
-      this.#note(host, ownedBy(host, this.#ports.time.now));
-      this.#compare(host);
-    }
+    for (const host of this.#changed) this.#note(host, ownedBy(host, this.#ports.time.now));
+    for (const host of this.#changed) this.#compare(host);
     this.#changed.clear();
   }
 
   #note(host: Host, owned: Owned): void {
     const last = this.#owned.get(host);
     this.#owned.set(host, owned);
+    // The original owns the same space, now or when it gets the records, and may never learn what its clone does with it.
+    if (host.launch.spare && host.running && owned.ranges !== last?.ranges)
+      this.#ports.excuses.excuse(host, owned.ranges);
     if (last && last.ranges !== owned.ranges) this.#before.set(host, [...(this.#before.get(host) ?? []), last]);
   }
 
@@ -84,12 +80,6 @@ export class OwnershipChecker {
       if (theirs.mesh !== own.mesh) this.#ports.violate(`${pair} are of different meshes`);
       const shared = own.assigns && theirs.assigns ? overlapOf(own.ranges, theirs.ranges) : undefined;
       if (shared === undefined || this.#ports.excuses.covers(shared)) continue;
-      if (host.identity === other.identity) {
-        // The host and its clone have not met yet: space that one of them got since belongs to both.
-        const common = own.ranges.flatMap((range) => within(theirs.ranges, range));
-        this.#ports.excuses.excuse(host, common);
-        continue;
-      }
       this.#ports.violate(`${pair} both own ${formatIpv4(shared)}`);
     }
   }

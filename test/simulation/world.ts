@@ -239,9 +239,10 @@ export class World {
   clone(index: number, onto: number): void {
     const host = this.host(index);
     const copy = this.host(onto);
-    this.excuses.excuse(host, this.ownership.rangesOf(host));
     copy.disk.restore(host.disk.copy());
     copy.identity = host.identity;
+    // The ownership checker excuses the ranges.
+    this.excuses.excuse(host, []);
     copy.launch = { ...copy.launch, membership: host.launch.membership };
     copy.start();
     const isConnected = host.router?.status().mesh.connections.some(({ state }) => state === "established") ?? false;
