@@ -20,7 +20,7 @@ export class SharedValuesChecker {
   readonly #world: World;
   /**
    * What each host told last under its own name, and was told that it is done, since faults stopped. But for one whose disk was put
-   * back: what it told in the time that it forgot is newer, and comes back to it.
+   * back, or that was cloned: a value that its key signed without its knowledge can have a higher version, and comes back to it.
    */
   readonly #last = new Map<PeerKey, string>();
   #told = 0;
@@ -53,7 +53,8 @@ export class SharedValuesChecker {
     const text = isWithdrawn ? undefined : `${this.#told++}`;
     const value = text === undefined ? undefined : utf8Encode(text);
     host.request({ kind: "share", name, value }, (reply) => {
-      if (common === undefined && reply.ok && this.#world.healed && !this.#world.wasRestored(host))
+      const knowsItsValues = !this.#world.wasRestored(host) && !this.#world.wasCloned(host);
+      if (common === undefined && reply.ok && this.#world.healed && knowsItsValues)
         this.#last.set(key, shownAs(name, value));
     });
   }

@@ -79,6 +79,7 @@ export class World {
   /** When a link or host was last out of order by a fault's doing. */
   #disturbedAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #clones = new Map<Host, Clone>();
+  readonly #cloned = new Set<PeerKey>();
   /** When the last copy was taken that each host's disk was put back to. */
   readonly #copies = new Map<Host, Millis>();
   /** Hosts whose store is an old copy. Their ranges are known only when the store check ends. */
@@ -241,6 +242,7 @@ export class World {
     const copy = this.host(onto);
     copy.disk.restore(host.disk.copy());
     copy.identity = host.identity;
+    this.#cloned.add(host.identity.key);
     // The ownership checker excuses the ranges.
     this.excuses.excuse(host, []);
     copy.launch = { ...copy.launch, membership: host.launch.membership };
@@ -306,6 +308,10 @@ export class World {
     const isSound = this.network.isSound && this.#disturbedAt < takenAt && !others.some(isDown);
     if (!isSound || alike.length > 0) this.#excuseSince(host, takenAt);
     else this.excuses.watch(host);
+  }
+
+  wasCloned(host: Host): boolean {
+    return this.#cloned.has(host.identity.key);
   }
 
   wasRestored(host: Host): boolean {
