@@ -105,7 +105,7 @@ export const launchOptions: readonly LaunchOption[] = [
     "expose-from",
     "ORIGINS",
     "none",
-    "interfaces and networks, separated by commas, whose machines may connect to containers through this host, as with weave expose --from",
+    "interfaces and networks, separated by commas, whose machines may connect to containers through this host",
   ),
   option(
     "no-dns",

@@ -112,7 +112,7 @@ describe("differences", () => {
 
   it("do not see a change in the order of fields or an absent endpoint", () => {
     const entry: PeerEntry = { shortId: 2, key: "k", name: "n", endpoint: undefined, hops: [2] };
-    const asJson = { hops: [2], name: "n", shortId: 2 } as unknown as PeerEntry;
+    const asJson = { hops: [2], name: "n", key: "k", shortId: 2 } as unknown as PeerEntry;
     const one = { ...emptyTables, peers: new Map([[2, entry]]) };
     expect(differences({ ...emptyTables, peers: new Map([[2, asJson]]) }, one)).toEqual([]);
   });

@@ -100,6 +100,8 @@ export async function migrateMachine({ addressOf, apply, kubectl, get, routerPod
   await check();
   await kubectl("delete", "pod/source");
   await check();
+  // The guest still knows the first node's MAC as its gateway's.
+  expect((await guest.namespace.run("ping", "-c1", "-w9", addressOf(outside))).status).toBe(0);
   // The new node answers for the gateway that the guest got on the first one.
   await guest.namespace.run("ip", "neighbour", "flush", "all");
   expect((await guest.namespace.run("ping", "-c1", "-w9", addressOf(outside))).status).toBe(0);

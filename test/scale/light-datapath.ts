@@ -4,7 +4,7 @@
  */
 
 import type { EventQueue } from "../../base/testing/event-queue.ts";
-import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
+import type { FromProcess, OwnershipMessage, ToProcess } from "../../datapath/process-messages.ts";
 import { processProtocol } from "../../datapath/process-messages.ts";
 import type { DatapathProcess } from "../simulation/host-ports.ts";
 import { routerPort } from "../simulation/network.ts";
@@ -14,6 +14,7 @@ export class LightDatapath implements DatapathProcess {
   asleep = false;
   /** Names by short id, if a caller wants them kept. A process accepts no packets of other hosts. */
   peers: Map<number, string> | undefined;
+  ownership: OwnershipMessage | undefined;
   readonly #time: EventQueue;
   readonly #pid: number;
   #router: ((message: FromProcess) => void) | undefined;
@@ -46,6 +47,7 @@ export class LightDatapath implements DatapathProcess {
       for (const shortId of message.remove) this.peers.delete(shortId);
       for (const { shortId, name } of message.set) this.peers.set(shortId, name);
     }
+    if (message.kind === "ownership") this.ownership = message;
     if (message.kind === "stop") this.stop();
     if (message.kind === "query") this.#answer();
   }

@@ -20,6 +20,7 @@ import { processProtocol } from "../../datapath/process-messages.ts";
 import { nothingElse } from "../../datapath/testing/toy-process.ts";
 import { datagramCopies } from "./link.ts";
 import { type Network, routerPort } from "./network.ts";
+import { usersIn } from "./ownership-table.ts";
 
 const tickMs: Millis = 1000;
 /** Heartbeats in one tick; a path lives as long as one of them is answered in time. */
@@ -168,9 +169,7 @@ export class DatapathTwin {
 
   /** The keys of the hosts from which it accepts frames with this source, and to which it sends frames for it. */
   usersOf(address: number): readonly string[] {
-    const { blocks = [], hosts = [] } = this.#ownership ?? {};
-    const block = blocks.find(([first = 0, last = 0]) => first <= address && address <= last);
-    return block?.slice(2).flatMap((index) => hosts[index] ?? []) ?? [];
+    return usersIn(this.#ownership, address);
   }
 
   /** A frame to the peer with this short id: whether it arrives now, over whichever hops the tables say. */

@@ -15,6 +15,7 @@ import type { World } from "./world.ts";
 
 export function checkRings(world: World): void {
   checkShown(world);
+  checkDatapaths(world);
   const onDisks = checkDisks(world);
   checkHoldings(world, onDisks);
   checkTakeOvers(world);
@@ -30,6 +31,19 @@ function checkTakeOvers(world: World): void {
   for (const host of world.hosts) {
     if (host.removed) world.violate(`${host.nickname} is gone for good, and no host could take its space over`);
   }
+}
+
+/** Each datapath process accepts an address from the host that owns it in its router's ring. */
+function checkDatapaths(world: World): void {
+  for (const { router, twin, nickname } of world.runningHosts)
+    for (const { start, end, owner, isDisputed } of router?.ipamStatus().parts() ?? []) {
+      const isRight = (address: number) => {
+        const users = twin.usersOf(address);
+        return owner === undefined ? users.length === 0 : users.includes(owner) && (isDisputed || users.length === 1);
+      };
+      if (!isRight(start) || !isRight(end - 1))
+        world.violate(`the datapath of ${nickname} has other owners than its ring`);
+    }
 }
 
 /** What operators see at each host. */
