@@ -77,6 +77,10 @@ export type RouterErrorCode =
   | "MESH_WITHOUT_ADMINS"
   /** Only an admin can do this. */
   | "NOT_AN_ADMIN"
+  /** Other hosts accept no more names, labels and policies from this host. */
+  | "SHARED_VALUES_FULL"
+  /** Other hosts would refuse a name, label, policy or route. */
+  | "SHARED_VALUE_REFUSED"
   /** Admins are dismissed first, with the recovery phrase. */
   | "HOST_IS_ADMIN"
   /** A host cannot eject or dismiss itself. */

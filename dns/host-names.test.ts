@@ -117,3 +117,20 @@ test("a host names only its own addresses of the mesh, from the moment at which 
   expect(shown().sort()).toEqual([outside[0], "db 10.32.0.1", outside[1], "web 10.32.0.1"]);
   for (const name of ["*", "*.weave.local"]) expect(() => names.whole(name)).toThrow(/below one of yours/);
 });
+
+test("a change that the mesh refused is an error, and is shared later", async () => {
+  let isRefused = false;
+  const told = new (class extends Map<string, Uint8Array | undefined> {
+    override set(name: string, value: Uint8Array | undefined): this {
+      if (isRefused) throw new Error("refused");
+      return super.set(name, value);
+    }
+  })();
+  const names = namesOn(told);
+  await names.add(named("c", "web", 1));
+  isRefused = true;
+  await expect(names.remove(() => true)).rejects.toThrow("refused");
+  isRefused = false;
+  await names.recall();
+  expect([...told.values()]).toEqual([undefined]);
+});

@@ -113,7 +113,8 @@ export class HostNames {
   async begin(attached: readonly Attachment[]): Promise<void> {
     for (const one of attached) this.#saw(one.containerId, addressesOn(one));
     this.update(Array.from(this.#ports.values.all(), ([name]) => name));
-    await this.recall().catch(ignoring("ROUTER_FENCED"));
+    // A refused page must not stop the launch. The periodic task tries it again, and reports the failure.
+    await this.recall().catch(ignoring("ROUTER_FENCED")).catch(ignoring("SHARED_VALUES_FULL"));
     await this.keep(async () => attached);
     await this.readClients();
     this.#review();
@@ -367,17 +368,25 @@ export class HostNames {
 
   /** One after the other, so that of two changes the later one is told last. @throws NAME_INVALID */
   async #share(): Promise<void> {
-    const pages = [...this.#own.takeChanged()].map(([page, value]) => [`${this.#prefix}${page}`, value] as const);
-    for (const [name, value] of pages)
-      if (!isShareable(name, value)) throw invalid("", "this host's names and addresses exceed the limit of 128 KiB");
+    const pages = this.#own.takeChanged();
     const sharing = this.#sharing.then(async () => {
-      for (const [name, value] of pages) {
-        this.#shared.set(name, value);
-        if (!isSame(this.#ports.values.get(name), value)) await this.#ports.share(name, value);
-      }
+      let failure: Error | undefined;
+      for (const [page, value] of pages)
+        await this.#sharePage(`${this.#prefix}${page}`, value).catch((error: Error) => {
+          // The next call tries it again. The other pages may withdraw names, and must not wait for that.
+          this.#own.recall(page);
+          failure ??= error;
+        });
+      if (failure) throw failure;
     });
     this.#sharing = sharing.catch(() => {});
     return sharing;
+  }
+
+  async #sharePage(name: string, value: Uint8Array | undefined): Promise<void> {
+    if (!isShareable(name, value)) throw invalid("", "this host's names and addresses exceed the limit of 128 KiB");
+    this.#shared.set(name, value);
+    if (!isSame(this.#ports.values.get(name), value)) await this.#ports.share(name, value);
   }
 
   #warn(): void {

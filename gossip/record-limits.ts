@@ -1,19 +1,29 @@
 /**
- * Limits of a record set. A record counts for one or more groups, for example all records of its author. A group over its
- * limit loses its oldest records, in an order that is the same at all hosts.
+ * Limits of a record set (decision 0059). Each record counts for one group, normally that of its author. A group over its limit
+ * loses its oldest records. A set over its total limit takes them from the largest group that is not protected. So versions,
+ * which authors choose, decide only among the records of one group.
  *
- * So all hosts end with the same records, in whatever order they receive them: a record enters only if the newer ones of
- * its groups leave room for it, and makes only older ones leave. Of all records at which two hosts differ take the newest.
- * The host that lacks it accepts it, and each host can accept only so many. Cost: O(log n) comparisons a record.
+ * All hosts end with the same records, in whatever order they receive them. A record's *depth* is its weight plus that of the
+ * newer records of its group. A record enters only if those of less depth leave room for it, and makes only deeper ones leave.
+ * Of all records at which two hosts differ take the least deep. The host that lacks it accepts it, and each host can accept
+ * only so many. Cost: O(log n) comparisons a record; in a full set also O(groups).
  */
 import type { Envelope } from "./signed-record.ts";
 
-export interface Limit {
+export interface Size {
+  readonly records: number;
+  /** Of the records as they were signed. */
+  readonly bytes: number;
+}
+
+export interface Limit extends Size {
   /** Which records count together. */
   readonly group: string;
-  readonly records: number;
-  /** Of all records of the group, as they were signed. */
-  readonly bytes: number;
+}
+
+export interface TotalLimit extends Size {
+  /** A protected group counts for the total, and never loses a record because of it. */
+  isProtected(group: string): boolean;
 }
 
 export type Aged = Pick<Envelope, "epoch" | "version" | "id" | "bytes">;
@@ -24,66 +34,134 @@ export function compareRecords(a: Aged, b: Aged): number {
 }
 
 interface Group<R> {
+  readonly name: string;
   /** The newest first. */
   readonly records: R[];
   bytes: number;
+  weight: number;
 }
 
+const unlimited: TotalLimit = { records: 1, bytes: Number.POSITIVE_INFINITY, isProtected: () => true };
+
 export class RecordLimits<R extends Aged> {
-  readonly #limitsOf: (record: R) => readonly Limit[];
+  readonly #limitOf: (record: R) => Limit;
+  readonly #total: TotalLimit;
+  /** A small record weighs as much as this, so one sum keeps both records and bytes within the total. */
+  readonly #weightMin: number;
   readonly #groups = new Map<string, Group<R>>();
+  #weight = 0;
 
-  constructor(limitsOf: (record: R) => readonly Limit[]) {
-    this.#limitsOf = limitsOf;
+  constructor(limitOf: (record: R) => Limit, total?: TotalLimit) {
+    this.#limitOf = limitOf;
+    this.#total = total ?? unlimited;
+    this.#weightMin = total ? Math.ceil(total.bytes / total.records) : 0;
   }
 
-  /** Whether newer records of its groups leave room for `record`. */
+  /** Whether `record` would stay. */
   hasRoom(record: R): boolean {
-    return this.#limitsOf(record).every((limit) => {
-      const { records, bytes } = this.#groups.get(limit.group) ?? { records: [], bytes: 0 };
-      let left = records.length;
-      let total = bytes + record.bytes.length;
-      while (left + 1 > limit.records || total > limit.bytes) {
-        const oldest = records[--left];
-        if (oldest === undefined || compareRecords(oldest, record) > 0) return false;
-        total -= oldest.bytes.length;
-      }
-      return true;
-    });
+    const limit = this.#limitOf(record);
+    const group = this.#groupOf(limit.group);
+    let left = group.records.length;
+    let bytes = group.bytes + record.bytes.length;
+    while (left + 1 > limit.records || bytes > limit.bytes) {
+      const oldest = group.records[--left];
+      if (oldest === undefined || compareRecords(oldest, record) > 0) return false;
+      bytes -= oldest.bytes.length;
+    }
+    let lacking = this.#weight + this.#weightOf(record.bytes.length) - this.#total.bytes;
+    if (lacking <= 0 || this.#total.isProtected(group.name)) return true;
+    let weight = group.weight + this.#weightOf(record.bytes.length);
+    for (const older of group.records.slice(placeIn(group.records, record))) {
+      weight -= this.#weightOf(older.bytes.length);
+      lacking -= this.#weightOf(older.bytes.length);
+    }
+    return this.#canFree(lacking, { name: group.name, weight });
   }
 
-  usage(name: string): { readonly records: number; readonly bytes: number } {
-    const { records, bytes } = this.#groups.get(name) ?? { records: [], bytes: 0 };
+  /** Whether the group may get a record of `bytes`, in place of `replaced`, and loses no other at a host that does not protect it. */
+  mayGrow(limit: Limit, bytes: number, replaced: R | undefined, isProtected: boolean): boolean {
+    if (replaced !== undefined && bytes <= replaced.bytes.length) return true;
+    const group = this.#groupOf(limit.group);
+    if (replaced === undefined && group.records.length >= limit.records) return false;
+    if (group.bytes + bytes - (replaced?.bytes.length ?? 0) > limit.bytes) return false;
+    const more = this.#weightOf(bytes) - (replaced ? this.#weightOf(replaced.bytes.length) : 0);
+    if (isProtected || more === 0) return true;
+    return this.#canFree(this.#weight + more - this.#total.bytes, { name: group.name, weight: group.weight + more });
+  }
+
+  usage(name: string): Size {
+    const { records, bytes } = this.#groupOf(name);
     return { records: records.length, bytes };
   }
 
+  /** The group that loses records next; undefined while less than 99 % of the total is used. */
+  crowding(): string | undefined {
+    return this.#weight >= 0.99 * this.#total.bytes ? this.#largest()?.name : undefined;
+  }
+
   add(record: R): void {
-    for (const { group: name } of this.#limitsOf(record)) {
-      const group = this.#groups.get(name) ?? { records: [], bytes: 0 };
-      this.#groups.set(name, group);
-      group.records.splice(placeIn(group.records, record), 0, record);
-      group.bytes += record.bytes.length;
-    }
+    const group = this.#groupOf(this.#limitOf(record).group);
+    this.#groups.set(group.name, group);
+    group.records.splice(placeIn(group.records, record), 0, record);
+    this.#count(group, record, 1);
   }
 
   delete(record: R): void {
-    for (const { group: name } of this.#limitsOf(record)) {
-      const group = this.#groups.get(name);
-      if (group === undefined) continue;
-      group.records.splice(placeIn(group.records, record), 1);
-      group.bytes -= record.bytes.length;
-      if (group.records.length === 0) this.#groups.delete(name);
-    }
+    const group = this.#groupOf(this.#limitOf(record).group);
+    group.records.splice(placeIn(group.records, record), 1);
+    this.#count(group, record, -1);
+    if (group.records.length === 0) this.#groups.delete(group.name);
   }
 
   /** The next record that has to go, after `record` was added. */
   excess(record: R): R | undefined {
-    for (const limit of this.#limitsOf(record)) {
-      const group = this.#groups.get(limit.group);
-      if (group && (group.records.length > limit.records || group.bytes > limit.bytes)) return group.records.at(-1);
-    }
-    return undefined;
+    const limit = this.#limitOf(record);
+    const group = this.#groupOf(limit.group);
+    if (group.records.length > limit.records || group.bytes > limit.bytes) return group.records.at(-1);
+    return this.#weight > this.#total.bytes ? this.#largest()?.records.at(-1) : undefined;
   }
+
+  /** Whether other groups have `lacking` weight in records that are deeper than the end of `asker`. */
+  #canFree(lacking: number, asker: Weighed): boolean {
+    let left = lacking;
+    for (const { name, records, weight: whole } of this.#groups.values()) {
+      if (left <= 0) break;
+      if (name === asker.name || whole < asker.weight || this.#total.isProtected(name)) continue;
+      for (let at = records.length - 1, weight = whole; left > 0 && isLarger({ name, weight }, asker); at--) {
+        const freed = this.#weightOf((records[at] as R).bytes.length);
+        weight -= freed;
+        left -= freed;
+      }
+    }
+    return left <= 0;
+  }
+
+  #largest(): Group<R> | undefined {
+    let largest: Group<R> | undefined;
+    for (const group of this.#groups.values())
+      if ((largest === undefined || isLarger(group, largest)) && !this.#total.isProtected(group.name)) largest = group;
+    return largest;
+  }
+
+  #groupOf(name: string): Group<R> {
+    return this.#groups.get(name) ?? { name, records: [], bytes: 0, weight: 0 };
+  }
+
+  #count(group: Group<R>, { bytes }: R, sign: 1 | -1): void {
+    group.bytes += sign * bytes.length;
+    group.weight += sign * this.#weightOf(bytes.length);
+    this.#weight += sign * this.#weightOf(bytes.length);
+  }
+
+  #weightOf(bytes: number): number {
+    return Math.max(bytes, this.#weightMin);
+  }
+}
+
+type Weighed = Pick<Group<never>, "name" | "weight">;
+
+function isLarger(a: Weighed, b: Weighed): boolean {
+  return a.weight > b.weight || (a.weight === b.weight && a.name > b.name);
 }
 
 /** The index of the first record that is not newer than `record`. */

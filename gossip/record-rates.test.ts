@@ -27,7 +27,7 @@ function newSet(): RecordSet<undefined> {
       name: domain.kind,
       read: ({ author, content }) => ok({ key: `${author}/${content[0]}`, value: undefined }),
       rivalsMax: 1,
-      limits: () => [],
+      limit: ({ author }) => ({ group: author, records: Infinity, bytes: Infinity }),
       isRateLimited: () => true,
     },
     { crypto, identity: self, durable: { get: () => undefined, keys: () => [] } },

@@ -36,13 +36,9 @@ const claims: RecordKind<Claim> = {
         for (let size = end - from; size <= 4; size++) yield `${author}/${from}/${size}`;
     },
   },
-  limits: ({ author, value }) =>
-    value.seat > 0
-      ? [{ group: "seats", records: 8, bytes: 10_000 }]
-      : [
-          { group: author, records: 3, bytes: 340 },
-          { group: "all", records: 5, bytes: 100_000 },
-        ],
+  limit: ({ author, value }) =>
+    value.seat > 0 ? { group: "seats", records: 8, bytes: 10_000 } : { group: author, records: 3, bytes: 440 },
+  total: { records: 7, bytes: 900, isProtected: (group) => group === "seats" },
 };
 
 class Host {

@@ -4,7 +4,7 @@
  * records alone.
  *
  * Convergence: which records a host keeps depends on the records that it was given, not on their order or repetition. A
- * record leaves only for newer ones: of the same key, of another key that covers it, or of a group that is over its
+ * record leaves only for newer ones: of the same key, or of another key that covers it; or because of a
  * limit (record-limits.ts). What a broadcast misses, anti-entropy brings (record-digest.ts).
  *
  * Epochs and versions are at most the time since 1970, plus a day because clocks differ. So a higher one is always
@@ -22,13 +22,14 @@ import type { Identity } from "../crypto/identity.ts";
 import type { ChannelState } from "./gossip-types.ts";
 import { Changes, type RefusedRecord } from "./record-changes.ts";
 import { digestEntry, RecordDigest } from "./record-digest.ts";
-import { compareRecords, type Limit, RecordLimits } from "./record-limits.ts";
+import { compareRecords, type Limit, RecordLimits, type TotalLimit } from "./record-limits.ts";
 import { RecordRates } from "./record-rates.ts";
 import {
   authorOf,
   compareAge,
   decodeRecords,
   type Envelope,
+  envelopeBytes,
   isSigned,
   openRecord,
   payloadsOf,
@@ -67,7 +68,9 @@ export interface RecordKind<T> {
   readonly rivalsMax: number;
   /** Makes newer records replace older ones of other keys. */
   readonly covering?: Covering<T>;
-  limits(record: SignedRecord<T>): readonly Limit[];
+  /** The group must not change while the record is in the set. Authors that do not trust each other must not share one. */
+  limit(record: SignedRecord<T>): Limit;
+  readonly total?: TotalLimit;
   /** Whether record-rates.ts applies to this author. If so, call `setTime` every few seconds. */
   isRateLimited?(author: PeerKey): boolean;
 }
@@ -102,6 +105,8 @@ export interface RecordSetStatus {
   readonly refused: number;
   /** Records that had no room, since launch. */
   readonly overLimit: number;
+  /** In a set that is full: the group that loses records next. */
+  readonly crowding: string | undefined;
   /** Records that were left for later because their author wrote too fast, since launch. */
   readonly delayed: number;
   /** Records whose authors may not write yet. */
@@ -142,7 +147,7 @@ export class RecordSet<T> {
     this.#kind = kind;
     this.#ports = ports;
     this.#domain = { kind: kind.name, context };
-    this.#limits = new RecordLimits((record) => kind.limits(record));
+    this.#limits = new RecordLimits((record) => kind.limit(record), kind.total);
     this.channelState = {
       digest: () => this.#digest.sums(),
       // An exchange is limited, and records that the neighbour delays must not fill it each time.
@@ -183,11 +188,17 @@ export class RecordSet<T> {
     return this.#limits.usage(group);
   }
 
+  /** Whether all hosts keep a record with this key and content, and all others of its group. `isProtected`: by all hosts. */
+  hasRoomFor(limit: Limit, key: string, content: Uint8Array, isProtected: boolean): boolean {
+    return this.#limits.mayGrow(limit, envelopeBytes + content.length, this.at(key)[0], isProtected);
+  }
+
   status(): RecordSetStatus {
     return {
       records: this.size,
       refused: this.#refused,
       overLimit: this.#overLimit,
+      crowding: this.#limits.crowding(),
       delayed: this.#delayed,
       waiting: this.#waiting.size,
     };

@@ -14,7 +14,7 @@ import {
   type SharedValuesInput,
   valuesDomain,
 } from "./shared-values.ts";
-import { decodeRecords, encodeRecords, signRecord } from "./signed-record.ts";
+import { decodeRecords, encodeRecords, payloadsOf, signRecord } from "./signed-record.ts";
 
 const identities = [1, 2, 3, 4].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
 const [first, second, third] = identities;
@@ -27,6 +27,7 @@ class Host {
   readonly read = new Map<string, string>();
   /** Authors and names that `mayWrite` refuses. */
   readonly barred = new Set<string>();
+  readonly admins = new Set<string>();
   values: SharedValues;
   readonly #identity: (typeof identities)[number];
 
@@ -49,6 +50,7 @@ class Host {
       keys: (prefix) => [...this.disk.keys()].filter((key) => key.startsWith(prefix)).sort(),
     };
     const authors = {
+      isAdmin: (author: string) => this.admins.has(author),
       mayWrite: (author: string, name: string) => !this.barred.has(author) && !this.barred.has(`${author} ${name}`),
     };
     return new SharedValues({ crypto, durable, validate, authors }, this.#identity);
@@ -69,6 +71,11 @@ class Host {
           else this.read.set(name, value.join());
         }
     return outputs.flatMap((output) => (output.kind === "publish" ? [output.payload] : []))[0] ?? new Uint8Array(0);
+  }
+
+  /** The code of the refusal; undefined: the value is stored. */
+  refusalOf(name: string, value: Uint8Array | undefined): string | undefined {
+    return this.values.step(0, { kind: "share", name, value }).find((output) => output.kind === "refused")?.code;
   }
 
   shown(): Readonly<Record<string, string>> {
@@ -156,12 +163,56 @@ test("one member fills its own share only, and an honest host learns before that
   expect([...other.values.all()].map(([name]) => name)).toContain("policy/n/p");
   expect(Object.keys(other.shown()).length).toBe(42);
 
-  const fits = (at: number) => host.values.hasRoomFor({ name: `policy/n/${at}`, value });
   let shared = 1;
-  for (; fits(shared); shared++) host.take({ kind: "share", name: `policy/n/${shared}`, value });
+  while (host.refusalOf(`policy/n/${shared}`, value) === undefined) shared++;
   expect(shared).toBe(41);
   expect(Object.keys(host.shown()).length).toBe(shared);
-  expect(host.values.hasRoomFor({ name: "policy/n/1", value })).toBe(true);
+  expect(host.refusalOf("policy/n/more", value)).toBe("SHARED_VALUES_FULL");
+  expect(host.refusalOf("policy/n/1", value)).toBeUndefined();
+});
+
+test("members that fill the set with high versions displace neither an admin's values nor a modest member's", () => {
+  const [admin, modest, self] = [first!, second!, identities[3]!];
+  const host = new Host(3);
+  host.admins.add(admin.key);
+  const one = Uint8Array.of(1);
+  const fill = (author: typeof first, prefix: string, count: number, version: number) => {
+    const records = Array.from({ length: count }, (_, at) => {
+      const content = contentOf({ name: `${prefix}/${at}`, value: one });
+      return signRecord(crypto, author!, valuesDomain, { epoch: 0, version, content });
+    });
+    for (const payload of payloadsOf(records)) host.values.step(0, { kind: "merge", payload });
+  };
+  const countOf = (prefix: string) => [...host.values.all()].filter(([name]) => name.startsWith(prefix)).length;
+  fill(admin, "policy/n", 4_090, 1);
+  fill(modest, modest.key, 100, 1);
+  fill(self, self.key, 4_000, 1);
+  for (let seed = 100; seed < 116; seed++) {
+    const hostile = identityOf(crypto, seededRandom(seed).bytes(32));
+    fill(hostile, hostile.key, 4_096, 1_000);
+  }
+  expect(host.values.status()).toMatchObject({ records: 65_536, crowding: expect.any(String) });
+  expect(["policy/", modest.key, self.key].map(countOf)).toEqual([4_090, 100, 4_000]);
+
+  fill(admin, "policy/later", 1, 1);
+  fill(third, third!.key, 10, 1);
+  expect(["policy/later", third!.key].map(countOf)).toEqual([1, 10]);
+  // This host has more than its share, so other hosts would not keep more.
+  expect(host.refusalOf(`${self.key}/more`, one)).toBe("SHARED_VALUES_FULL");
+  expect(host.refusalOf(`${self.key}/0`, undefined)).toBeUndefined();
+  host.admins.add(self.key);
+  expect(host.refusalOf("policy/own", one)).toBeUndefined();
+});
+
+test("every write that stores nothing is refused with a code", () => {
+  const host = new Host(0);
+  const one = Uint8Array.of(1);
+  expect(host.refusalOf("a name", one)).toBe("SHARED_VALUE_REFUSED");
+  expect(host.refusalOf(names[0]!, Uint8Array.of(unreadable))).toBe("SHARED_VALUE_REFUSED");
+  host.take({ kind: "merge", payload: signed(second, names[0]!, one, 86_400_000) });
+  expect(host.refusalOf(names[0]!, undefined)).toBe("SHARED_VALUE_REFUSED");
+  host.barred.add(first!.key);
+  expect(host.refusalOf(names[1]!, one)).toBe("NOT_AN_ADMIN");
 });
 
 const authorsAndNames = [first!, second!, third!].flatMap((author) =>
@@ -241,7 +292,11 @@ test("a dismissed admin's policy gives way to the one that it replaced", () => {
 
 test("in a closed mesh members write their own names, and admins those without an owner", () => {
   const [admin, member, stranger] = [first!.key, second!.key, third!.key];
-  const authors = authorsOf({ isMember: (peer) => peer !== stranger, isAdmin: (peer) => peer === admin });
+  const authors = authorsOf({
+    isClosed: () => true,
+    isMember: (peer) => peer !== stranger,
+    isAdmin: (peer) => peer === admin,
+  });
   const written = [admin, member, stranger].map((author) =>
     ["policy/n/a", "namespace/n", `${admin}/containers`, `${member}/names/0`, `${stranger}/names/0`].map((name) =>
       authors.mayWrite(author, name),

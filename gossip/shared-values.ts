@@ -9,7 +9,7 @@
  * A value is read by the port `validate` before it is stored, in the same way as its users read it later. If that throws,
  * the value is refused, so no stored value can end a router or keep it from starting.
  */
-import { concatBytes, utf8Encode } from "../base/bytes.ts";
+import { bytesEqual, concatBytes, utf8Encode } from "../base/bytes.ts";
 import { failed, ok } from "../base/error.ts";
 import {
   type DurableState,
@@ -32,13 +32,13 @@ import {
   type RecordSetStatus,
   type SignedRecord,
 } from "./record-set.ts";
-import { type Envelope, encodeRecords, envelopeBytes, type SignatureDomain } from "./signed-record.ts";
+import { type Envelope, encodeRecords, type SignatureDomain } from "./signed-record.ts";
 
 export type SharedValuesInput =
   | Wake
   /** A payload of the channel `values`. */
   | { readonly kind: "merge"; readonly payload: Uint8Array }
-  /** Give `name` a value that `isShareable`; undefined withdraws it. */
+  /** Give `name` a value; undefined withdraws it. If that fails, the only output is `refused`. */
   | { readonly kind: "share"; readonly name: string; readonly value: Uint8Array | undefined }
   /** Answers of the port `authors` changed, or the router starts: they may have changed since the values were stored. */
   | { readonly kind: "authors-changed" }
@@ -51,7 +51,14 @@ export type SharedValuesOutput =
   | { readonly kind: "publish"; readonly payload: Uint8Array }
   | PersistOutput
   | EventOutput
-  | { readonly kind: "values-changed"; readonly names: ReadonlySet<string> };
+  | { readonly kind: "values-changed"; readonly names: ReadonlySet<string> }
+  | Refusal;
+
+export interface Refusal {
+  readonly kind: "refused";
+  readonly code: "NOT_AN_ADMIN" | "SHARED_VALUES_FULL" | "SHARED_VALUE_REFUSED";
+  readonly message: string;
+}
 
 export interface SharedValuesPorts {
   readonly crypto: Crypto;
@@ -64,6 +71,8 @@ export interface SharedValuesPorts {
 
 export interface Authors {
   mayWrite(author: PeerKey, name: string): boolean;
+  /** No other author can displace an admin's values. */
+  isAdmin(author: PeerKey): boolean;
 }
 
 /** A name with its value; undefined: withdrawn. */
@@ -84,7 +93,7 @@ const valueBytesMax = 131_072;
 const depthMax = 32;
 /** One member cannot use up the memory and disks of all hosts. */
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
-const totalLimit = { group: "all", records: 65_536, bytes: 268_435_456 };
+const totalLimit = { records: 65_536, bytes: 268_435_456 };
 
 /** What a value's author signs for. */
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
@@ -115,7 +124,9 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       },
       mayWrite: ({ author, value: { name } }) => this.#mayWrite(author, name),
       rivalsMax: 1,
-      limits: ({ author }) => [{ group: author, ...authorLimit }, totalLimit],
+      limit: ({ author }) => ({ group: author, ...authorLimit }),
+      // Without its own labels a host would not protect its containers.
+      total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
       isRateLimited: () => true,
     };
     this.#set = new RecordSet(kind, { crypto, identity, durable });
@@ -160,20 +171,6 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     for (const name of this.#byName.keys()) yield [name, this.get(name)];
   }
 
-  /** Whether other hosts accept this host's value for `name`. */
-  mayShare(name: string): boolean {
-    return this.#mayWrite(this.#self, name);
-  }
-
-  /** Whether this host may share as much more: other hosts would drop what is over the limit. */
-  hasRoomFor({ name, value }: Named): boolean {
-    const { records, bytes } = this.#set.usage(this.#self);
-    const [before] = this.#set.at(keyOf(this.#self, name));
-    const isNew = before === undefined ? 1 : 0;
-    const more = contentOf({ name, value }).length - (before?.content.length ?? 0) + isNew * envelopeBytes;
-    return records + isNew <= authorLimit.records && (more <= 0 || bytes + more <= authorLimit.bytes);
-  }
-
   /** The values may be an attacker's. So they displace none of ours, and the small ones come first. */
   #signAgain(): readonly SharedValuesOutput[] {
     const values = [...this.#byName]
@@ -183,15 +180,31 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       .toSorted((a, b) => (a.value?.length ?? 0) - (b.value?.length ?? 0));
     // With the same version: the author may have chosen the highest valid one, and its next change must still win.
     return values.flatMap((named) =>
-      this.hasRoomFor(named) ? this.#share(named, 0) : event("error", "value-not-kept", { name: named.name }),
+      this.#share(named, 0).map((output) =>
+        output.kind === "refused" ? event("error", "value-not-kept", { name: named.name }) : output,
+      ),
     );
   }
 
   #share(named: Named, versionsAhead: number): readonly SharedValuesOutput[] {
-    const version = versionsAhead + (this.#newest(named.name)?.version ?? 0);
-    const changes = this.#set.write(keyOf(this.#self, named.name), contentOf(named), { version });
-    if (changes.added.length === 0) return [];
-    return [...this.#changed(changes), { kind: "publish", payload: encodeRecords(changes.added) }];
+    const { name } = named;
+    if (!this.#mayWrite(this.#self, name)) return [notAdmin];
+    const [key, content] = [keyOf(this.#self, name), contentOf(named)];
+    const limit = { group: this.#self, ...authorLimit };
+    if (!this.#set.hasRoomFor(limit, key, content, this.#isAdmin(this.#self))) return [full];
+    const version = versionsAhead + (this.#newest(name)?.version ?? 0);
+    const [own] = this.#set.at(key);
+    if (own?.version === version && bytesEqual(own.content, content)) return [];
+    const changes = this.#set.write(key, content, { version });
+    if (changes.added.length > 0)
+      return [...this.#changed(changes), { kind: "publish", payload: encodeRecords(changes.added) }];
+    const reason = changes.refused[0]?.reason ?? "version";
+    const why = reason === "version" ? "its version is in the future. Check this host's clock" : "it is not valid";
+    return [{ kind: "refused", code: "SHARED_VALUE_REFUSED", message: `cannot store ${name}: ${why}` }];
+  }
+
+  #isAdmin(author: PeerKey): boolean {
+    return this.#authors?.isAdmin(author) === true;
   }
 
   /** A host keeps its own names also when it is not a member: it answers for its containers. */
@@ -228,12 +241,29 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   }
 }
 
+const notAdmin: Refusal = {
+  kind: "refused",
+  code: "NOT_AN_ADMIN",
+  message: "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin",
+};
+const full: Refusal = {
+  kind: "refused",
+  code: "SHARED_VALUES_FULL",
+  message:
+    "other hosts accept no more names, labels and policies from this host. Remove some. If another host has too many, `weave status` names it",
+};
+
 /**
  * The authors of a closed mesh: a member writes the names that begin with its key, and an admin all that belong to no host,
  * such as policies.
  */
-export function authorsOf(members: { isMember(peer: PeerKey): boolean; isAdmin(peer: PeerKey): boolean }): Authors {
+export function authorsOf(members: {
+  isClosed(): boolean;
+  isMember(peer: PeerKey): boolean;
+  isAdmin(peer: PeerKey): boolean;
+}): Authors {
   return {
+    isAdmin: (author) => members.isClosed() && members.isAdmin(author),
     mayWrite(author, name) {
       const owner = ownerOf(name);
       return owner === undefined ? members.isAdmin(author) : owner === author && members.isMember(author);

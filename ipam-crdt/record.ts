@@ -81,7 +81,7 @@ export type RingRecord = SignedRecord<RingContent>;
 
 /** Of one author, and of all. Admins write the tokens of all hosts. */
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
-const totalLimit = { group: "all", records: 262_144, bytes: 268_435_456 };
+const totalLimit = { records: 262_144, bytes: 268_435_456 };
 
 export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority): RecordKind<RingContent> {
   const writesForAll = (author: PeerKey) => authority.isClosed() && authority.wasAdmin(author);
@@ -110,7 +110,8 @@ export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority)
         }
       },
     },
-    limits: ({ author }) => [{ ...(writesForAll(author) ? totalLimit : authorLimit), group: author }, totalLimit],
+    limit: ({ author }) => ({ ...(writesForAll(author) ? totalLimit : authorLimit), group: author }),
+    total: { ...totalLimit, isProtected: (author) => writesForAll(author as PeerKey) },
     isRateLimited: (author) => !writesForAll(author),
   };
 }

@@ -135,7 +135,12 @@ export class HostLan {
     if (others.length >= lanPortsMax) throw refused(`a host has at most ${lanPortsMax} LAN ports`);
     const reason = await this.#follow(setting);
     if (reason !== undefined) throw refused(reason);
-    await this.#store([...others, setting]);
+    try {
+      await this.#store([...others, setting]);
+    } catch (error) {
+      await (before === undefined ? this.#release(port) : this.#follow(before));
+      throw error;
+    }
   }
 
   async #remove(port: string): Promise<void> {

@@ -76,9 +76,8 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
     // Once appointed, an author may write: what a dismissed admin says is kept, and does not count.
     mayWrite: ({ author }, set) => author === recoveryKey || set.at(adminKeyOf(author)).length > 0,
     rivalsMax: 1,
-    limits: ({ author }) => [
+    limit: ({ author }) =>
       author === recoveryKey ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax },
-    ],
   };
 }
 

@@ -109,8 +109,12 @@ export class HostMulticast {
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
     if (shared === undefined ? !isKnown : value !== undefined && bytesEqual(shared, value)) return;
     this.#pacing.took(performance.now(), this.#ports.peers()?.size);
+    const report = ({ message }: Error) =>
+      this.#ports.event(event("warn", "multicast-groups-not-shared", { reason: message }));
     this.#ports.share(name, value).catch((error: Error) => {
-      this.#ports.event(event("warn", "multicast-groups-not-shared", { reason: error.message }));
+      report(error);
+      // An outdated list would keep new listeners from their groups. Without a list this host gets all groups.
+      if (shared !== undefined && value !== undefined) this.#ports.share(name, undefined).catch(report);
     });
   }
 

@@ -1,6 +1,7 @@
 /** What hosts without Kubernetes tell each other of their containers. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { apiError } from "../api/error.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { recordTag } from "../host/attachment.ts";
@@ -202,4 +203,24 @@ test("whatever members tell, it is read and compiled", () => {
       new Compiler("keep").compile(first.objects);
     }),
   );
+});
+
+test("a write that the mesh refuses fails each time, and says how much of a file was applied", async () => {
+  const told = new Map<string, Uint8Array | undefined>();
+  const objects = new MeshObjects(new Objects(), {
+    self: a,
+    values: { get: (name) => told.get(name), all: () => told.entries() },
+    async share(name, value) {
+      if (told.size > 0) throw apiError("SHARED_VALUES_FULL", "no room");
+      told.set(name, value);
+    },
+    present: () => new Set(),
+    addressOwners: () => undefined,
+    event: () => {},
+  });
+  const manifests = ["one", "two"].map((name) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));
+  await expect(objects.apply(manifests)).rejects.toThrow("only the first 1 of 2 objects, and not namespace/two");
+  const label = () => objects.label("c", { namespace: "one", name: "db", labels: { app: "db" } }, ["10.32.0.1"]);
+  await expect(label()).rejects.toThrow("no room");
+  await expect(label()).rejects.toThrow("no room");
 });

@@ -14,6 +14,7 @@ import {
   policyIdOf,
   type RefusedObject,
 } from "../api/policy-types.ts";
+import { WeaveError } from "../base/error.ts";
 import { jsonIn } from "../base/fields.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
@@ -61,7 +62,7 @@ export class MeshObjects {
   /** Of this host, by id. */
   readonly #own = new Map<string, Container>();
   /** As it was shared last, and as it was read last. */
-  #shared = "[]";
+  #shared: string | undefined = "[]";
   #heard: Uint8Array | undefined;
   readonly #reports = new Map<PeerKey, HostReport>();
   readonly #policies = new Map<string, PolicyObject>();
@@ -165,7 +166,12 @@ export class MeshObjects {
         ? sharedValueOf(`namespace/${one.namespace.name}`, one.namespace.labels)
         : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
     );
-    for (const [name, value] of values) await this.#ports.share(name, value);
+    for (const [at, [name, value]] of values.entries())
+      await this.#ports.share(name, value).catch((error: WeaveError) => {
+        if (at === 0) throw error;
+        const text = `applied only the first ${at} of ${values.length} objects, and not ${name}: ${error.message}`;
+        throw new WeaveError(error.code, text, { object: name, manifest: at });
+      });
     return read.flatMap((one) => (one.kind === "Namespace" ? [] : [one.policy.metadata]));
   }
 
@@ -214,7 +220,13 @@ export class MeshObjects {
     if (text === this.#shared) return;
     const [name, value] = sharedValueOf(this.#ownName, containers, "the labels of all containers of this host");
     this.#shared = text;
-    await this.#ports.share(name, containers.length === 0 ? undefined : value);
+    try {
+      await this.#ports.share(name, containers.length === 0 ? undefined : value);
+    } catch (error) {
+      // Otherwise the same labels would pass for stored at the next attempt.
+      this.#shared = undefined;
+      throw error;
+    }
   }
 
   #meshNow(): MeshNow {

@@ -1,9 +1,9 @@
 /** What the router's machines send each other within a step, and which of them an input, a payload or a request is for. */
 import type { DatapathInput } from "../datapath/datapath-types.ts";
 import type { GossipInput, GossipOutput } from "../gossip/gossip-types.ts";
-import type { SharedValues, SharedValuesInput } from "../gossip/shared-values.ts";
+import type { SharedValuesInput } from "../gossip/shared-values.ts";
 import type { SurveyInput } from "../gossip/survey/survey-types.ts";
-import type { IpamInput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
+import type { IpamInput, IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { MembersInput, MembersRequest } from "../members/members-types.ts";
 import type { MeshInput } from "../mesh/mesh-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "./core-types.ts";
@@ -13,7 +13,7 @@ export type InnerMessage =
   | { readonly to: "gossip"; readonly input: GossipInput }
   | { readonly to: "ipam"; readonly input: IpamInput }
   | { readonly to: "members"; readonly input: MembersInput }
-  | { readonly to: "values"; readonly input: SharedValuesInput }
+  | { readonly to: "values"; readonly input: SharedValuesInput; readonly request?: number }
   | { readonly to: "survey"; readonly input: SurveyInput }
   | { readonly to: "datapath"; readonly input: DatapathInput }
   /** Leaves when everything before it has been worked off. */
@@ -27,37 +27,19 @@ const replies = {
     message:
       "another router has our identity: stop one of the two and launch it with --identity new, and with --join TOKEN if the mesh has admins",
   },
-  notAdmin: {
-    ok: false,
-    code: "NOT_AN_ADMIN",
-    message:
-      "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin",
-  },
-  tooMuchShared: {
-    ok: false,
-    code: "SHARED_VALUES_FULL",
-    message: "other hosts accept no more names, labels and policies from this host: remove some",
-  },
 } as const satisfies Readonly<Record<string, IpamReply>>;
 
-/** Undefined: address management replies. `fenced`: a twin of this host was seen. */
-export function replyAtOnce(
-  body: RouterRequest,
-  values: Pick<SharedValues, "mayShare" | "hasRoomFor">,
-  fenced: boolean,
-): IpamReply | undefined {
+/** Undefined: address management or the shared values reply. `fenced`: a twin of this host was seen. */
+export function replyAtOnce(body: RouterRequest, fenced: boolean): IpamReply | undefined {
   if (fenced && ["allocate", "claim", "share"].includes(body.kind)) return replies.fenced;
   // The twin owns the same addresses: this host cannot hand them over.
   if (fenced && body.kind === "leave") return replies.done;
-  if (!isDoneAtOnce(body)) return undefined;
-  if (body.kind !== "share") return replies.done;
-  if (!values.mayShare(body.name)) return replies.notAdmin;
-  return values.hasRoomFor(body) ? replies.done : replies.tooMuchShared;
+  return isDoneAtOnce(body) ? replies.done : undefined;
 }
 
-/** Those that are carried out at once, by whoever it is. */
-export function isDoneAtOnce(body: RouterRequest): body is Exclude<RouterRequest, IpamRequest | MembersRequest> {
-  return ["connect", "forget", "share", "stop"].includes(body.kind);
+/** The requests that the mesh carries out at once. */
+export function isDoneAtOnce(body: RouterRequest): body is Extract<RouterRequest, MeshInput> {
+  return ["connect", "forget", "stop"].includes(body.kind);
 }
 
 export function isAboutMembers(body: RouterRequest): body is MembersRequest {

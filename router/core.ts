@@ -188,13 +188,12 @@ class Core implements RouterCore {
       this.#post({ to: "members", input: { kind: "request", request, body } });
       return;
     }
-    const reply = replyIfExcluded(this.#machines, body) ?? replyAtOnce(body, this.#machines.values, this.#fenced);
-    if (!reply) this.#post({ to: "ipam", input: { kind: "request", request, body: body as IpamRequest } });
-    else {
-      if (reply.ok && isDoneAtOnce(body))
-        this.#post(body.kind === "share" ? { to: "values", input: body } : { to: "mesh", input: body });
+    const reply = replyIfExcluded(this.#machines, body) ?? replyAtOnce(body, this.#fenced);
+    if (reply) {
+      if (reply.ok && isDoneAtOnce(body)) this.#post({ to: "mesh", input: body });
       this.#reply(request, reply);
-    }
+    } else if (body.kind === "share") this.#post({ to: "values", input: body, request });
+    else this.#post({ to: "ipam", input: { kind: "request", request, body: body as IpamRequest } });
   }
 
   #reply(request: number, reply: IpamReply): void {
@@ -223,7 +222,7 @@ class Core implements RouterCore {
           for (const output of ipam.step(now, message.input)) this.#fromIpam(output, outputs);
           break;
         case "values":
-          for (const output of values.step(now, message.input)) this.#fromValues(output, outputs);
+          this.#fromValues(values.step(now, message.input), message.request, outputs);
           break;
         case "survey":
           for (const output of survey.step(now, message.input)) this.#fromSurvey(output, outputs);
@@ -353,10 +352,16 @@ class Core implements RouterCore {
     }
   }
 
-  #fromValues(output: SharedValuesOutput, outputs: RouterOutput[]): void {
-    if (output.kind === "values-changed" && [...output.names].some(isApprovalName)) this.#approvals = undefined;
-    if (output.kind === "publish") this.#publish("values", output.payload);
-    else outputs.push(output);
+  /** `request`: the one that the step carried out. */
+  #fromValues(stepped: readonly SharedValuesOutput[], request: number | undefined, outputs: RouterOutput[]): void {
+    let reply: IpamReply = { ok: true, done: true };
+    for (const output of stepped) {
+      if (output.kind === "values-changed" && [...output.names].some(isApprovalName)) this.#approvals = undefined;
+      if (output.kind === "publish") this.#publish("values", output.payload);
+      else if (output.kind === "refused") reply = { ok: false, code: output.code, message: output.message };
+      else outputs.push(output);
+    }
+    if (request !== undefined) this.#reply(request, reply);
   }
 
   #fromSurvey(output: SurveyOutput, outputs: RouterOutput[]): void {

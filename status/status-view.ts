@@ -90,6 +90,10 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     );
   if (ipam.refused > 0)
     warnings.push(`${ipam.refused} address records were refused because a limit was reached; see weave status gossip`);
+  if (status.values.crowding !== undefined)
+    warnings.push(
+      `the mesh's store of names and labels is full. ${nameOf(namesIn(status)(status.values.crowding as PeerKey))} has the most, and loses some first. Remove names there, or eject it if you do not know it`,
+    );
   const [disputed] = ipam.disputed;
   if (disputed)
     warnings.push(

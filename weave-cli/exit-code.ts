@@ -48,6 +48,8 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   HOST_IS_ADMIN: "refused",
   HOST_IS_SELF: "refused",
   ADMIN_FULL: "refused",
+  SHARED_VALUES_FULL: "refused",
+  SHARED_VALUE_REFUSED: "refused",
   EJECTED_BY_ANOTHER: "refused",
   RECOVERY_KEY_UNKNOWN: "unknown",
   INVITATION_UNKNOWN: "unknown",
