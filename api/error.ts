@@ -117,7 +117,7 @@ export type RouterErrorCode =
   | "NETWORK_UNKNOWN"
   /** A host has containers or other ports on the network. Facts: network. */
   | "NETWORK_IN_USE"
-  /** The network conflicts with another one, or the mesh is routed. Facts: network. */
+  /** The network conflicts with another one, the mesh is routed, or this host is confined to other networks. Facts: network. */
   | "NETWORK_REFUSED"
   /** The host has no such interface, or it is not a LAN port. Facts: port. */
   | "LAN_PORT_UNKNOWN"

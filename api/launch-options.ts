@@ -150,6 +150,8 @@ export const launchOptions: readonly LaunchOption[] = [
 
 /** The configuration file. */
 export const configFile = "/etc/weave/weave.conf";
+/** Where an installation puts a token for the first launch. The router deletes the file when the host has joined. */
+export const installedTokenFile = "/etc/weave/token";
 
 function option(name: string, value: string | undefined, fallback: string, help: string): LaunchOption {
   return { name, value, fallback, help };

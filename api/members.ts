@@ -5,6 +5,16 @@ import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.t
 const time = about(integer, "Seconds since 1970.");
 const peer = about(word, "A name, nickname or key of a host.");
 
+const terms = {
+  networks: about(
+    v.nullable(
+      v.array(v.object({ name: v.string(), subnet: about(v.nullable(v.string()), "Null for the default network.") })),
+    ),
+    "The only networks that a host may use. Null: all.",
+  ),
+  ephemeralSeconds: about(v.nullable(integer), "A host is ejected after it has been gone for so long. Null: never."),
+};
+
 const MemberView = v.object({
   key: v.string(),
   name: v.string(),
@@ -13,14 +23,18 @@ const MemberView = v.object({
   by: about(v.nullable(v.string()), "The admin that admitted or ejected it."),
   at: time,
   reachable: v.boolean(),
+  invitation: about(v.nullable(v.string()), "The id of the invitation by which it came."),
+  ...terms,
 });
 export type MemberView = Json<typeof MemberView>;
 
 export const InvitationView = v.object({
   id: v.string(),
   by: about(v.string(), "The admin that made it."),
-  reusable: about(v.boolean(), "For any number of hosts."),
+  uses: about(integer, "How many hosts may be members by it."),
+  used: integer,
   expires: time,
+  ...terms,
 });
 export type InvitationView = Json<typeof InvitationView>;
 
@@ -42,9 +56,15 @@ export type MembersView = Json<typeof MembersView>;
 
 const fewAddresses = "a list of at most 4 addresses";
 const yearSeconds = 31_622_400;
+/** As many hosts as a mesh can have. */
+export const usesMax = 4_096;
 
 export const InviteRequest = v.object({
-  reusable: v.optional(about(v.boolean(), "For any number of hosts."), false),
+  uses: v.optional(about(wholeNumber(1, usesMax), "How many hosts may be members by it."), 1),
+  networks: v.optional(about(listOf(word), "Confines its hosts to these networks; empty: they may use all."), []),
+  ephemeralSeconds: v.optional(
+    about(wholeNumber(60, yearSeconds), "Its hosts are ejected after they have been gone for so long. Absent: never."),
+  ),
   seconds: v.optional(about(wholeNumber(60, yearSeconds), "Until it expires."), 3_600),
   addresses: v.optional(
     about(
@@ -59,6 +79,7 @@ export const InvitedView = v.object({
   token: about(v.string(), "For `weave launch --join TOKEN`."),
   id: v.string(),
   expires: time,
+  ...terms,
 });
 
 export const EjectRequest = v.object({
@@ -69,6 +90,10 @@ export const EjectRequest = v.object({
       "Until other hosts may use its addresses. Before that you can take the ejection back.",
     ),
     86_400,
+  ),
+  keepToken: v.optional(
+    about(v.boolean(), "Keep its invitation valid. The token then admits a host in its place."),
+    false,
   ),
 });
 

@@ -146,7 +146,24 @@ paths:
                           description: The admin that admitted or ejected it.
                         at: {type: integer, description: Seconds since 1970.}
                         reachable: {type: boolean}
-                      required: [key, name, nickname, state, by, at, reachable]
+                        invitation:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The id of the invitation by which it came.
+                        networks:
+                          anyOf:
+                            - type: array
+                              items:
+                                type: object
+                                properties:
+                                  name: {type: string}
+                                  subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
+                                required: [name, subnet]
+                            - {type: "null"}
+                          description: "The only networks that a host may use. Null: all."
+                        ephemeralSeconds:
+                          anyOf: [{type: integer}, {type: "null"}]
+                          description: "A host is ejected after it has been gone for so long. Null: never."
+                      required: [key, name, nickname, state, by, at, reachable, invitation, networks, ephemeralSeconds]
                   invitations:
                     type: array
                     items:
@@ -154,9 +171,24 @@ paths:
                       properties:
                         id: {type: string}
                         by: {type: string, description: The admin that made it.}
-                        reusable: {type: boolean, description: For any number of hosts.}
+                        uses: {type: integer, description: How many hosts may be members by it.}
+                        used: {type: integer}
                         expires: {type: integer, description: Seconds since 1970.}
-                      required: [id, by, reusable, expires]
+                        networks:
+                          anyOf:
+                            - type: array
+                              items:
+                                type: object
+                                properties:
+                                  name: {type: string}
+                                  subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
+                                required: [name, subnet]
+                            - {type: "null"}
+                          description: "The only networks that a host may use. Null: all."
+                        ephemeralSeconds:
+                          anyOf: [{type: integer}, {type: "null"}]
+                          description: "A host is ejected after it has been gone for so long. Null: never."
+                      required: [id, by, uses, used, expires, networks, ephemeralSeconds]
                 required: [mesh, fingerprint, admin, adminHeardMs, members, invitations]
         default:
           description: Failure
@@ -171,7 +203,23 @@ paths:
             schema:
               type: object
               properties:
-                reusable: {type: boolean, description: For any number of hosts., default: false}
+                uses:
+                  type: integer
+                  minimum: 1
+                  maximum: 4096
+                  description: How many hosts may be members by it.
+                  default: 1
+                networks:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  description: "Confines its hosts to these networks; empty: they may use all."
+                  default: []
+                ephemeralSeconds:
+                  type: integer
+                  minimum: 60
+                  maximum: 31622400
+                  description: "Its hosts are ejected after they have been gone for so long. Absent: never."
                 seconds: {type: integer, minimum: 60, maximum: 31622400, description: Until it expires., default: 3600}
                 addresses:
                   type: array
@@ -191,7 +239,21 @@ paths:
                   token: {type: string, description: For `weave launch --join TOKEN`.}
                   id: {type: string}
                   expires: {type: integer, description: Seconds since 1970.}
-                required: [token, id, expires]
+                  networks:
+                    anyOf:
+                      - type: array
+                        items:
+                          type: object
+                          properties:
+                            name: {type: string}
+                            subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
+                          required: [name, subnet]
+                      - {type: "null"}
+                    description: "The only networks that a host may use. Null: all."
+                  ephemeralSeconds:
+                    anyOf: [{type: integer}, {type: "null"}]
+                    description: "A host is ejected after it has been gone for so long. Null: never."
+                required: [token, id, expires, networks, ephemeralSeconds]
         default:
           description: Failure, NOT_AN_ADMIN, MESH_WITHOUT_ADMINS, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -245,6 +307,10 @@ paths:
                   maximum: 31622400
                   description: Until other hosts may use its addresses. Before that you can take the ejection back.
                   default: 86400
+                keepToken:
+                  type: boolean
+                  description: Keep its invitation valid. The token then admits a host in its place.
+                  default: false
               required: [peer]
       responses:
         "200":

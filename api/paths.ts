@@ -11,7 +11,7 @@ export interface RunPaths {
   readonly datapathSocket: string;
   /** Authenticates the sessions of browsers that look at the map. */
   readonly mapKey: string;
-  /** The token of `weave launch --join`. */
+  /** The token of `weave launch --join`, until the host has joined. */
   readonly token: string;
   /** Process ids in decimal, one line. */
   readonly routerPid: string;
@@ -43,7 +43,7 @@ export function runPaths(environment: Readonly<Record<string, string | undefined
   };
 }
 
-/** Holds the recovery phrase of a mesh that this host closed, until the user deletes it. */
+/** Holds the recovery phrase of a mesh that this host founded, until the user deletes it. */
 export function recoveryPhraseFile(stateDirectory: string): string {
   return `${stateDirectory}/recovery-phrase`;
 }

@@ -56,7 +56,7 @@ export type SharedValuesOutput =
 
 export interface Refusal {
   readonly kind: "refused";
-  readonly code: "NOT_AN_ADMIN" | "SHARED_VALUES_FULL" | "SHARED_VALUE_REFUSED";
+  readonly code: "NOT_AN_ADMIN" | "NETWORK_REFUSED" | "SHARED_VALUES_FULL" | "SHARED_VALUE_REFUSED";
   readonly message: string;
 }
 
@@ -73,7 +73,14 @@ export interface Authors {
   mayWrite(author: PeerKey, name: string): boolean;
   /** No other author can displace an admin's values. */
   isAdmin(author: PeerKey): boolean;
+  /**
+   * The test that each value of a confined host must pass; undefined: the host is not confined. It must be the same function while
+   * its answers are the same. It may throw, and gets values whose signature is not checked yet.
+   */
+  confinementOf?(author: PeerKey): Confinement | undefined;
 }
+
+export type Confinement = (name: string, value: Uint8Array) => boolean;
 
 /** A name with its value; undefined: withdrawn. */
 export type SharedValue = readonly [name: string, value: Uint8Array | undefined];
@@ -109,6 +116,8 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #set: RecordSet<Named>;
   /** By name, a record of each author, the newest last. */
   readonly #byName = new Map<string, readonly SignedRecord<Named>[]>();
+  /** All values are reviewed after each change of members, and reading them again would take long. */
+  readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
 
   constructor({ crypto, durable, validate, authors }: SharedValuesPorts, identity: Identity) {
     this.#self = identity.key;
@@ -122,7 +131,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         validate?.(name, value);
         return true;
       },
-      mayWrite: ({ author, value: { name } }) => this.#mayWrite(author, name),
+      mayWrite: ({ author, value }) => this.#mayWrite(author, value.name) && this.#isWithinConfinement(author, value),
       rivalsMax: 1,
       limit: ({ author }) => ({ group: author, ...authorLimit }),
       // Without its own labels a host would not protect its containers.
@@ -189,6 +198,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   #share(named: Named, versionsAhead: number): readonly SharedValuesOutput[] {
     const { name } = named;
     if (!this.#mayWrite(this.#self, name)) return [notAdmin];
+    if (!this.#isWithinConfinement(this.#self, named)) return [confined];
     const [key, content] = [keyOf(this.#self, name), contentOf(named)];
     const limit = { group: this.#self, ...authorLimit };
     if (!this.#set.hasRoomFor(limit, key, content, this.#isAdmin(this.#self))) return [full];
@@ -201,6 +211,21 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const reason = changes.refused[0]?.reason ?? "version";
     const why = reason === "version" ? "its version is in the future. Check this host's clock" : "it is not valid";
     return [{ kind: "refused", code: "SHARED_VALUE_REFUSED", message: `cannot store ${name}: ${why}` }];
+  }
+
+  #isWithinConfinement(author: PeerKey, named: Named): boolean {
+    const confinement = this.#authors?.confinementOf?.(author);
+    if (confinement === undefined || named.value === undefined) return true;
+    const known = this.#verdicts.get(named);
+    if (known?.confinement === confinement) return known.passes;
+    let passes = false;
+    try {
+      passes = isShallow(named.value) && confinement(named.name, named.value);
+    } catch {
+      // Refused like a value that fails the test.
+    }
+    this.#verdicts.set(named, { confinement, passes });
+    return passes;
   }
 
   #isAdmin(author: PeerKey): boolean {
@@ -245,6 +270,12 @@ const notAdmin: Refusal = {
   kind: "refused",
   code: "NOT_AN_ADMIN",
   message: "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin",
+};
+const confined: Refusal = {
+  kind: "refused",
+  code: "NETWORK_REFUSED",
+  message:
+    "this host is confined to other networks, so other hosts would refuse the change. `weave status members` lists them",
 };
 const full: Refusal = {
   kind: "refused",

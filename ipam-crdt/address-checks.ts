@@ -2,9 +2,10 @@
  * Checks of the addresses and subnets that users ask for. The first and the last address of a subnet (network and broadcast)
  * are never given to a container, neither of the mesh's range nor of the subnet asked for.
  */
+
 import { type Cidr, cidrSize, formatCidr, formatIpv4, type Ipv4, networkOf } from "../base/address.ts";
-import type { AddressOwner, IpamReply } from "./ipam-types.ts";
-import { covers, type Range, rangeOf } from "./range.ts";
+import type { AddressOwner, HostTerms, IpamReply } from "./ipam-types.ts";
+import { covers, joined, type Range, rangeOf, without } from "./range.ts";
 
 export type Refusal = Extract<IpamReply, { readonly ok: false }>;
 
@@ -55,4 +56,24 @@ export function inUse(address: Ipv4, holder: string): Refusal {
 /** The holder of an address as an error names it. */
 export function holderText({ container, interface: name }: AddressOwner): string {
   return `container ${container} (${name})`;
+}
+
+/** Whether a host with these terms may own all of `range`. */
+export function mayOwn({ networks }: HostTerms, range: Range): boolean {
+  return networks === undefined || without(range, joined(networks.map(({ subnet }) => rangeOf(subnet)))).length === 0;
+}
+
+/** Undefined: this host, with these terms, may have the addresses. */
+export function outsideNetworks(terms: HostTerms, wanted: Cidr): Refusal | undefined {
+  if (mayOwn(terms, rangeOf(wanted))) return undefined;
+  return refusal(
+    "NETWORK_REFUSED",
+    `cannot use addresses of ${formatCidr(wanted)}: ${confinementText(terms.networks ?? [])}`,
+  );
+}
+
+/** Why a confined host refuses another network, and what to do. */
+export function confinementText(networks: readonly { readonly name: string }[]): string {
+  const names = networks.map(({ name }) => name).join(", ") || "no network";
+  return `this host is confined to ${names}. Use --network with one of its networks. To allow others, run \`weave reset\` and join with a token from \`weave invite --network NAME\``;
 }

@@ -6,9 +6,18 @@
 import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
-import { givable, holderText, inUse, type Refusal, refusal, wrongAddress, wrongSubnet } from "./address-checks.ts";
+import {
+  givable,
+  holderText,
+  inUse,
+  outsideNetworks,
+  type Refusal,
+  refusal,
+  wrongAddress,
+  wrongSubnet,
+} from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import type { AddressOwner, IpamReply, IpamRequest } from "./ipam-types.ts";
+import type { AddressOwner, HostTerms, IpamReply, IpamRequest } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { alignedBlocks, contains, joined, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 import { usedIn } from "./record.ts";
@@ -153,7 +162,7 @@ export class Allocator {
     const range = this.#replica.ring?.genesis.cidr;
     if (!range) return undefined;
     const subnet = asked ?? this.#options.defaultSubnet ?? range;
-    const wrong = wrongSubnet(subnet, range);
+    const wrong = wrongSubnet(subnet, range) ?? outsideNetworks(this.#terms, subnet);
     if (wrong) return wrong;
     // An old copy of a store may name a holder that gave the address back: even this waits for the store check.
     if (!moment.mayGive) return undefined;
@@ -203,6 +212,8 @@ export class Allocator {
     if (!isOurs) return this.#give(owner, wanted);
     const edge = wrongAddress({ address, prefixLength: range.prefixLength });
     if (edge) return edge;
+    const outside = outsideNetworks(this.#terms, { address, prefixLength: 32 });
+    if (outside) return outside;
     if (this.#ownedWithin({ start: address, end: address + 1 }).length > 0) {
       this.#spaceRequests.end({ address, prefixLength: 32 });
       return this.#give(owner, wanted);
@@ -317,6 +328,10 @@ export class Allocator {
   /** Searches for an address that a container of ours has and another host owns. */
   reclaim(moment: Moment, address: Ipv4): SearchOutcome {
     return this.#search(moment, { address, prefixLength: 32 });
+  }
+
+  get #terms(): HostTerms {
+    return this.#replica.authority.termsOf(this.#replica.identity.key);
   }
 
   #ownedWithin(window: Range): readonly Range[] {

@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import { sizeOf } from "./range.ts";
 import { closedWorld } from "./testing/closed-world.ts";
-import { addressIn, allocated } from "./testing/started-world.ts";
+import { addressIn, allocated, small } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
+import { encodeMessage } from "./wire.ts";
 
 function ownedBy(world: World, index: number, by = 0): number {
   const owners = world.node(by).ipam?.status().owners ?? [];
@@ -84,4 +85,34 @@ test("another admin confirms what a dismissed one wrote", () => {
   world.runFor(10_000);
   expect([1, 2].map((index) => ownedBy(world, index, 1))).toEqual(before);
   expect(world.node(1).ipam?.status().explainPeer(world.keyOf(0)).records).toBe(1);
+});
+
+const subnet = { address: small.address + 64, prefixLength: 28 };
+const confined = { networks: [{ name: "robots", subnet }], ephemeralSeconds: undefined };
+
+test("a confined host gets addresses only in its subnet, even if it asks for more or another host leaves", () => {
+  const { world, roles } = closedWorld(3, 1);
+  roles.terms.set(world.keyOf(2), confined);
+  expect(allocated(world, 2, "other")).toMatchObject({ code: "NETWORK_REFUSED" });
+  expect(addressIn(allocated(world, 2, "robot", subnet))).toMatch(/^10\.9\.0\.7\d\/28$/);
+  const owned = ownedBy(world, 2);
+  const meshId = world.node(0).ipam?.status().meshId;
+  for (const wanted of [small, { address: small.address + 9, prefixLength: 32 }]) {
+    const payload = encodeMessage(meshId, { kind: "space-request", number: 1, ...wanted });
+    world.step(world.node(0), { kind: "unicast", source: world.keyOf(2), payload });
+  }
+  // It is the only other owner, which a host that leaves would prefer.
+  world.request(world.node(0), { kind: "leave" }, () => {});
+  world.runFor(10_000);
+  expect([ownedBy(world, 1, 1), ownedBy(world, 2, 1)]).toEqual([256 - owned, owned]);
+});
+
+test("an ephemeral host gets a small block first, and larger ones when it needs them", () => {
+  const { world, roles } = closedWorld(2, 1);
+  roles.terms.set(world.keyOf(1), { networks: undefined, ephemeralSeconds: 60 });
+  allocated(world, 1, "first");
+  expect(ownedBy(world, 1)).toBe(16);
+  for (let at = 0; at < 40; at++) expect(addressIn(allocated(world, 1, `c${at}`))).toMatch(/^10/);
+  expect(ownedBy(world, 1)).toBe(64);
+  checkWhole(world);
 });

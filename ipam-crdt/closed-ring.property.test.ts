@@ -4,6 +4,7 @@
  * That includes what it got from the liar, once the admins have had their turn.
  * For a long run set `WEAVE_TEST_CASES` and pass `--testTimeout 0`.
  */
+
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { networkOf } from "../base/address.ts";
@@ -14,6 +15,7 @@ import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { proposeGenesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
+import { openMesh } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
 import { type Claim, compareAge } from "./ownership.ts";
 import { alignedBlocks, contains, covers, isWithinAny, type Range, rangeOf, sizeOf, within } from "./range.ts";
@@ -29,6 +31,7 @@ const keys = identities.map(({ key }) => key);
 const honest = identities.slice(0, -1);
 const liar = honest.length;
 const authority: Authority = {
+  ...openMesh,
   isClosed: () => true,
   isAdmin: (peer) => keys.indexOf(peer) === 0 || keys.indexOf(peer) === 1,
   wasAdmin: (peer) => authority.isAdmin(peer),

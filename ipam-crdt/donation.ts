@@ -5,8 +5,13 @@
  */
 import { largestAlignedBlock, type Range, sizeOf, within, without } from "./range.ts";
 
-/** The part of `owned` to give away in `window`; undefined when nothing is free. `busy` is sorted and apart. */
-export function donatedBlock(owned: readonly Range[], busy: readonly Range[], window: Range): Range | undefined {
+/** The part of `owned` to give away in `window`; undefined when nothing is free. `busy` is sorted and apart. `sizeMax` is a power of two. */
+export function donatedBlock(
+  owned: readonly Range[],
+  busy: readonly Range[],
+  window: Range,
+  sizeMax: number = Number.POSITIVE_INFINITY,
+): Range | undefined {
   let best: Range | undefined;
   let free = 0;
   for (const piece of within(owned, window).flatMap((range) => without(range, busy))) {
@@ -16,7 +21,18 @@ export function donatedBlock(owned: readonly Range[], busy: readonly Range[], wi
   }
   if (!best) return undefined;
   const size = best.end - best.start;
-  return size > free / 2 && size > 1 ? { start: best.start + size / 2, end: best.end } : best;
+  const given = size > free / 2 && size > 1 ? size / 2 : size;
+  return { start: best.end - Math.min(given, sizeMax), end: best.end };
+}
+
+const ephemeralGiftMin = 16;
+
+/**
+ * The addresses of an ephemeral host return only a day after it has vanished. With half of the free space for each, twenty
+ * such hosts would use up a /12. So it gets a small block, and then at most as many addresses as it has in `window`.
+ */
+export function ephemeralGiftMax(itsRanges: readonly Range[], window: Range): number {
+  return Math.max(ephemeralGiftMin, 2 ** Math.floor(Math.log2(sizeOf(within(itsRanges, window)))));
 }
 
 /** A subnet's network or broadcast address alone is of no use. */

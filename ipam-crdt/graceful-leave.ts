@@ -8,6 +8,7 @@
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
+import { mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { Outbox } from "./outbox.ts";
 import { sizeOf } from "./range.ts";
@@ -136,12 +137,16 @@ export class GracefulLeave {
     return true;
   }
 
-  /** A present owner before others, then by key. */
+  /** One that may own our addresses. A permanent host before an ephemeral one, then an owner before others, then by key. */
   #nextHeir(present: ReadonlySet<PeerKey>): PeerKey | undefined {
-    const self = this.#replica.identity.key;
-    const owned = this.#replica.ownership?.owned;
-    const others = [...present].filter((key) => key !== self && !this.#asked.has(key)).toSorted();
-    return others.find((key) => owned?.has(key)) ?? others[0];
+    const { identity, authority, ownership } = this.#replica;
+    const mayInherit = (key: PeerKey) => this.#replica.owned().every((range) => mayOwn(authority.termsOf(key), range));
+    const others = [...present]
+      .filter((key) => key !== identity.key && !this.#asked.has(key) && mayInherit(key))
+      .toSorted();
+    const permanent = others.filter((key) => authority.termsOf(key).ephemeralSeconds === undefined);
+    const preferred = permanent.length > 0 ? permanent : others;
+    return preferred.find((key) => ownership?.owned.has(key)) ?? preferred[0];
   }
 
   #handOver(heir: PeerKey): void {

@@ -3,6 +3,7 @@
  * an old one and a new one that asks for addresses; in a closed mesh by `weave eject`. HISTORY=20000 plays as many
  * replacements.
  */
+
 import { expect, it } from "vitest";
 import { parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
@@ -13,6 +14,7 @@ import { AssignedAddresses } from "./assigned-addresses.ts";
 import { donatedBlock } from "./donation.ts";
 import { proposeGenesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
+import { openMesh } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
 import { rangeOf, sizeOf } from "./range.ts";
 import { Reconciler } from "./reconcile.ts";
@@ -44,6 +46,7 @@ class Mesh {
     this.#admin = isClosed ? this.#newHost() : undefined;
     const isAdmin = (peer: PeerKey) => peer === this.#admin?.key;
     const authority: Authority = {
+      ...openMesh,
       isClosed: () => isClosed,
       isAdmin,
       wasAdmin: isAdmin,

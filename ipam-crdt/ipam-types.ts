@@ -28,6 +28,15 @@ export interface Authority {
   isAdmin(peer: PeerKey): boolean;
   wasAdmin(peer: PeerKey): boolean;
   wasMember(peer: PeerKey): boolean;
+  termsOf(peer: PeerKey): HostTerms;
+}
+
+/** What an admin decided about the addresses that a host gets. */
+export interface HostTerms {
+  /** It gets addresses only in the subnets of these networks. Undefined: everywhere. */
+  readonly networks: readonly { readonly name: string; readonly subnet: Cidr }[] | undefined;
+  /** Defined: the host may vanish without handing its addresses over. */
+  readonly ephemeralSeconds: number | undefined;
 }
 
 export const openMesh: Authority = {
@@ -35,6 +44,7 @@ export const openMesh: Authority = {
   isAdmin: () => false,
   wasAdmin: () => false,
   wasMember: () => true,
+  termsOf: () => ({ networks: undefined, ephemeralSeconds: undefined }),
 };
 
 /** Defaults live in the router's `config.ts`. */

@@ -9,9 +9,9 @@ import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
-import { holderText } from "./address-checks.ts";
+import { holderText, mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { donatedBlock } from "./donation.ts";
+import { donatedBlock, ephemeralGiftMax } from "./donation.ts";
 import type { FirstBoot } from "./first-boot.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
@@ -195,7 +195,9 @@ export class Messages {
       this.#tell(from, { ...answer, busy: true });
       return;
     }
-    if (gracefulLeave.left) {
+    const wanted = rangeOf({ address, prefixLength });
+    const terms = replica.authority.termsOf(from);
+    if (gracefulLeave.left || !mayOwn(terms, wanted)) {
       this.#tell(from, answer);
       return;
     }
@@ -207,7 +209,9 @@ export class Messages {
       return;
     }
     const busy = single ? [] : assigned.busyRanges(now);
-    const block = donatedBlock(replica.owned(), busy, rangeOf({ address, prefixLength }));
+    const isEphemeral = terms.ephemeralSeconds !== undefined;
+    const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
+    const block = donatedBlock(replica.owned(), busy, wanted, most);
     if (!block) {
       this.#tell(from, answer);
       return;

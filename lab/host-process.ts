@@ -3,11 +3,13 @@
  * A lab's router runs in the foreground and without a supervisor, so that a killed router stays dead until a user or a
  * test starts it.
  */
+
 import { readFileSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
+import { usesMax } from "../api/members.ts";
 import { installation, isProgram } from "../host/program.ts";
 import { runInBackground } from "../host/run.ts";
 import { labError } from "./error.ts";
@@ -71,7 +73,7 @@ function membershipFlags(lab: Lab, host: LabHost, isFounder: boolean): readonly 
 
 /** Invites all other hosts of a closed lab. */
 export async function inviteHosts(lab: Lab, founder: LabHost): Promise<void> {
-  const request = { reusable: true, seconds: 366 * 86_400, addresses: [founder.address] };
+  const request = { uses: usesMax, seconds: 366 * 86_400, addresses: [founder.address] };
   const { token } = await clientOf(founder).call("POST /v1/members/invitations", request);
   await writeFile(tokenFile(lab.name), token, { mode: 0o600 });
 }

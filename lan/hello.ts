@@ -69,7 +69,11 @@ export function encodeHello(
 }
 
 /** Undefined: not a valid hello of a host that `isKnown`. Bytes behind the MACs are for later versions. */
-export function decodeHello(crypto: Crypto, frame: Uint8Array, isKnown: (host: PeerKey) => boolean): Hello | undefined {
+export function decodeHello(
+  crypto: Crypto,
+  frame: Uint8Array,
+  isKnown: (host: PeerKey, network: number) => boolean,
+): Hello | undefined {
   if (frame.length < recordAt) return undefined;
   const record = openRecord(crypto, frame.subarray(recordAt, recordAt + viewOf(frame).getUint16(lengthAt)));
   if (record === undefined || record.content.length < macsAt) return undefined;
@@ -80,7 +84,7 @@ export function decodeHello(crypto: Crypto, frame: Uint8Array, isKnown: (host: P
   const count = fields.getUint8(macsAt - 1);
   if (role === undefined || viewOf(frame).getUint32(headerAt, true) !== helloHeader(role)) return undefined;
   if (!interfaceNamePattern.test(port) || content.length < macsAt + count * macBytes) return undefined;
-  if (!isKnown(host) || !isSigned(crypto, domain, record)) return undefined;
+  if (!isKnown(host, fields.getUint16(3)) || !isSigned(crypto, domain, record)) return undefined;
   const macs = Array.from({ length: count }, (_, index) => macsAt + index * macBytes)
     // A group address is not a source.
     .filter((at) => (fields.getUint8(at) & 1) === 0)

@@ -28,6 +28,7 @@ export interface HostLanParts extends Omit<LanPortParts, "isKnown" | "isOwnSessi
   mesh(): { readonly isRouted: boolean; readonly range: Cidr; readonly ipv6Prefix: Uint8Array | undefined };
   /** Undefined: the host is not in the topology. */
   readonly nicknameOf: (host: PeerKey) => string | undefined;
+  mayUseNetwork(host: PeerKey, network: number): boolean;
   /** Lets other hosts send packets of this size to this one; undefined: only of the containers' size. */
   acceptMtu(mtu: number | undefined): void;
 }
@@ -236,7 +237,9 @@ export class HostLan {
     const { values, nicknameOf } = this.#parts;
     return {
       ...this.#parts,
-      isKnown: (host) => nicknameOf(host) !== undefined || values.get(settingsName(host)) !== undefined,
+      isKnown: (host, network) =>
+        this.#parts.mayUseNetwork(host, network) &&
+        (nicknameOf(host) !== undefined || values.get(settingsName(host)) !== undefined),
       isOwnSession: (session) => [...this.#working.values()].some((port) => port.session === session),
     };
   }

@@ -28,7 +28,7 @@ export interface LanPortParts {
   now(): Millis;
   event(event: EventOutput): void;
   /** Whether the host's hellos count. */
-  isKnown(host: PeerKey): boolean;
+  isKnown(host: PeerKey, network: number): boolean;
   /** Whether a port of this host has this session now. */
   isOwnSession(session: number): boolean;
   /** As `Hello.reach`. */
@@ -136,7 +136,11 @@ export class LanPort {
     const frames = this.#socket.take(floodMax);
     if (frames.length > hellosMax) this.#election.distrustSilence(now);
     for (const frame of frames.slice(-hellosMax)) {
-      const hello = decodeHello(crypto, frame, (host) => host === identity.key || this.#parts.isKnown(host));
+      const hello = decodeHello(
+        crypto,
+        frame,
+        (host, network) => host === identity.key || this.#parts.isKnown(host, network),
+      );
       // A device may have recorded this host's hellos before a restart.
       if (hello === undefined || (hello.host === identity.key && !this.#parts.isOwnSession(hello.session))) continue;
       const isNew = this.#election.receive(now, hello);

@@ -72,7 +72,7 @@ function Summary({ view }: { readonly view: MembersView }) {
 
 const decisions = { admin: "appointed", member: "admitted", ejected: "ejected" };
 
-function Member({ member: { name, nickname, state, by, at, reachable } }: { readonly member: MemberView }) {
+function Member({ member: { name, nickname, state, by, at, reachable, networks } }: { readonly member: MemberView }) {
   const title = <b>{nickname || name}</b>;
   return (
     <tr class={state === "ejected" ? "grave" : ""}>
@@ -80,7 +80,7 @@ function Member({ member: { name, nickname, state, by, at, reachable } }: { read
         {mesh.value?.hosts.has(name) ? <a href={addressOf({ host: name })}>{title}</a> : title} <code>{name}</code>
       </td>
       <td>
-        {state} {state !== "ejected" && !reachable && <small>not reachable</small>}
+        {state} <Confined networks={networks} /> {state !== "ejected" && !reachable && <small>not reachable</small>}
       </td>
       <td>
         {decisions[state]} by {by ?? "the recovery phrase"}
@@ -88,6 +88,10 @@ function Member({ member: { name, nickname, state, by, at, reachable } }: { read
       <td class="number">{formatAge(Date.now() - 1_000 * at)} ago</td>
     </tr>
   );
+}
+
+function Confined({ networks }: Pick<MemberView, "networks">) {
+  return networks && <small>confined to {networks.map(({ name }) => name).join(", ") || "no network"}</small>;
 }
 
 /** The router knows only an invitation's public key, so the page cannot show a token. */
@@ -103,12 +107,14 @@ function Invitations({ invitations }: { readonly invitations: readonly Invitatio
         </tr>
       </thead>
       <tbody>
-        {invitations.map(({ id, reusable, by, expires }) => (
+        {invitations.map(({ id, uses, used, networks, by, expires }) => (
           <tr key={id}>
             <td>
               <code>{id}</code>
             </td>
-            <td>{reusable ? "any number of hosts" : "one host"}</td>
+            <td>
+              {uses === 1 ? "one host" : `${uses} hosts, ${used} joined`} <Confined networks={networks} />
+            </td>
             <td>{by}</td>
             <td class="number">in {formatAge(1_000 * expires - Date.now())}</td>
           </tr>

@@ -2,23 +2,29 @@
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import type { Identity } from "../crypto/identity.ts";
+import { contentBytesMax } from "../gossip/signed-record.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
 import { type AdminRequest, done, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
 import {
+  adminsMax,
   admissionOf,
   admissionsMax,
   appointmentOf,
   changedInvitations,
+  encodeStatement,
+  endsWithUse,
+  type HostStatement,
   type Invitation,
   type InvitationsChange,
   type InvitationsStatement,
   invitationsMax,
   type Statement,
 } from "./statement.ts";
-import { formerMembersOf, successionOf } from "./succession.ts";
+import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
+import { fitsRecord, noTerms } from "./terms.ts";
 
 /** This host at one moment. */
 export interface AdminContext {
@@ -64,7 +70,7 @@ export class Admin {
       case "cancel-invitation":
         return this.#cancel(request.invitation);
       case "eject":
-        return this.#eject(request, request.releaseSeconds);
+        return this.#eject(request);
       case "admit":
         return this.#admit(request);
     }
@@ -87,32 +93,55 @@ export class Admin {
     this.#sign([...formerMembersOf(before, seconds), ...succession].filter(({ peer }) => peer !== this.#self));
   }
 
-  /** Admits a host that proves that it has a token. Only the issuer accepts a token for one host, so it is used once. */
+  /** Admits a host that proves that it has a token. Only the issuer does, so no partition can make it admit too many. */
   admitInvited(request: AdmissionRequest): void {
     const { crypto, mesh, seconds } = this.#context;
     const invitation = this.#membership.invitation(request.invitation, seconds);
     if (!invitation || !this.#membership.isAdmin(this.#self) || this.#isFull()) return;
-    if (!invitation.reusable && invitation.issuer !== this.#self) return;
+    if (invitation.issuer !== this.#self) return;
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     // In one write: after a crash between two, the invitation would admit another host.
-    const used = invitation.reusable ? [] : [this.#invitationsWith(without(invitation.key))];
-    this.#sign([{ ...admissionOf(request, seconds), invitation: invitation.key }, ...used]);
+    const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
+    this.#sign([{ ...admissionOf(request, seconds), invitation: invitation.key, terms: invitation.terms }, ...used]);
   }
 
-  #invite({ secret, reusable, seconds }: Extract<AdminRequest, { readonly kind: "invite" }>): MembersReply {
+  /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
+  ejectGone(peers: readonly PeerKey[]): void {
+    const nicknameOf = (peer: PeerKey) => this.#membership.nicknameOf(peer);
+    this.#sign(peers.map((peer) => this.#ejectionOf({ peer, nickname: nicknameOf(peer) }, releaseSeconds, true)));
+  }
+
+  #invite({
+    secret,
+    uses,
+    seconds,
+    terms = noTerms,
+  }: Extract<AdminRequest, { readonly kind: "invite" }>): MembersReply {
     if (this.#isFull()) return full;
+    if (!fitsRecord(terms))
+      return refused(
+        "API_REQUEST_INVALID",
+        "an invitation has no room for so many networks: name fewer, or none to allow all",
+      );
     const { key } = invitationKeys(this.#context.crypto, secret);
     const expires = this.#context.seconds + seconds;
-    const statement = this.#invitationsWith((open) => [...open, { key, reusable, expires }]);
-    if (statement.open.length > invitationsMax)
-      return refused("ADMIN_FULL", `${invitationsMax} invitations are open: cancel some with weave invite --cancel ID`);
+    const statement = this.#invitationsWith((open) => [...open, { key, uses, expires, terms }]);
+    // Half of a record stays free for cancellations.
+    if (
+      statement.open.length > invitationsMax ||
+      encodeStatement({ ...statement, cancelled: [] }).length > contentBytesMax / 2
+    )
+      return refused(
+        "ADMIN_FULL",
+        `${statement.open.length - 1} invitations are open: cancel some with weave invite --cancel ID`,
+      );
     this.#sign([statement]);
     return done;
   }
 
   #cancel(key: PeerKey): MembersReply {
-    const invitation = this.#membership.invitation(key, this.#context.seconds);
+    const invitation = this.#membership.invitations().find((one) => one.key === key);
     if (!invitation) return refused("INVITATION_UNKNOWN", "no such invitation is open");
     const statement = this.#invitationsWith(without(key), invitation.issuer === this.#self ? [] : [invitation]);
     if (statement.cancelled.length > invitationsMax)
@@ -127,15 +156,15 @@ export class Admin {
   #admit(host: NamedPeer): MembersReply {
     if (this.#membership.isMember(host.peer)) return done;
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
-    this.#sign([admissionOf(host, this.#context.seconds)]);
+    this.#sign([this.#statementOf(host)]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
     if (!ejection || this.#membership.isMember(host.peer)) return done;
     const admin = this.#membership.nicknameOf(ejection.author);
     return refused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.nickname}: run the command there too`);
   }
 
-  #eject(host: NamedPeer, releaseSeconds: number): MembersReply {
-    const { seconds } = this.#context;
+  #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
+    const { keepsToken = false } = host;
     if (host.peer === this.#self)
       return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
     if (this.#membership.isAdmin(host.peer))
@@ -143,11 +172,25 @@ export class Admin {
         "HOST_IS_ADMIN",
         `${host.nickname} is an admin: dismiss it first with weave recover --dismiss ${host.nickname}`,
       );
+    let cancelled = done;
     // First the invitation: after a crash in between, the host must not return with it under a new key.
-    for (const { statement } of this.#membership.statementsAbout(host.peer))
-      if (statement.value.invitation) this.#cancel(statement.value.invitation);
-    this.#sign([{ ...admissionOf(host, seconds), ejected: true, releaseAt: seconds + releaseSeconds }]);
-    return done;
+    for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
+      const reply = statement.value.invitation ? this.#cancel(statement.value.invitation) : done;
+      if (!reply.ok && reply.code === "ADMIN_FULL") cancelled = reply;
+    }
+    this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
+    return cancelled.ok
+      ? done
+      : refused(cancelled.code, `${host.nickname} is ejected, but its token is still valid: ${cancelled.message}`);
+  }
+
+  /** Another admission of a host, on the terms that it had. */
+  #statementOf(host: NamedPeer): HostStatement {
+    return { ...admissionOf(host, this.#context.seconds), ...this.#membership.originOf(host.peer) };
+  }
+
+  #ejectionOf(host: NamedPeer, afterSeconds: number, keepsToken: boolean): HostStatement {
+    return { ...this.#statementOf(host), ejected: true, releaseAt: this.#context.seconds + afterSeconds, keepsToken };
   }
 
   #recover(recoveryKey: Identity, dismiss: readonly PeerKey[]): MembersReply {
@@ -161,6 +204,12 @@ export class Admin {
       );
     if (dismiss.includes(this.#self))
       return refused("HOST_IS_SELF", "a host cannot dismiss itself: run the command on another host");
+    // One more would displace the oldest appointment.
+    if (!this.#membership.wasAdmin(this.#self) && this.#membership.appointments().length >= adminsMax)
+      return refused(
+        "ADMIN_FULL",
+        `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
+      );
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
       return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nicknameOf(stranger)}: it is not an admin`);

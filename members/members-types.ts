@@ -4,6 +4,7 @@ import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Token } from "./invitation.ts";
+import type { Terms } from "./terms.ts";
 
 export interface MembersOptions {
   readonly identity: Identity;
@@ -32,10 +33,16 @@ export type MembersRequest =
 
 export type AdminRequest =
   /** `secret`: 16 random bytes. */
-  | { readonly kind: "invite"; readonly secret: Uint8Array; readonly reusable: boolean; readonly seconds: number }
+  | {
+      readonly kind: "invite";
+      readonly secret: Uint8Array;
+      readonly uses: number;
+      readonly seconds: number;
+      readonly terms?: Terms;
+    }
   | { readonly kind: "cancel-invitation"; readonly invitation: PeerKey }
-  /** Its addresses are taken after so many seconds. */
-  | ({ readonly kind: "eject"; readonly releaseSeconds: number } & NamedPeer)
+  /** Its addresses are taken after so many seconds. Without `keepsToken` its invitation is cancelled. */
+  | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
   /** Takes back an ejection by this host, or admits a host without an invitation. */
   | ({ readonly kind: "admit" } & NamedPeer)
   /** Makes this host an admin, and dismisses others. All hosts keep the state that this host knows. */
@@ -96,11 +103,16 @@ export interface HostStatus extends NamedPeer {
   readonly by: PeerKey | undefined;
   /** Seconds since 1970. */
   readonly at: number;
+  /** By which it came. */
+  readonly invitation: PeerKey | undefined;
+  readonly terms: Terms;
 }
 
 export interface InvitationStatus {
   readonly invitation: PeerKey;
   readonly issuer: PeerKey;
-  readonly reusable: boolean;
+  readonly uses: number;
+  readonly used: number;
   readonly expires: number;
+  readonly terms: Terms;
 }

@@ -4,9 +4,10 @@ import type { PeerKey } from "../base/peer-name.ts";
 import { never } from "../base/time.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
-import { formatToken, parseToken } from "./invitation.ts";
+import { formatToken, parseToken, type Token } from "./invitation.ts";
 import { Members } from "./members.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "./members-types.ts";
+import { noTerms, type Terms } from "./terms.ts";
 
 const unixMs = 1_800_000_000_000;
 const recoveryKey = identityOf(crypto, new Uint8Array(32).fill(99));
@@ -107,8 +108,8 @@ class Host {
   }
 }
 
-function invite(admin: Host, reusable = false, secret = new Uint8Array(16).fill(7)) {
-  expect(admin.request({ kind: "invite", secret, reusable, seconds: 3_600 })).toBe("done");
+function invite(admin: Host, uses = 1, secret = new Uint8Array(16).fill(7)) {
+  expect(admin.request({ kind: "invite", secret, uses, seconds: 3_600 })).toBe("done");
   const token = { recoveryKey: recoveryKey.key, secret, addresses: ["10.0.0.1:6783"] };
   return parseToken(formatToken(token));
 }
@@ -132,12 +133,12 @@ test("a host whose invitation expired before an admin answered joins with anothe
   const joiner = new Host(2, { join: invite(admin) });
   admin.launch({}, unixMs + 7_200_000);
   expect(joiner.meet(admin)[1]).toBe("invitation-invalid");
-  joiner.launch({ join: invite(admin, false, new Uint8Array(16).fill(8)) });
+  joiner.launch({ join: invite(admin, 1, new Uint8Array(16).fill(8)) });
   joiner.meet(admin);
   expect(joiner.meet(admin)).toEqual([undefined, undefined]);
   joiner.exchange(admin);
   const state = new Map(joiner.disk);
-  joiner.launch({ join: invite(admin, false, new Uint8Array(16).fill(9)) });
+  joiner.launch({ join: invite(admin, 1, new Uint8Array(16).fill(9)) });
   expect(joiner.disk).toEqual(state);
   expect(joiner.members.isMember(joiner.key)).toBe(true);
 });
@@ -157,7 +158,7 @@ test("a member that is no admin passes the request on to the issuer", () => {
   const admin = new Host(1, { found: recoveryKey });
   const member = new Host(2, { join: invite(admin) });
   member.meet(admin);
-  const join = invite(admin, false, new Uint8Array(16).fill(8));
+  const join = invite(admin, 1, new Uint8Array(16).fill(8));
   member.exchange(admin);
   const joiner = new Host(3, { join });
   expect(joiner.meet(member)[1]).toBe("admission-pending");
@@ -169,7 +170,7 @@ test("a member that is no admin passes the request on to the issuer", () => {
 
 test("an ejected host is refused by all that know of it, with the records that say so; its invitation is cancelled", () => {
   const admin = new Host(1, { found: recoveryKey });
-  const join = invite(admin, true);
+  const join = invite(admin, 10);
   const [first, second] = [new Host(2, { join }), new Host(3, { join })];
   for (const host of [first, second]) {
     host.meet(admin);
@@ -187,7 +188,7 @@ test("an ejected host is refused by all that know of it, with the records that s
 
 test("the recovery key makes another admin; the hosts of the dismissed one stay", () => {
   const admin = new Host(1, { found: recoveryKey });
-  const join = invite(admin, true);
+  const join = invite(admin, 10);
   const [first, second] = [new Host(2, { join }), new Host(3, { join })];
   for (const host of [first, second, first]) {
     host.meet(admin);
@@ -211,7 +212,7 @@ test("the recovery key makes another admin; the hosts of the dismissed one stay"
 /** A mesh of two admins and a host that the first one admitted. */
 function withTwoAdmins(): readonly [Host, Host, Host] {
   const first = new Host(1, { found: recoveryKey });
-  const join = invite(first, true);
+  const join = invite(first, 10);
   const [second, member] = [new Host(2, { join }), new Host(3, { join })];
   for (const host of [second, member]) host.meet(first);
   second.exchange(first);
@@ -342,7 +343,7 @@ test.each([true, false])("a mesh without admins never gets any (open: %s)", (ope
     if (output.kind === "publish") host.take(host.members.step(0, { kind: "merge", payload: output.payload }));
   host.wait();
   const secret = new Uint8Array(16);
-  expect(host.request({ kind: "invite", secret, reusable: false, seconds: 60 })).toBe("MESH_WITHOUT_ADMINS");
+  expect(host.request({ kind: "invite", secret, uses: 1, seconds: 60 })).toBe("MESH_WITHOUT_ADMINS");
   expect(host.members.isClosed()).toBe(false);
 });
 
@@ -379,4 +380,126 @@ test("a host that joined by its key, as a Kubernetes node does, advises to delet
     "NOT_AN_ADMIN",
   );
   expect(JSON.stringify(node.sent)).toContain("kubectl delete node");
+});
+
+const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
+const cameras = { name: "cameras", number: 8, subnet: { address: 0x0a290000, prefixLength: 20 } };
+
+function inviteOn(admin: Host, uses: number, terms: Partial<Terms>, fill = 20) {
+  const secret = new Uint8Array(16).fill(fill);
+  const request = { kind: "invite", secret, uses, seconds: 864_000, terms: { ...noTerms, ...terms } } as const;
+  expect(admin.request(request)).toBe("done");
+  return { recoveryKey: recoveryKey.key, secret, addresses: [] };
+}
+
+function joined(number: number, join: Token | undefined, admin: Host): Host {
+  const host = new Host(number, { join });
+  host.meet(admin);
+  return host;
+}
+
+test("a token admits as many hosts as it has uses, also while the admins are apart", () => {
+  const [issuer, other] = withTwoAdmins();
+  const join = inviteOn(issuer, 2, {});
+  other.exchange(issuer);
+  const hosts = [joined(4, join, other), ...[5, 6, 7].map((number) => joined(number, join, issuer))];
+  other.exchange(issuer);
+  expect(hosts.map(({ key }) => other.members.isMember(key))).toEqual([false, true, true, false]);
+  expect(hosts[3]!.meet(other)[1]).toBe("invitation-invalid");
+});
+
+test("an ejection frees a use only if it keeps the token; otherwise it cancels even one that is used up", () => {
+  const [issuer, other] = withTwoAdmins();
+  const join = inviteOn(issuer, 2, {});
+  const [first, second] = [joined(4, join, issuer), joined(5, join, issuer)];
+  expect(issuer.request({ ...ejection(first), keepsToken: true })).toBe("done");
+  const third = joined(6, join, issuer);
+  expect([third, joined(7, join, issuer)].map(({ key }) => issuer.members.isMember(key))).toEqual([true, false]);
+
+  other.exchange(issuer);
+  other.sent = [];
+  other.request(ejection(second));
+  // The ejection may arrive before the cancellation.
+  const [cancellation, ejected] = other.sent.flatMap((one) => (one.kind === "publish" ? [one.payload] : []));
+  issuer.members.step(0, { kind: "merge", payload: ejected! });
+  expect(issuer.members.isMember(joined(8, join, issuer).key)).toBe(false);
+  issuer.members.step(0, { kind: "merge", payload: cancellation! });
+  issuer.request({ ...ejection(third), keepsToken: true });
+  expect(issuer.members.isMember(joined(9, join, issuer).key)).toBe(false);
+});
+
+test("a host never stores the secret of its token, and joins after a restart without it", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const join = inviteOn(admin, 2, {});
+  const host = new Host(2, { join });
+  expect([...host.disk.values()].filter((value) => Buffer.from(value).includes(Buffer.from(join.secret)))).toEqual([]);
+  host.launch();
+  host.meet(admin);
+  expect(admin.members.isMember(host.key)).toBe(true);
+});
+
+test("an ephemeral host is ejected after it has been gone for its time, and another one takes its place", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const permanent = joined(2, invite(admin), admin);
+  const join = inviteOn(admin, 1, { ephemeralSeconds: 600 });
+  const runner = joined(3, join, admin);
+  const isMemberAt = (minute: number, ...present: Host[]) => {
+    admin.members.step(60_000 * minute, { kind: "wake" });
+    admin.members.step(60_000 * minute, { kind: "peers", present: new Set([admin, ...present].map(({ key }) => key)) });
+    return admin.members.isMember(runner.key);
+  };
+  // It returns in time twice. Then the admin is cut off for an hour, which does not count.
+  const visits = [isMemberAt(0, permanent), isMemberAt(9, permanent, runner), isMemberAt(10, permanent)];
+  expect([...visits, isMemberAt(19), isMemberAt(80, permanent), isMemberAt(89, permanent)]).not.toContain(false);
+  expect(admin.members.isMember(joined(4, join, admin).key)).toBe(false);
+  expect(admin.members.wakeAt()).toBe(90 * 60_000);
+  expect(isMemberAt(90, permanent)).toBe(false);
+  expect(admin.members.isMember(joined(5, join, admin).key)).toBe(true);
+  const mayTakeOverAfter = (hours: number) => {
+    admin.members.step(90 * 60_000, { kind: "unix-time", unixMs: unixMs + hours * 3_600_000 });
+    return admin.members.mayTakeOver(runner.key);
+  };
+  expect([23, 24].map(mayTakeOverAfter)).toEqual([false, true]);
+});
+
+test("a confined host stays confined through an undone ejection, another token, a succession and a new phrase", () => {
+  const [first, second, third] = withTwoAdmins();
+  const robot = joined(4, inviteOn(first, 1, { networks: [robots, cameras] }), first);
+  const usable = ({ members }: Host) => [0, 7, 8, 9].filter((number) => members.mayUseNetwork(robot.key, number));
+  const admission = { kind: "admit", peer: robot.key, nickname: "h4" } as const;
+  expect(usable(first)).toEqual([7, 8]);
+  first.request(ejection(robot));
+  expect(usable(first)).toEqual([]);
+  first.request(admission);
+  expect(usable(first)).toEqual([7, 8]);
+
+  // The other admin has not heard of it yet.
+  robot.launch({ join: inviteOn(second, 1, { networks: [robots, { ...cameras, name: "db", number: 9 }] }, 21) });
+  robot.meet(second);
+  second.exchange(first);
+  expect(usable(second)).toEqual([7]);
+  third.exchange(second);
+  third.request({ kind: "recover", recoveryKey, dismiss: [first.key, second.key] });
+  expect(usable(third)).toEqual([7]);
+  third.request({ kind: "replace-key", recoveryKey: newKey });
+  third.launch();
+  expect(usable(third)).toEqual([7]);
+});
+
+test("a confined host that lost its admission with a dismissal is admitted again on its terms", () => {
+  const [first, second] = withTwoAdmins();
+  const robot = joined(4, inviteOn(first, 1, { networks: [robots] }), first);
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  second.exchange(first);
+  expect(second.members.isMember(robot.key)).toBe(false);
+  second.request({ kind: "admit", peer: robot.key, nickname: "h4" });
+  expect([0, 7].map((number) => second.members.mayUseNetwork(robot.key, number))).toEqual([false, true]);
+});
+
+test("an invitation with more networks than a handshake has room for is refused", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const networks = Array.from({ length: 40 }, (_, number) => ({ ...robots, number }));
+  const secret = new Uint8Array(16);
+  const request = { kind: "invite", secret, uses: 1, seconds: 60, terms: { ...noTerms, networks } } as const;
+  expect(admin.request(request)).toBe("API_REQUEST_INVALID");
 });

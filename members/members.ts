@@ -10,6 +10,7 @@ import type { RefusalCode } from "../crypto/refusal.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";
 import { encodeRecords, payloadsOf } from "../gossip/signed-record.ts";
+import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
 import { ClosedMesh, closedMeshOf, handshakeSecretOf, type MembersPorts, previousKeyOf } from "./closed-mesh.ts";
@@ -19,9 +20,10 @@ import {
   decodeCredentials,
   encodeAdmissionRequest,
   encodeCredentials,
+  type ShownInvitation,
 } from "./credentials.ts";
 import { MemberEvents } from "./events.ts";
-import { invitationKeys, signInvitation, type Token } from "./invitation.ts";
+import { invitationKeys, signInvitation } from "./invitation.ts";
 import {
   done,
   type MembersInput,
@@ -37,8 +39,9 @@ import { NextKey } from "./next-key.ts";
 import { refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
 import type { Statement } from "./statement.ts";
 import { statusOf } from "./status.ts";
+import { noTerms, type Terms } from "./terms.ts";
 
-const joinSecretKey = "members/join-secret";
+const invitationKey = "members/invitation";
 const otherKeyShownMs: Millis = 60_000;
 const none = new Uint8Array(0);
 
@@ -58,8 +61,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #next: NextKey | undefined;
   #previousKey: PeerKey | undefined;
   #otherKeySeenAt: Millis = -never;
-  /** Until this host is a member. */
-  #token: Pick<Token, "recoveryKey" | "secret"> | undefined;
+  /** Until this host is a member. It admits only this host's key, so the store never has the token's secret. */
+  #invitation: ShownInvitation | undefined;
+  readonly #absences = new Absences();
   #present: ReadonlySet<PeerKey> = new Set();
   #now: Millis = 0;
   #unixMs: number;
@@ -77,8 +81,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#mesh = recoveryKey && new ClosedMesh(ports, options.identity, recoveryKey);
     this.#previousKey = previousKeyOf(ports.durable);
     this.#events = new MemberEvents(this.#mesh?.membership);
-    const secret = ports.durable.get(joinSecretKey);
-    if (recoveryKey && secret) this.#token = { recoveryKey, secret };
+    this.#invitation = decodeCredentials(ports.durable.get(invitationKey) ?? none).invitation;
   }
 
   /** Whether only members may take part. */
@@ -104,6 +107,17 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh?.membership.wasMember(peer) ?? true;
   }
 
+  /** Those of an ejected host stay. */
+  termsOf(peer: PeerKey): Terms {
+    const isOfNext = this.#next?.mesh.membership.isMember(peer) === true && !this.#mesh?.membership.isMember(peer);
+    return (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;
+  }
+
+  /** False if the host is not a member, or is confined to other networks. O(its networks). */
+  mayUseNetwork(peer: PeerKey, network: number): boolean {
+    return this.isMember(peer) && (this.termsOf(peer).networks?.some(({ number }) => number === network) ?? true);
+  }
+
   /** Hosts that were ejected, or whose admission does not count any more. */
   formerMembers(): readonly PeerKey[] {
     return [...(this.#mesh?.membership.hosts() ?? [])].filter((peer) => !this.isMember(peer));
@@ -120,12 +134,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   credentials(): Uint8Array {
     if (!this.#mesh) return none;
     const { proof } = this.#mesh.membership.standingOf(this.#self);
-    const token = this.#token;
-    const invitation = token && {
-      invitation: invitationKeys(this.#ports.crypto, token.secret).key,
-      signature: signInvitation(this.#ports.crypto, token, this.#self),
-    };
-    return encodeCredentials({ records: encodeRecords(proof), invitation });
+    return encodeCredentials({ records: encodeRecords(proof), invitation: this.#invitation });
   }
 
   /** Why an authenticated peer that showed `credentials` may not connect. */
@@ -165,6 +174,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       }
       case "peers":
         this.#present = input.present;
+        if (this.#mesh) this.#absences.update(now, this.#mesh.membership, this.#self, this.#present);
         break;
       case "unix-time":
         this.#unixMs = input.unixMs;
@@ -175,12 +185,14 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         break;
       }
     }
+    if (this.#mesh && this.#absences.wakeAt() <= now) this.#adminOf(this.#mesh).ejectGone(this.#absences.takeDue(now));
     if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
     return this.#outputs;
   }
 
   wakeAt(): Millis {
-    return this.#started ? Math.min(this.#mesh?.wakeAt() ?? never, this.#next?.decidesAt ?? never) : 0;
+    if (!this.#started) return 0;
+    return Math.min(this.#mesh?.wakeAt() ?? never, this.#next?.decidesAt ?? never, this.#absences.wakeAt());
   }
 
   status(): MembersStatus {
@@ -197,9 +209,19 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found));
     // Also with a stored mesh: an earlier invitation may have expired before an admin answered.
     if (!join || (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown")) return;
-    this.#token = join.secret.length > 0 ? join : undefined;
-    this.#outputs.push({ kind: "persist", writes: [{ key: joinSecretKey, value: this.#token?.secret }] });
+    const { crypto } = this.#ports;
+    this.#setInvitation(
+      join.secret.length > 0
+        ? { invitation: invitationKeys(crypto, join.secret).key, signature: signInvitation(crypto, join, this.#self) }
+        : undefined,
+    );
     if (!this.#mesh) this.#changeTo(this.#emptyMesh(join.recoveryKey));
+  }
+
+  #setInvitation(invitation: ShownInvitation | undefined): void {
+    this.#invitation = invitation;
+    const value = invitation && encodeCredentials({ records: none, invitation });
+    this.#outputs.push({ kind: "persist", writes: [{ key: invitationKey, value }] });
   }
 
   #merge(payload: Uint8Array): void {
@@ -215,14 +237,13 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation });
   }
 
-  /** Passes the request to the issuer of the invitation. For a reusable one any admin will do. */
+  /** Passes the request to the issuer of the invitation. */
   #askForAdmission(mesh: ClosedMesh, request: AdmissionRequest): void {
     const invitation = mesh.membership.invitation(request.invitation, this.#seconds());
     if (!invitation || !this.isMember(this.#self)) return;
-    const admins = this.isAdmin(this.#self) ? [this.#self] : mesh.membership.presentAdmins(this.#present);
-    const to = admins.includes(invitation.issuer) || !invitation.reusable ? invitation.issuer : admins[0];
+    const to = invitation.issuer;
     if (to === this.#self) this.#adminOf(mesh).admitInvited(request);
-    else if (to !== undefined) this.#outputs.push({ kind: "unicast", to, payload: encodeAdmissionRequest(request) });
+    else this.#outputs.push({ kind: "unicast", to, payload: encodeAdmissionRequest(request) });
   }
 
   /** Undefined: the reply follows later. */
@@ -321,10 +342,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#outputs.push({ kind: "members-changed" });
     for (const output of this.#events.after(membership, added, this.#seconds())) this.#outputs.push(output);
     const isMember = membership.isMember(this.#self);
-    if (isMember && this.#token) {
-      this.#token = undefined;
-      this.#outputs.push({ kind: "persist", writes: [{ key: joinSecretKey, value: undefined }] });
-    }
+    if (isMember && this.#invitation) this.#setInvitation(undefined);
+    this.#absences.update(this.#now, membership, this.#self, this.#present);
     if (isMember !== this.#wasMember)
       this.#outputs.push(isMember ? event("info", "admitted") : event("error", "ejected"));
     this.#wasMember = isMember;

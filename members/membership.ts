@@ -7,7 +7,15 @@
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import type { SignedRecord } from "../gossip/record-set.ts";
-import type { AdminStatement, HostStatement, Invitation, InvitationsStatement, Statement } from "./statement.ts";
+import {
+  type AdminStatement,
+  endsWithUse,
+  type HostStatement,
+  type Invitation,
+  type InvitationsStatement,
+  type Statement,
+} from "./statement.ts";
+import { noTerms, strictestOf, type Terms } from "./terms.ts";
 
 export type MemberRecord = SignedRecord<Statement>;
 type HostRecord = SignedRecord<HostStatement>;
@@ -18,13 +26,17 @@ export interface Standing {
   readonly state: "admin" | "member" | "ejected" | "unknown";
   /** The records that say so: what convinces another host. */
   readonly proof: readonly MemberRecord[];
+  /** An admin has none. */
+  readonly terms: Terms;
 }
 
 export interface OpenInvitation extends Invitation {
   readonly issuer: PeerKey;
+  /** Hosts that came by it, without those that an ejection replaced. */
+  readonly used: number;
 }
 
-const unknown: Standing = { state: "unknown", proof: [] };
+const unknown: Standing = { state: "unknown", proof: [], terms: noTerms };
 
 export class Membership {
   /** By the key of the admin, or of the dismissed one. */
@@ -33,8 +45,8 @@ export class Membership {
   readonly #statements = new Map<PeerKey, readonly HostRecord[]>();
   /** By author. */
   readonly #invitations = new Map<PeerKey, InvitationsStatement>();
-  /** By invitation: the number of statements that name it. An admin with a restored disk may list a used one as open. */
-  readonly #uses = new Map<PeerKey, number>();
+  /** By invitation: the statements that name it. */
+  readonly #uses = new Map<PeerKey, Set<HostRecord>>();
   /** Caches. */
   readonly #standings = new Map<PeerKey, Standing>();
   #admins: readonly AdminRecord[] | undefined;
@@ -60,8 +72,10 @@ export class Membership {
       put(this.#statements, value.peer, statements.length > 0 && statements);
       this.#standings.delete(value.peer);
       if (!value.invitation) return;
-      const uses = (this.#uses.get(value.invitation) ?? 0) + (isAdded ? 1 : -1);
-      put(this.#uses, value.invitation, uses > 0 && uses);
+      const uses = this.#uses.get(value.invitation) ?? new Set();
+      if (isAdded) uses.add(record as HostRecord);
+      else uses.delete(record as HostRecord);
+      put(this.#uses, value.invitation, uses.size > 0 && uses);
     }
   }
 
@@ -95,15 +109,33 @@ export class Membership {
   /** An ejection wins. The oldest admission names the admin that admitted the host first. */
   #findStanding(peer: PeerKey): Standing {
     const appointment = this.#appointments.get(peer);
-    if (appointment?.value.dismissed === false) return { state: "admin", proof: [appointment] };
-    const [first] = this.statementsAbout(peer).toSorted(
+    if (appointment?.value.dismissed === false) return { state: "admin", proof: [appointment], terms: noTerms };
+    const statements = this.statementsAbout(peer);
+    const [first] = statements.toSorted(
       ({ statement: a }, { statement: b }) =>
         Number(b.value.ejected) - Number(a.value.ejected) ||
         a.value.releaseAt - b.value.releaseAt ||
         a.version - b.version,
     );
     if (!first) return unknown;
-    return { state: first.statement.value.ejected ? "ejected" : "member", proof: [first.admin, first.statement] };
+    return {
+      state: first.statement.value.ejected ? "ejected" : "member",
+      proof: [first.admin, first.statement],
+      terms: strictestOf(statements.map(({ statement }) => statement.value.terms)),
+    };
+  }
+
+  /**
+   * What the next statement about a host must repeat. If no admin has signed one, those of dismissed admins count here: a host
+   * that lost its admission must not return with more rights.
+   */
+  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms"> {
+    const current = this.statementsAbout(peer).map(({ statement }) => statement);
+    const statements = (current.length > 0 ? current : (this.#statements.get(peer) ?? [])).map(({ value }) => value);
+    return {
+      invitation: statements.find(({ invitation }) => invitation)?.invitation,
+      terms: strictestOf(statements.map(({ terms }) => terms)),
+    };
   }
 
   /** As an admin signed it; empty: unknown. */
@@ -149,7 +181,7 @@ export class Membership {
     return new Set([...this.#appointments.keys(), ...this.#statements.keys()]);
   }
 
-  /** Those that are neither used nor cancelled. The caller compares their expiry with its clock. */
+  /** Those that are not cancelled and may admit a host, now or after an ejection. The caller compares their expiry with its clock. */
   invitations(): readonly OpenInvitation[] {
     this.#open ??= this.#findInvitations();
     return this.#open;
@@ -161,14 +193,24 @@ export class Membership {
     const cancelled = new Set(this.#cancelledBy(this.#invitations.keys()).map(({ key }) => key));
     return issuers.flatMap((issuer) =>
       (this.invitationsOf(issuer)?.open ?? [])
-        .filter(({ key, reusable }) => !cancelled.has(key) && (reusable || !this.#uses.has(key)))
-        .map((invitation) => ({ issuer, ...invitation })),
+        // An admin with a restored disk may list a used one as open.
+        .filter((one) => !cancelled.has(one.key) && !(endsWithUse(one) && this.#uses.has(one.key)))
+        .map((invitation) => ({ issuer, ...invitation, used: this.#used(invitation.key) })),
     );
   }
 
-  /** Undefined: it is unknown, used, cancelled or expired. `seconds`: since 1970. */
+  #used(invitation: PeerKey): number {
+    const isReplaced = (peer: PeerKey) => {
+      const statement = this.standingOf(peer).proof.at(-1)?.value;
+      return statement?.kind === "host" && statement.ejected && statement.keepsToken;
+    };
+    const hosts = new Set(Array.from(this.#uses.get(invitation) ?? [], ({ value }) => value.peer));
+    return [...hosts].filter((peer) => !isReplaced(peer)).length;
+  }
+
+  /** One that admits a host now. Undefined: it is unknown, used up, cancelled or expired. `seconds`: since 1970. */
   invitation(key: PeerKey, seconds: number): OpenInvitation | undefined {
-    return this.invitations().find((one) => one.key === key && one.expires > seconds);
+    return this.invitations().find((one) => one.key === key && one.expires > seconds && one.used < one.uses);
   }
 
   /** The invitations of other admins that these admins cancelled. */

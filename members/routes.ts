@@ -3,12 +3,14 @@
 import { apiError } from "../api/error.ts";
 import type { MembersView, MemberView } from "../api/members.ts";
 import type { Handlers } from "../api/routes.ts";
+import { formatCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import { formatToken, invitationKeys, tokenSecretBytes } from "./invitation.ts";
 import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
 import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
+import type { GrantedNetwork, Terms } from "./terms.ts";
 
 export interface MembersOperations {
   readonly crypto: Crypto;
@@ -23,6 +25,8 @@ export interface MembersOperations {
   isReachable(peer: PeerKey): boolean;
   /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
   peerKeyOf(peer: string): PeerKey;
+  /** @throws NETWORK_UNKNOWN */
+  network(name: string): GrantedNetwork;
   /** Where new hosts reach this one: `host:port`. */
   addresses(): readonly string[];
   /** In a file for the user; undefined deletes it. */
@@ -39,15 +43,22 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   const { crypto, random } = parts;
   return {
     "GET /v1/members": () => membersView(parts),
-    "POST /v1/members/invitations": async ({ reusable, seconds, addresses }) => {
+    "POST /v1/members/invitations": async ({ uses, seconds, addresses, networks, ephemeralSeconds }) => {
+      const granted = [...new Set(networks)].map((name) => grantOf(parts.network(name)));
+      const terms = { networks: granted.length > 0 ? granted : undefined, ephemeralSeconds };
       const secret = random.bytes(tokenSecretBytes);
-      await parts.request({ kind: "invite", secret, reusable, seconds });
+      await parts.request({ kind: "invite", secret, uses, seconds, terms });
       const token = formatToken({
         recoveryKey: parts.status().recoveryKey as PeerKey,
         secret,
         addresses: addresses.length > 0 ? addresses : parts.addresses(),
       });
-      return { token, id: shortId(invitationKeys(crypto, secret).key), expires: parts.seconds() + seconds };
+      return {
+        token,
+        id: shortId(invitationKeys(crypto, secret).key),
+        expires: parts.seconds() + seconds,
+        ...termsView(terms),
+      };
     },
     "DELETE /v1/members/invitations/{id}": async ({ id }) => {
       const found = parts.status().invitations.find(({ invitation }) => shortId(invitation) === id);
@@ -60,8 +71,13 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       await parts.request({ kind: "admit", ...hostCalled(parts, peer, ["ejected"]) });
       return done;
     },
-    "POST /v1/members/eject": async ({ peer, releaseSeconds }) => {
-      await parts.request({ kind: "eject", ...hostCalled(parts, peer, ["admin", "member"]), releaseSeconds });
+    "POST /v1/members/eject": async ({ peer, releaseSeconds, keepToken: keepsToken }) => {
+      await parts.request({
+        kind: "eject",
+        ...hostCalled(parts, peer, ["admin", "member"]),
+        releaseSeconds,
+        keepsToken,
+      });
       return done;
     },
     "POST /v1/members/recover": async ({ phrase, dismiss }) => {
@@ -104,7 +120,7 @@ function membersView(parts: MembersOperations): MembersView {
     adminHeardMs: adminHeardMs === undefined ? null : Math.round(adminHeardMs),
     members: hosts
       .map(
-        ({ peer, name, nickname, state, by, at }): MemberView => ({
+        ({ peer, name, nickname, state, by, at, invitation, terms }): MemberView => ({
           key: peer,
           name,
           nickname,
@@ -112,15 +128,32 @@ function membersView(parts: MembersOperations): MembersView {
           by: by === undefined ? null : shown(by),
           at,
           reachable: peer === parts.self || parts.isReachable(peer),
+          invitation: invitation === undefined ? null : shortId(invitation),
+          ...termsView(terms),
         }),
       )
       .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.nickname < b.nickname ? -1 : 1)),
-    invitations: invitations.map(({ invitation, issuer, reusable, expires }) => ({
+    invitations: invitations.map(({ invitation, issuer, uses, used, expires, terms }) => ({
       id: shortId(invitation),
       by: shown(issuer),
-      reusable,
+      uses,
+      used,
       expires,
+      ...termsView(terms),
     })),
+  };
+}
+
+/** Each host chooses the subnet of the default network by itself, so that grant has all addresses. */
+function grantOf({ name, number, subnet }: GrantedNetwork): GrantedNetwork {
+  return { name, number, subnet: number === 0 ? { address: 0, prefixLength: 0 } : subnet };
+}
+
+function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "networks" | "ephemeralSeconds"> {
+  return {
+    networks:
+      networks?.map(({ name, number, subnet }) => ({ name, subnet: number === 0 ? null : formatCidr(subnet) })) ?? null,
+    ephemeralSeconds: ephemeralSeconds ?? null,
   };
 }
 

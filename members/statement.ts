@@ -12,6 +12,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import { isPrintable, printable } from "../base/printable.ts";
 import type { RecordKind } from "../gossip/record-set.ts";
+import { noTerms, type Terms, termsIn, termsOut } from "./terms.ts";
 import { members as wire } from "./wire.pb.js";
 
 /** Times are in seconds since 1970. */
@@ -33,14 +34,18 @@ export interface HostStatement {
   readonly releaseAt: number;
   /** The public key of the invitation by which it came. */
   readonly invitation: PeerKey | undefined;
+  readonly terms: Terms;
+  /** Of an ejected host: another host may use the invitation in its place. */
+  readonly keepsToken: boolean;
 }
 
 export interface Invitation {
   /** The public key that follows from the token's secret. */
   readonly key: PeerKey;
-  /** For any number of hosts, not for one. */
-  readonly reusable: boolean;
+  /** How many hosts may be members by it. */
+  readonly uses: number;
   readonly expires: number;
+  readonly terms: Terms;
 }
 
 export interface InvitationsStatement {
@@ -55,7 +60,9 @@ export type Statement = AdminStatement | HostStatement | InvitationsStatement;
 export const membersKindName = "member";
 export const nicknameBytesMax = 63;
 export const invitationsMax = 1_024;
-const adminsLimit = { group: "admins", records: 256, bytes: 65_536 };
+/** Dismissed ones too. */
+export const adminsMax = 256;
+const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
 /** Of one admin. Above it the oldest statements are lost, so an admin stops admitting at half of it and can always eject. */
 const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
@@ -86,7 +93,22 @@ export function appointmentOf(peer: PeerKey, nickname: string, dismissed: boolea
 }
 
 export function admissionOf({ peer, nickname }: Pick<HostStatement, "peer" | "nickname">, at: number): HostStatement {
-  return { kind: "host", peer, ejected: false, nickname, at, releaseAt: 0, invitation: undefined };
+  return {
+    kind: "host",
+    peer,
+    ejected: false,
+    nickname,
+    at,
+    releaseAt: 0,
+    invitation: undefined,
+    terms: noTerms,
+    keepsToken: false,
+  };
+}
+
+/** Whether the invitation ends with its first host. Others stay open, because an ejection may free one of their uses. */
+export function endsWithUse({ uses, terms }: Invitation): boolean {
+  return uses === 1 && terms.ephemeralSeconds === undefined;
 }
 
 /** An admin's next statement about invitations, without those that expired. `seconds`: since 1970. */
@@ -101,7 +123,9 @@ export function changedInvitations(
     kind: "invitations",
     open: change(known?.open ?? []).filter(({ expires }) => expires > seconds),
     // For longer, because the issuer's clock may be behind ours.
-    cancelled: [...cancelled.values()].filter(({ expires }) => expires + clocksDifferSeconds > seconds),
+    cancelled: [...cancelled.values()]
+      .filter(({ expires }) => expires + clocksDifferSeconds > seconds)
+      .map((one) => ({ ...one, terms: noTerms })),
   };
 }
 
@@ -131,10 +155,22 @@ function statementOut(statement: Statement): wire.Statement.$Properties {
       return { admin: { key: keyBytes(peer), dismissed, nickname: printable(nickname, nicknameBytesMax), at } };
     }
     case "host": {
-      const { peer, ejected, nickname, at, releaseAt, invitation } = statement;
+      const { peer, ejected, nickname, at, releaseAt, invitation, keepsToken } = statement;
       const cameBy = invitation === undefined ? {} : { invitation: keyBytes(invitation) };
       const name = printable(nickname, nicknameBytesMax);
-      return { host: { key: keyBytes(peer), ejected, nickname: name, at, releaseAt, ...cameBy } };
+      const terms = termsOut(statement.terms);
+      return {
+        host: {
+          key: keyBytes(peer),
+          ejected,
+          nickname: name,
+          at,
+          releaseAt,
+          ...cameBy,
+          terms,
+          ...(keepsToken && { keepsToken }),
+        },
+      };
     }
     case "invitations":
       return {
@@ -143,8 +179,8 @@ function statementOut(statement: Statement): wire.Statement.$Properties {
   }
 }
 
-function invitationOut({ key, reusable, expires }: Invitation): wire.Invitation.$Properties {
-  return { key: keyBytes(key), reusable, expires };
+function invitationOut({ key, uses, expires, terms }: Invitation): wire.Invitation.$Properties {
+  return { key: keyBytes(key), uses, expires, terms: termsOut(terms) };
 }
 
 export function decodeStatement(bytes: Uint8Array): Result<Statement> {
@@ -159,7 +195,8 @@ export function decodeStatement(bytes: Uint8Array): Result<Statement> {
   }
   if (host) {
     const nickname = host.nickname ?? "";
-    if (host.key?.length !== 32 || !isPrintable(nickname, nicknameBytesMax)) return failed("host");
+    const terms = termsIn(host.terms);
+    if (host.key?.length !== 32 || !isPrintable(nickname, nicknameBytesMax) || !terms) return failed("host");
     return ok({
       kind: "host",
       peer: peerKeyOf(host.key),
@@ -168,6 +205,8 @@ export function decodeStatement(bytes: Uint8Array): Result<Statement> {
       at: host.at ?? 0,
       releaseAt: host.releaseAt ?? 0,
       invitation: host.invitation?.length === 32 ? peerKeyOf(host.invitation) : undefined,
+      terms,
+      keepsToken: host.keepsToken ?? false,
     });
   }
   if (!invitations) return failed("statement");
@@ -178,8 +217,9 @@ export function decodeStatement(bytes: Uint8Array): Result<Statement> {
 
 function invitationsIn(list: readonly wire.Invitation.$Properties[] | null = []): readonly Invitation[] | undefined {
   if (list === null || list.length > invitationsMax) return undefined;
-  const invitations = list.flatMap(({ key, reusable, expires }) =>
-    key?.length === 32 ? { key: peerKeyOf(key), reusable: reusable ?? false, expires: expires ?? 0 } : [],
-  );
+  const invitations = list.flatMap(({ key, uses, expires, terms: encoded }) => {
+    const terms = termsIn(encoded);
+    return key?.length === 32 && terms ? { key: peerKeyOf(key), uses: uses ?? 0, expires: expires ?? 0, terms } : [];
+  });
   return invitations.length === list.length ? invitations : undefined;
 }

@@ -20,15 +20,16 @@ export function statusOf(
     invitations: membership
       .invitations()
       .filter(({ expires }) => expires > seconds)
-      .map(({ key: invitation, issuer, reusable, expires }) => ({ invitation, issuer, reusable, expires })),
+      .map(({ key: invitation, ...rest }) => ({ invitation, ...rest })),
   };
 }
 
 function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): HostStatus | undefined {
-  const { state, proof } = membership.standingOf(peer);
+  const { state, proof, terms } = membership.standingOf(peer);
   const record = proof.at(-1);
   if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
   const { nickname, at } = record.value;
   const name = peerNameOf(crypto, keyBytes(peer));
-  return { peer, name, nickname, state, at, by: state === "admin" ? undefined : record.author };
+  const invitation = record.value.kind === "host" ? record.value.invitation : undefined;
+  return { peer, name, nickname, state, at, by: state === "admin" ? undefined : record.author, invitation, terms };
 }

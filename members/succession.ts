@@ -14,8 +14,8 @@ export interface Succession {
   readonly seconds: number;
 }
 
-/** The user has so long to undo a dismissed admin's ejection, before the host loses its addresses. */
-const releaseSeconds = 86_400;
+/** The user has so long to undo an ejection that they did not ask for, before the host loses its addresses. */
+export const releaseSeconds = 86_400;
 /** Hosts that only dismissed admins know. An attacker could otherwise use up the successor's records with invented keys. */
 const inheritedMax = 16_384;
 
@@ -36,8 +36,7 @@ export function successionOf(
     const releaseAt =
       statement.ejected && dismissed.has(record.author) ? seconds + releaseSeconds : statement.releaseAt;
     const isCertain = peer === self || present.has(peer) || statements.some(({ author }) => !dismissed.has(author));
-    const invitation = statements.find(({ value }) => value.invitation)?.value.invitation;
-    (isCertain ? certain : inherited).push({ ...statement, releaseAt, invitation });
+    (isCertain ? certain : inherited).push({ ...statement, releaseAt, ...membership.originOf(peer) });
   }
   const membersFirst = inherited.toSorted((a, b) => Number(a.ejected) - Number(b.ejected));
   return [...certain, ...membersFirst.slice(0, inheritedMax)];
@@ -53,6 +52,7 @@ export function formerMembersOf(membership: Membership, seconds: number): readon
     .slice(0, inheritedMax)
     .map((peer) => ({
       ...admissionOf({ peer, nickname: membership.nicknameOf(peer) }, seconds),
+      ...membership.originOf(peer),
       ejected: true,
       releaseAt: seconds + releaseSeconds,
     }));

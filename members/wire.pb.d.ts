@@ -74,6 +74,8 @@ export namespace members {
         at: number;
         releaseAt: number;
         invitation: Uint8Array;
+        terms?: (members.Terms.$Properties|null);
+        keepsToken: boolean;
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -87,9 +89,61 @@ export namespace members {
             at?: (number|null);
             releaseAt?: (number|null);
             invitation?: (Uint8Array|null);
+            terms?: (members.Terms.$Properties|null);
+            keepsToken?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;
+    }
+
+    interface ITerms extends members.Terms.$Properties {
+    }
+
+    class Terms {
+        constructor(properties?: members.Terms.$Properties);
+        $unknowns?: Uint8Array[];
+        confined: boolean;
+        networks: members.Network.$Properties[];
+        ephemeralSeconds: number;
+        static encode(message: members.Terms.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Terms & members.Terms.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Terms {
+        interface $Properties {
+            confined?: (boolean|null);
+            networks?: (members.Network.$Properties[]|null);
+            ephemeralSeconds?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.Terms.$Properties;
+    }
+
+    interface INetwork extends members.Network.$Properties {
+    }
+
+    class Network {
+        constructor(properties?: members.Network.$Properties);
+        $unknowns?: Uint8Array[];
+        name: string;
+        number: number;
+        address: number;
+        prefixLength: number;
+        static encode(message: members.Network.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Network & members.Network.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Network {
+        interface $Properties {
+            name?: (string|null);
+            number?: (number|null);
+            address?: (number|null);
+            prefixLength?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.Network.$Properties;
     }
 
     interface IInvitations extends members.Invitations.$Properties {
@@ -121,8 +175,9 @@ export namespace members {
         constructor(properties?: members.Invitation.$Properties);
         $unknowns?: Uint8Array[];
         key: Uint8Array;
-        reusable: boolean;
+        uses: number;
         expires: number;
+        terms?: (members.Terms.$Properties|null);
         static encode(message: members.Invitation.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Invitation & members.Invitation.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -131,8 +186,9 @@ export namespace members {
     namespace Invitation {
         interface $Properties {
             key?: (Uint8Array|null);
-            reusable?: (boolean|null);
+            uses?: (number|null);
             expires?: (number|null);
+            terms?: (members.Terms.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Invitation.$Properties;

@@ -262,6 +262,8 @@ export const members = $root.members = (() => {
         Host.prototype.at = 0;
         Host.prototype.releaseAt = 0;
         Host.prototype.invitation = $util.newBuffer([]);
+        Host.prototype.terms = null;
+        Host.prototype.keepsToken = false;
 
         Host.encode = function (message, writer, _depth) {
             if (!writer)
@@ -282,6 +284,10 @@ export const members = $root.members = (() => {
                 writer.uint32(40).uint32(message.releaseAt);
             if (message.invitation != null && $Object.hasOwnProperty.call(message, "invitation") && message.invitation.length)
                 writer.uint32(50).bytes(message.invitation);
+            if (message.terms != null && $Object.hasOwnProperty.call(message, "terms"))
+                $root.members.Terms.encode(message.terms, writer.uint32(58).fork(), _depth + 1).ldelim();
+            if (message.keepsToken != null && $Object.hasOwnProperty.call(message, "keepsToken") && message.keepsToken !== false)
+                writer.uint32(64).bool(message.keepsToken);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -369,6 +375,21 @@ export const members = $root.members = (() => {
                             delete message.invitation;
                         continue;
                     }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        message.terms = $root.members.Terms.decode(reader, reader.size(), $undefined, _depth + 1, message.terms);
+                        continue;
+                    }
+                case 8: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.keepsToken = value;
+                        else
+                            delete message.keepsToken;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -393,6 +414,243 @@ export const members = $root.members = (() => {
         };
 
         return Host;
+    })();
+
+    members.Terms = (function() {
+
+        const Terms = function (properties) {
+            this.networks = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Terms.prototype.confined = false;
+        Terms.prototype.networks = $util.emptyArray;
+        Terms.prototype.ephemeralSeconds = 0;
+
+        Terms.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.confined != null && $Object.hasOwnProperty.call(message, "confined") && message.confined !== false)
+                writer.uint32(8).bool(message.confined);
+            if (message.networks != null && message.networks.length)
+                for (let i = 0; i < message.networks.length; ++i)
+                    $root.members.Network.encode(message.networks[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.ephemeralSeconds != null && $Object.hasOwnProperty.call(message, "ephemeralSeconds") && message.ephemeralSeconds !== 0)
+                writer.uint32(24).uint32(message.ephemeralSeconds);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Terms.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.Terms();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.confined = value;
+                        else
+                            delete message.confined;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.networks && message.networks.length))
+                            message.networks = [];
+                        message.networks.push($root.members.Network.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.ephemeralSeconds = value;
+                        else
+                            delete message.ephemeralSeconds;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Terms.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.Terms";
+        };
+
+        return Terms;
+    })();
+
+    members.Network = (function() {
+
+        const Network = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Network.prototype.name = "";
+        Network.prototype.number = 0;
+        Network.prototype.address = 0;
+        Network.prototype.prefixLength = 0;
+
+        Network.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(10).string(message.name);
+            if (message.number != null && $Object.hasOwnProperty.call(message, "number") && message.number !== 0)
+                writer.uint32(16).uint32(message.number);
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
+                writer.uint32(29).fixed32(message.address);
+            if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
+                writer.uint32(32).uint32(message.prefixLength);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Network.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.Network();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.number = value;
+                        else
+                            delete message.number;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.address = value;
+                        else
+                            delete message.address;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.prefixLength = value;
+                        else
+                            delete message.prefixLength;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Network.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.Network";
+        };
+
+        return Network;
     })();
 
     members.Invitations = (function() {
@@ -507,8 +765,9 @@ export const members = $root.members = (() => {
         };
 
         Invitation.prototype.key = $util.newBuffer([]);
-        Invitation.prototype.reusable = false;
+        Invitation.prototype.uses = 0;
         Invitation.prototype.expires = 0;
+        Invitation.prototype.terms = null;
 
         Invitation.encode = function (message, writer, _depth) {
             if (!writer)
@@ -519,10 +778,12 @@ export const members = $root.members = (() => {
                 throw $Error("max depth exceeded");
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
                 writer.uint32(10).bytes(message.key);
-            if (message.reusable != null && $Object.hasOwnProperty.call(message, "reusable") && message.reusable !== false)
-                writer.uint32(16).bool(message.reusable);
+            if (message.uses != null && $Object.hasOwnProperty.call(message, "uses") && message.uses !== 0)
+                writer.uint32(16).uint32(message.uses);
             if (message.expires != null && $Object.hasOwnProperty.call(message, "expires") && message.expires !== 0)
                 writer.uint32(24).uint32(message.expires);
+            if (message.terms != null && $Object.hasOwnProperty.call(message, "terms"))
+                $root.members.Terms.encode(message.terms, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -568,10 +829,10 @@ export const members = $root.members = (() => {
                 case 2: {
                         if (wireType !== 0)
                             break;
-                        if (value = reader.bool())
-                            message.reusable = value;
+                        if (value = reader.uint32())
+                            message.uses = value;
                         else
-                            delete message.reusable;
+                            delete message.uses;
                         continue;
                     }
                 case 3: {
@@ -581,6 +842,12 @@ export const members = $root.members = (() => {
                             message.expires = value;
                         else
                             delete message.expires;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.terms = $root.members.Terms.decode(reader, reader.size(), $undefined, _depth + 1, message.terms);
                         continue;
                     }
                 }

@@ -23,6 +23,8 @@ export interface MulticastPorts {
   peers(): ReadonlyMap<PeerKey, PeerView> | undefined;
   /** A routed mesh has no multicast between hosts. */
   isRouted(): boolean;
+  /** The only networks that this host may use; undefined: all. */
+  ownNetworks(): readonly { readonly number: number }[] | undefined;
   send(message: ToProcess): void;
   event(event: EventOutput): void;
 }
@@ -104,7 +106,10 @@ export class HostMulticast {
     this.#timer = undefined;
     const name = valueNameOf(this.#ports.self);
     const shared = this.#ports.values.get(name);
-    const value = this.#own && encodeMemberships(this.#own);
+    const allowed = this.#ports.ownNetworks();
+    // The process also reports the default network, whose bridge every host has.
+    const own = this.#own?.filter(({ network }) => allowed?.some(({ number }) => number === network) ?? true);
+    const value = own && encodeMemberships(own);
     // A host without a value gets all groups anyway.
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
     if (shared === undefined ? !isKnown : value !== undefined && bytesEqual(shared, value)) return;

@@ -23,6 +23,8 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     async awaitRing() {
       range = meshRange;
     },
+    confinement: () => undefined,
+    confinedTo: () => [],
     defaultSubnet: meshRange,
     devices: { ensure: unexpected, remove: unexpected, present: () => [] },
     event: unexpected,

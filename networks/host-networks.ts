@@ -18,6 +18,7 @@ import { defaultNetwork } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
 import type { Task } from "../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../host/turns.ts";
+import { confinementText } from "../ipam-crdt/address-checks.ts";
 import type { IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import {
   declarationsMax,
@@ -39,6 +40,10 @@ export interface NetworksPorts {
   present(): ReadonlySet<PeerKey>;
   nicknameOf(host: PeerKey): string;
   ipam(): IpamStatus;
+  /** The only networks that this host may use, as an admin signed them; undefined: it may use all. */
+  confinement(): readonly Network[] | undefined;
+  /** The members and open invitations that are confined to a network, by their names for people. */
+  confinedTo(name: string): readonly string[];
   /** Returns when the mesh's range is known. */
   awaitRing(signal: AbortSignal | undefined): Promise<unknown>;
   /** Of the default network, until a ring tells it. */
@@ -124,6 +129,11 @@ export class HostNetworks {
       const subnet = this.#ports.ipam().defaultSubnet ?? this.#ports.defaultSubnet;
       return { name: defaultNetworkName, number: defaultNetwork, subnet };
     }
+    // The subnet in which this host gets addresses, whatever other hosts declare.
+    const granted = this.#ports
+      .confinement()
+      ?.find(({ name, number }) => nameOrNumber === name || nameOrNumber === number);
+    if (granted !== undefined) return granted;
     const mesh = this.#mesh();
     return typeof nameOrNumber === "string" ? mesh.named(nameOrNumber) : mesh.withNumber(nameOrNumber)[0];
   }
@@ -174,6 +184,7 @@ export class HostNetworks {
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
     if (name !== defaultNetworkName) await this.#ports.awaitRing(signal);
+    this.#assertMayUse(name);
     return this.#inTurn(async () => {
       const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#ports.ipam());
       if (subnet !== undefined && !isSameSubnet(subnet, network.subnet))
@@ -197,6 +208,14 @@ export class HostNetworks {
   async remove(name: string): Promise<void> {
     if (name === defaultNetworkName)
       throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
+    const refusal = (reason: string) =>
+      apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
+    if (this.#ports.confinement() !== undefined)
+      throw refusal("this host is confined. Run the command on another host");
+    // Their records keep its subnet, which another network must not get.
+    const confined = this.#ports.confinedTo(name);
+    if (confined.length > 0)
+      throw refusal(`it is granted to ${listed(confined)}. Eject its hosts and cancel its invitations first`);
     await this.prune();
     await this.#inTurn(async () => {
       this.get(name);
@@ -215,6 +234,7 @@ export class HostNetworks {
    * @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors of `devices.ensure`
    */
   async hold(name: string, holder: string | symbol): Promise<Network> {
+    this.#assertMayUse(name);
     if (name === defaultNetworkName) return this.get(name);
     // Without the range, a declaration of 0.0.0.0/0 would pass the check.
     if (this.find(name) !== undefined && this.#ports.ipam().range === undefined) await this.#ports.awaitRing(undefined);
@@ -312,14 +332,15 @@ export class HostNetworks {
     );
     const remedy =
       holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
-    const text = `cannot remove network ${name}: it is in use on ${this.#named(users)}. ${remedy}`;
+    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#ports.nicknameOf(host)))}. ${remedy}`;
     return apiError("NETWORK_IN_USE", text, { network: name });
   }
 
-  #named(hosts: readonly PeerKey[]): string {
-    const named = hosts.map((host) => this.#ports.nicknameOf(host)).toSorted();
-    const more = hosts.length > namedMax ? ` and ${hosts.length - namedMax} more` : "";
-    return named.slice(0, namedMax).join(", ") + more;
+  /** @throws NETWORK_REFUSED */
+  #assertMayUse(name: string): void {
+    const granted = this.#ports.confinement();
+    if (granted === undefined || granted.some((one) => one.name === name)) return;
+    throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
   }
 
   async #addDevices(number: number): Promise<void> {
@@ -366,6 +387,11 @@ export class HostNetworks {
   #report(name: string, { message }: Error): void {
     this.#ports.event(event("warn", name, { reason: message }));
   }
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
+  return names.toSorted().slice(0, namedMax).join(", ") + more;
 }
 
 function newId(): string {

@@ -7,10 +7,11 @@ import { identityOf, peerNameOf } from "../crypto/identity.ts";
 import { DatapathControl } from "../datapath/control.ts";
 import { Gossip } from "../gossip/gossip.ts";
 import { gossipDefaults } from "../gossip/gossip-types.ts";
-import { authorsOf, SharedValues } from "../gossip/shared-values.ts";
+import { authorsOf, type Confinement, SharedValues } from "../gossip/shared-values.ts";
 import { Survey } from "../gossip/survey/survey.ts";
 import { Ipam } from "../ipam-crdt/ipam.ts";
 import { Members } from "../members/members.ts";
+import type { GrantedNetwork } from "../members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { RouterOptions, RouterPorts } from "./core-types.ts";
 
@@ -83,7 +84,12 @@ export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines
     },
   );
   const values = new SharedValues(
-    { crypto, durable, validate: ports.validateValue, authors: authorsOf(members) },
+    {
+      crypto,
+      durable,
+      validate: ports.validateValue,
+      authors: { ...authorsOf(members), confinementOf: confinements(members, ports) },
+    },
     identity,
   );
   const survey = new Survey({ crypto, random }, identity);
@@ -102,4 +108,15 @@ export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines
   );
   const nameOf = (peer: PeerKey) => peerNameOf(crypto, keyBytes(peer));
   return { self: identity.key, nameOf, members, mesh, gossip, ipam, values, survey, datapath };
+}
+
+/** One function for each list of networks, because the shared values remember their verdicts by it. */
+function confinements(members: Members, { isWithinNetworks }: RouterPorts): (host: PeerKey) => Confinement | undefined {
+  const known = new WeakMap<readonly GrantedNetwork[], Confinement>();
+  return (host) => {
+    const { networks } = members.termsOf(host);
+    if (networks === undefined) return undefined;
+    if (!known.has(networks)) known.set(networks, (name, value) => isWithinNetworks?.(networks, name, value) === true);
+    return known.get(networks);
+  };
 }

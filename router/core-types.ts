@@ -1,4 +1,5 @@
 /** What the router without I/O takes and gives; the shell (`drive.ts`) and the simulator drive the same. */
+
 import type { Cidr } from "../base/address.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
@@ -12,7 +13,8 @@ import type { SharedValuesInput, SharedValuesOutput, SharedValuesPorts } from ".
 import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { MeshMode } from "../ipam-crdt/genesis.ts";
 import type { IpamInit, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
-import type { MembersOptions, MembersRequest } from "../members/members-types.ts";
+import type { MembersOptions, MembersOutput, MembersRequest } from "../members/members-types.ts";
+import type { GrantedNetwork } from "../members/terms.ts";
 import type { MeshInput, MeshOutput, MeshPorts } from "../mesh/mesh-types.ts";
 
 export type { IpamInit } from "../ipam-crdt/ipam-types.ts";
@@ -27,6 +29,8 @@ export interface RouterPorts {
   readonly records?: MeshPorts["records"];
   /** See `SharedValuesPorts`. */
   readonly validateValue?: SharedValuesPorts["validate"];
+  /** See `confined-values.ts`. Absent: confined hosts share nothing. */
+  readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
 }
 
 /** Every field is required; defaults live in `config.ts`. */
@@ -99,6 +103,7 @@ export type RouterOutput =
   | { readonly kind: "reply"; readonly request: number; readonly reply: IpamReply }
   | Extract<SharedValuesOutput, { readonly kind: "values-changed" }>
   | Extract<IpamOutput, { readonly kind: "owners-changed" }>
+  | Extract<MembersOutput, { readonly kind: "members-changed" }>
   | Extract<SurveyOutput, { readonly kind: "describe" }>
   | PersistOutput
   | EventOutput;

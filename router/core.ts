@@ -21,6 +21,7 @@ import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.t
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOutput } from "../members/members-types.ts";
+import type { GrantedNetwork } from "../members/terms.ts";
 import type { MeshOutput, TopologyView } from "../mesh/mesh-types.ts";
 import { type Approval, approvalsIn, isApprovalName } from "../routes/approval.ts";
 import type { RouterStatus } from "../status/router-status.ts";
@@ -50,6 +51,15 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   addressUsers(): AddressUsers | undefined;
   /** What other hosts said of themselves. */
   survey(): SurveyStatus;
+  /** Always true in a mesh without admins. */
+  isMember(host: PeerKey): boolean;
+  /**
+   * Whether the host is a member that may use the network of this number; always true in a mesh without admins. Cheap. After an
+   * answer changed, the step has the output `members-changed`.
+   */
+  mayUseNetwork(host: PeerKey, network: number): boolean;
+  /** The networks to which an admin confined the host; undefined: it did not. */
+  confinementOf(host: PeerKey): readonly GrantedNetwork[] | undefined;
 }
 
 /** Inner messages of one step; thousands of peers that come at once stay far below. */
@@ -151,6 +161,18 @@ class Core implements RouterCore {
 
   survey(): SurveyStatus {
     return this.#machines.survey.status();
+  }
+
+  isMember(host: PeerKey): boolean {
+    return this.#machines.members.isMember(host);
+  }
+
+  mayUseNetwork(host: PeerKey, network: number): boolean {
+    return this.#machines.members.mayUseNetwork(host, network);
+  }
+
+  confinementOf(host: PeerKey): readonly GrantedNetwork[] | undefined {
+    return this.#machines.members.termsOf(host).networks;
   }
 
   /** The first step wakes every machine, whatever it is about. */
@@ -259,6 +281,7 @@ class Core implements RouterCore {
         this.#post({ to: "mesh", input: output });
         this.#inner.push(...afterMembersChanged(this.#machines));
         this.#inner.push({ to: "ipam", input: output }, ...takeOvers(this.#machines));
+        this.#post({ to: "outside", output });
         return;
       case "reply":
       case "persist":

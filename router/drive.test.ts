@@ -22,6 +22,7 @@ function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
     describe: () => {},
     valuesChanged: () => {},
     ownersChanged: () => {},
+    membersChanged: () => {},
     fastPath: () => done.push("fast-path"),
     process: () => done.push("process"),
     persist: (writes) => done.push(["persist", ...writes.map(({ key }) => key)].join(" ")),

@@ -34,6 +34,8 @@ export interface DrivePorts {
   valuesChanged(names: ReadonlySet<string>): void;
   /** Addresses of the mesh have other owners. */
   ownersChanged(): void;
+  /** Hosts came, went, or changed their rights. The change is durable. */
+  membersChanged(): void;
   /** Another host asks what this one is: an input `description` answers. */
   describe(): void;
   /** Durable when it returns. An exception ends the router: nothing may leave that is not durable. */
@@ -232,6 +234,9 @@ class Driver<Status> implements Drive<Status> {
         break;
       case "owners-changed":
         this.#ports.ownersChanged();
+        break;
+      case "members-changed":
+        this.#ports.membersChanged();
         break;
       case "describe":
         this.#ports.describe();

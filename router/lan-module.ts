@@ -34,6 +34,7 @@ export function lanOf({ core, driver, config, ...parts }: LanModuleParts): HostL
       return { isRouted: mode === "routed", range, ipv6Prefix };
     },
     nicknameOf: (host) => standingOf(core.topology(), host)?.nickname,
+    mayUseNetwork: (host, network) => core.mayUseNetwork(host, network),
     acceptMtu: (mtu) => driver.feed({ kind: "lan-mtu", mtu }),
     reach() {
       if (now() - last.at >= reachEveryMs) last = { reach: reachOf(driver.status(), now()), at: now() };

@@ -40,6 +40,7 @@ import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
 import { assertRoutingChosen, checkRange, firstBootIgnored } from "./config/first-boot-options.ts";
 import { MeshPasswords } from "./config/mesh-passwords.ts";
+import { isWithinNetworks } from "./confined-values.ts";
 import { containerModules } from "./container-modules.ts";
 import { createRouterCore } from "./core.ts";
 import { controlEndpoints } from "./core-overlay.ts";
@@ -62,6 +63,7 @@ import { validateValue } from "./shared-value-validation.ts";
 import { type Ends, endsOf } from "./shutdown.ts";
 import { watchStalls } from "./stalls.ts";
 import { noteTwin, openStateDirectory, readMachineFacts } from "./state-dir.ts";
+import { TokenFile } from "./token-file.ts";
 import { overlayMtuFor, probeCeilingFor, underlayOf } from "./underlay.ts";
 
 export interface LaunchParts {
@@ -99,7 +101,14 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const fastPath = fastPathOf(config, mtu);
   const passwords = new MeshPasswords(config, (event) => log.event(performance.now(), event));
   const core = createRouterCore(
-    { crypto: realCrypto, random: systemRandom, durable: store, secrets: () => passwords.secrets(), validateValue },
+    {
+      crypto: realCrypto,
+      random: systemRandom,
+      durable: store,
+      secrets: () => passwords.secrets(),
+      validateValue,
+      isWithinNetworks,
+    },
     { ...coreOptions(config, state.identitySeed, mtu, membershipOf(config, store)), fastPath: fastPath.options },
   );
   assertRoutingChosen(config, core.ipamStatus());
@@ -134,6 +143,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     },
     valuesChanged: (names) => updateAll(modules, (module) => module.update?.(names), report),
     ownersChanged,
+    membersChanged: () => updateAll(modules, (module) => module.membersChanged?.(), report),
     describe: () => void operations.describe(),
     persist: (writes) => store.write(writes),
     allocated: (ms) => times.allocated(ms),
@@ -173,6 +183,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     share: (name, value) => request({ kind: "share", name, value }),
     peers: () => core.topology()?.peers,
     isRouted: () => kernelPath.isRouted,
+    ownNetworks: () => core.confinementOf(key),
     send: (message) => datapath.send(message),
     event: report,
   });
@@ -289,6 +300,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     multicast,
     refusedSenders,
     passwords,
+    new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
   ];
 
   const servers = new Servers(parts);

@@ -11,7 +11,7 @@ import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 
 /** @throws CONFIG_INVALID when the options do not say how to get into a mesh */
 export function membershipOf(
-  { open, password, join, missingTokenFile, targets, stateDirectory }: RouterConfig,
+  { open, password, join, joinSetting, targets, stateDirectory }: RouterConfig,
   store: DurableState,
 ): Pick<MembersOptions, "found" | "join" | "unixMs"> | undefined {
   const recoveryKey = closedMeshOf(store);
@@ -20,15 +20,15 @@ export function membershipOf(
       throw invalid(
         `this host is in a closed mesh. Launch it without ${open ? "--open" : "a password"}, or leave the mesh with \`weave reset\``,
       );
-    // The token with which the host joined stays in its launch options, also after the recovery key was replaced.
+    // The token with which the host joined may stay in its launch options, also after the recovery key was replaced.
     if (join && join.recoveryKey !== recoveryKey && wasReplaced(store, join.recoveryKey)) return {};
     if (join && join.recoveryKey !== recoveryKey)
       throw invalid("this host is in another mesh than the token's. Leave it with `weave reset` first");
     return { join };
   }
-  if (missingTokenFile && store.get(genesisKey) === undefined)
+  if (joinSetting && !join && store.get(genesisKey) === undefined)
     throw invalid(
-      `${missingTokenFile.source}: the token file ${missingTokenFile.value} does not exist. Write a token from \`weave invite\` into it`,
+      `${joinSetting.source}: the token file ${joinSetting.value} does not exist. Write a token from \`weave invite\` into it`,
     );
   if (open) return undefined;
   if (password !== undefined && join)

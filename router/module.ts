@@ -18,6 +18,8 @@ export interface RouterModule {
   update?(names: ReadonlySet<string>): void;
   /** Addresses of the mesh have other owners (`IpamStatus.addressOwners`). */
   ownersChanged?(): void;
+  /** Hosts came, went, or changed their rights (`RouterCore.mayUseNetwork`). */
+  membersChanged?(): void;
   close?(): void;
 }
 

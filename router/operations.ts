@@ -193,6 +193,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       known: () => Array.from(knownHosts(drive.status()), ([peer, { nickname }]) => ({ peer, nickname })),
       isReachable: (peer) => drive.status().mesh.peers.get(peer)?.reachable ?? false,
       peerKeyOf: (peer) => peerKeyOf(drive.status(), peer),
+      network: (name) => parts.networks.get(name),
       addresses: () =>
         parts
           .underlayAddresses()
@@ -247,7 +248,7 @@ const noShellFacts: ShellFacts = {
 function optionsShown(config: RouterConfig): Readonly<Record<string, string | number | boolean>> {
   const shown: Record<string, string | number | boolean> = {};
   for (const [name, value] of Object.entries(config)) {
-    if (name === "password" || name === "join") shown[name] = value !== undefined;
+    if (["password", "join", "joinSetting"].includes(name)) shown[name] = value !== undefined;
     else if (typeof value === "number" || typeof value === "boolean" || typeof value === "string") shown[name] = value;
     else if (value !== undefined) shown[name] = JSON.stringify(value);
   }

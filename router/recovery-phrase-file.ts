@@ -1,5 +1,5 @@
 /**
- * The recovery phrase of a mesh that this host closed. It stays in a file for root until the user has written it down and
+ * The recovery phrase of a mesh that this host founded. It stays in a file for root until the user has written it down and
  * deletes the file, because a router that starts at boot has no terminal to print it on.
  */
 import { existsSync, rmSync, writeFileSync } from "node:fs";

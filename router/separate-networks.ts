@@ -2,6 +2,7 @@
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { ringTimeoutMs } from "../containers/routes.ts";
+import type { Terms } from "../members/terms.ts";
 import { HostNetworks, type Networks, type NetworksPorts } from "../networks/host-networks.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -33,6 +34,15 @@ export function networksOf({ config, core, key, request, devices, report }: Netw
     },
     nicknameOf: (host) => standingOf(core.topology(), host)?.nickname || host.slice(0, 12),
     ipam: () => core.ipamStatus(),
+    confinement: () => core.confinementOf(key),
+    confinedTo(name) {
+      const { hosts, invitations } = core.status().members;
+      const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);
+      return [
+        ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => host.nickname || host.name),
+        ...invitations.filter(isGranted).map(({ invitation }) => `invitation ${invitation.slice(0, 12)}`),
+      ];
+    },
     awaitRing: (signal) => request({ kind: "prime" }, ringTimeoutMs, signal),
     defaultSubnet: config.defaultSubnet ?? config.range,
     devices,

@@ -7,7 +7,7 @@ import { isAbsolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import { isProblem } from "../api/error.ts";
-import { launchOptions, routedLimits } from "../api/launch-options.ts";
+import { installedTokenFile, launchOptions, routedLimits } from "../api/launch-options.ts";
 import { type RunPaths, recoveryPhraseFile, runPaths } from "../api/paths.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
@@ -34,7 +34,8 @@ export async function launch(peers: readonly string[], options: Readonly<Record<
   const routerFlags = () => [...flagsOf({ ...options, join: tokenFile(options["join"], paths) }), ...peers];
   if (options["foreground"] === true) becomeRouter(routerFlags());
   const file = String(options["join"]);
-  if (isAbsolute(file) && !existsSync(file))
+  // A boot script names the installed token also after the router has deleted it. The router knows whether it needs one.
+  if (isAbsolute(file) && file !== installedTokenFile && !existsSync(file))
     throw new WeaveError("CONFIG_FILE_UNREADABLE", `cannot read the token: ${file} does not exist`, { file });
   using _alone = claimLaunch(paths);
   await refuseWhenRunning(paths);
@@ -56,7 +57,9 @@ export async function launch(peers: readonly string[], options: Readonly<Record<
       note(`weave: warning: ${failureText(refused)}`);
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);
-  const steps = nextSteps((await new WeaveClient().call("GET /v1/members")).admin, hasNetwork);
+  const { admin, members } = await new WeaveClient().call("GET /v1/members");
+  const granted = members.find(({ name }) => name === status.router.name)?.networks?.map(({ name }) => name);
+  const steps = granted ? confinedSteps(granted) : nextSteps(admin, hasNetwork);
   print({ json: options["json"] === true }, status, ({ router }) =>
     [
       `router ${peer(router.name, router.nickname)} is ready, ${router.encryption ? "encrypted" : "not encrypted"}`,
@@ -72,6 +75,13 @@ function nextSteps(isAdmin: boolean, hasNetwork: boolean): readonly string[] {
     hasNetwork
       ? "start a container:    docker run -d --network weave --name NAME IMAGE"
       : "connect a container:  weave attach CONTAINER",
+  ];
+}
+
+function confinedSteps(networks: readonly string[]): readonly string[] {
+  return [
+    `this host may use:    ${networks.join(", ")}`,
+    `connect a container:  weave attach --network ${networks[0] ?? "NAME"} CONTAINER`,
   ];
 }
 

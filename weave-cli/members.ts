@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
 import { apiError } from "../api/error.ts";
-import type { MembersView, MemberView } from "../api/members.ts";
+import { type MembersView, type MemberView, usesMax } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
@@ -15,32 +15,48 @@ interface Json {
 }
 
 export interface InviteOptions extends Json {
-  readonly uses: "1" | "any";
+  readonly uses: string;
+  readonly network?: readonly string[];
+  /** A duration. */
+  readonly ephemeral?: string;
   readonly expires: string;
   readonly address?: readonly string[];
   readonly cancel?: string;
 }
 
-export async function invite({ json = false, uses, ...options }: InviteOptions): Promise<void> {
-  const reusable = uses === "any";
+export async function invite({ json = false, ...options }: InviteOptions): Promise<void> {
   const client = new WeaveClient();
   if (options.cancel !== undefined) {
     const answer = await client.call("DELETE /v1/members/invitations/{id}", { id: options.cancel });
     print({ json }, answer, () => `invitation ${options.cancel} is cancelled`);
     return;
   }
-  const seconds = secondsOf(options.expires, "--expires");
+  const uses = usesOf(options.uses);
   const invited = await client.call("POST /v1/members/invitations", {
-    reusable,
-    seconds,
+    uses,
+    seconds: secondsOf(options.expires, "expires"),
     addresses: options.address ?? [],
+    networks: options.network ?? [],
+    ...(options.ephemeral !== undefined && { ephemeralSeconds: secondsOf(options.ephemeral, "ephemeral") }),
   });
-  print(
-    { json },
-    invited,
-    ({ token, id }) =>
-      `on the new host, run within ${options.expires}:\n\n  weave launch --join ${token}\n\ninvitation ${id}, for ${reusable ? "any number of hosts" : "one host"}`,
+  print({ json }, invited, ({ token, id, networks, ephemeralSeconds }) =>
+    [
+      `on the new host, run within ${options.expires}:\n\n  weave launch --join ${token}\n`,
+      `invitation ${id}, for ${uses === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
+      ...(networks === null
+        ? []
+        : [`confined to ${networks.map(({ name, subnet }) => (subnet ? `${name} (${subnet})` : name)).join(", ")}`]),
+      ...(ephemeralSeconds === null ? [] : [`a host that is gone for ${options.ephemeral} is ejected`]),
+    ].join("\n"),
   );
+}
+
+/** @throws API_REQUEST_INVALID */
+function usesOf(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= usesMax) return Number(text);
+  throw new WeaveError("API_REQUEST_INVALID", `--uses ${text} is not valid. Use a number from 1 to ${usesMax}`, {
+    field: "uses",
+  });
 }
 
 interface PhraseOptions extends Json {
@@ -50,10 +66,11 @@ interface PhraseOptions extends Json {
 export interface EjectOptions extends PhraseOptions {
   readonly now?: boolean;
   readonly undo?: boolean;
+  readonly keepToken?: boolean;
 }
 
 export async function eject(peers: readonly string[], options: EjectOptions): Promise<void> {
-  const { json = false, now = false, undo = false } = options;
+  const { json = false, now = false, undo = false, keepToken = false } = options;
   const client = new WeaveClient();
   const hosts = peers.join(" ");
   if (undo) {
@@ -64,7 +81,7 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   const before = await client.call("GET /v1/members");
   let phrase: string | undefined;
   for (const peer of peers) {
-    const send = () => client.call("POST /v1/members/eject", { peer, ...(now && { releaseSeconds: 0 }) });
+    const send = () => client.call("POST /v1/members/eject", { peer, keepToken, ...(now && { releaseSeconds: 0 }) });
     await send().catch(async (error: WeaveError) => {
       if (error.code !== "HOST_IS_ADMIN") throw error;
       note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase`);
@@ -74,14 +91,25 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
       note(reviewAdvice);
     });
   }
-  const open = new Set((await client.call("GET /v1/members")).invitations.map(({ id }) => id));
-  for (const { id, reusable } of before.invitations)
-    if (reusable && !open.has(id)) note(`weave: invitation ${id} is cancelled too. New hosts need a new token`);
+  for (const text of tokenNotes(before, await client.call("GET /v1/members"))) note(text);
   print({ json }, { peers }, () =>
     now
       ? `ejected ${hosts}. The addresses return to the mesh now`
       : `ejected ${hosts}. The addresses return to the mesh in one day. If this was a mistake: weave eject --undo ${hosts}`,
   );
+}
+
+/** What an ejection did to the invitations. */
+function tokenNotes(before: MembersView, after: MembersView): readonly string[] {
+  const open = new Set(after.invitations.map(({ id }) => id));
+  const earlier = new Set(before.members.flatMap(({ key, state }) => (state === "ejected" ? [key] : [])));
+  const ejected = after.members.filter(({ key, state }) => state === "ejected" && !earlier.has(key));
+  return before.invitations.flatMap(({ id }) => {
+    if (!ejected.some(({ invitation }) => invitation === id)) return [];
+    return open.has(id)
+      ? `weave: warning: invitation ${id} stays valid. Its token admits anyone who has it, also an ejected host with a new key. To end this: weave invite --cancel ${id}`
+      : `weave: invitation ${id} is cancelled too. New hosts need a new token`;
+  });
 }
 
 export interface RecoverOptions extends PhraseOptions {
@@ -139,23 +167,32 @@ async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> 
 export function membersText({ mesh, fingerprint, members, invitations, admin, adminHeardMs }: MembersView): string {
   if (mesh === "open") return "this mesh is open: every host that reaches a member can join";
   if (mesh === "password") return "this mesh has a password: every host that knows it can join";
-  const rows = members.map(({ nickname, name, state, by, at, reachable }: MemberView) => [
+  const all = [...members, ...invitations];
+  const [showsNetworks, showsEphemeral] = [all.some((one) => one.networks), all.some((one) => one.ephemeralSeconds)];
+  const termsHeadings = [...(showsNetworks ? ["NETWORKS"] : []), ...(showsEphemeral ? ["EPHEMERAL"] : [])];
+  const termsCells = ({ networks, ephemeralSeconds }: Pick<MemberView, "networks" | "ephemeralSeconds">) => [
+    ...(showsNetworks ? [networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none"] : []),
+    ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
+  ];
+  const rows = members.map(({ nickname, name, state, by, at, reachable, ...terms }: MemberView) => [
     nickname,
     name,
     state,
     by ?? "recovery phrase",
     ago(at),
+    ...termsCells(terms),
     state === "ejected" ? "" : reachable ? "reachable" : "not reachable",
   ]);
-  const parts = [table([["HOST", "NAME", "STATE", "BY", "SINCE", ""], ...rows])];
+  const parts = [table([["HOST", "NAME", "STATE", "BY", "SINCE", ...termsHeadings, ""], ...rows])];
   if (invitations.length > 0) {
-    const open = invitations.map(({ id, by, reusable, expires }) => [
+    const open = invitations.map(({ id, by, uses, used, expires, ...terms }) => [
       id,
       by,
-      reusable ? "any number" : "one",
+      `${used} of ${uses}`,
       `in ${duration(1_000 * expires - Date.now())}`,
+      ...termsCells(terms),
     ]);
-    parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES"], ...open]));
+    parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
   }
   parts.push(
     `fingerprint of the recovery key: ${fingerprint}\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
@@ -192,11 +229,11 @@ function ago(at: number): string {
 const units: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400 };
 
 /** @throws API_REQUEST_INVALID */
-function secondsOf(text: string, option: string): number {
+function secondsOf(text: string, field: string): number {
   const [, count, unit = ""] = /^(\d{1,5})([mhd])$/.exec(text) ?? [];
   const seconds = Number(count) * (units[unit] ?? 0);
   if (seconds >= 60 && seconds <= 366 * 86_400) return seconds;
-  throw new WeaveError("API_REQUEST_INVALID", `${option} ${text} is not valid. Use 30m, 12h or 7d, at most 366d`, {
-    field: "expires",
+  throw new WeaveError("API_REQUEST_INVALID", `--${field} ${text} is not valid. Use 30m, 12h or 7d, at most 366d`, {
+    field,
   });
 }

@@ -1,6 +1,6 @@
 /** A world whose mesh is closed: the first hosts are admins. */
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { Authority } from "../ipam-types.ts";
+import { type Authority, type HostTerms, openMesh } from "../ipam-types.ts";
 import { small, started } from "./started-world.ts";
 import type { World } from "./world.ts";
 
@@ -9,6 +9,8 @@ export class Roles implements Authority {
   readonly admins = new Set<PeerKey>();
   readonly dismissed = new Set<PeerKey>();
   readonly members = new Set<PeerKey>();
+  readonly terms = new Map<PeerKey, HostTerms>();
+  termsOf = (peer: PeerKey): HostTerms => this.terms.get(peer) ?? openMesh.termsOf(peer);
   isClosed = (): boolean => true;
   isAdmin = (peer: PeerKey): boolean => this.admins.has(peer) && !this.dismissed.has(peer);
   wasAdmin = (peer: PeerKey): boolean => this.admins.has(peer);

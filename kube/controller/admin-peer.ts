@@ -65,6 +65,7 @@ export function startAdminPeer(
     fastPath: ignore,
     valuesChanged: ignore,
     ownersChanged: ignore,
+    membersChanged: ignore,
     describe: ignore,
     allocated: ignore,
     took: ignore,

@@ -43,8 +43,8 @@ export interface RouterConfig extends ServerOptions {
   readonly open: boolean;
   /** The invitation with which this host joins, unless it is in a mesh already. */
   readonly join: Token | undefined;
-  /** `join` names a file that does not exist. Only a host without a mesh needs it. */
-  readonly missingTokenFile: Setting | undefined;
+  /** A token, or the path of a file. Without `join` the file does not exist; only a host without a mesh needs it. */
+  readonly joinSetting: Setting | undefined;
   readonly cipher: Cipher;
   readonly range: Cidr;
   readonly rangeExplicit: boolean;
@@ -181,7 +181,7 @@ function checked(
     passwordFile: settings.get("password-file"),
     open,
     join,
-    missingTokenFile: join ? undefined : settings.get("join"),
+    joinSetting: settings.get("join"),
     cipher: checkCipher(settings.get("cipher"), open),
     range,
     rangeExplicit: rangeSetting !== undefined,

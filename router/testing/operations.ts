@@ -1,4 +1,5 @@
 /** A router's operations that answer with something of everything, for tests of what is around them. */
+
 import type { RouteView } from "../../api/announced-routes.ts";
 import type { ContainerView } from "../../api/containers.ts";
 import type { ClaimView, ExplainView, TraceEndView } from "../../api/diagnosis.ts";
@@ -10,6 +11,7 @@ import { Delegations } from "../../cni/delegations.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { Attachment } from "../../host/attachment.ts";
+import { noTerms } from "../../members/terms.ts";
 import type { Operations } from "../api-routes.ts";
 import { flow, mapped } from "./map-views.ts";
 
@@ -343,12 +345,24 @@ export const operations: Operations = {
     random: seededRandom(1),
     self: host.key,
     hasPassword: true,
+    network: (name) => ({ name, number: 1, subnet: { address: 0, prefixLength: 0 } }),
     status: () => ({
       recoveryKey: host.key,
       adminHeardMs: 0,
       otherKeySeen: false,
-      hosts: [{ peer: host.key, name: host.name, nickname: "h1", state: "admin", by: undefined, at: 1 }],
-      invitations: [{ invitation: host.key, issuer: host.key, reusable: true, expires: 2 }],
+      hosts: [
+        {
+          peer: host.key,
+          name: host.name,
+          nickname: "h1",
+          state: "admin",
+          by: undefined,
+          at: 1,
+          invitation: undefined,
+          terms: noTerms,
+        },
+      ],
+      invitations: [{ invitation: host.key, issuer: host.key, uses: 2, used: 1, terms: noTerms, expires: 2 }],
     }),
     request: async () => ({ ok: true, done: true }),
     known: () => [],

@@ -12,7 +12,13 @@ import { encodeContent, ringKindName } from "../../ipam-crdt/record.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";
 import { handshakeSecretOf } from "../../members/closed-mesh.ts";
 import { encodeCredentials } from "../../members/credentials.ts";
-import { appointmentOf, encodeStatement, membersKindName, type Statement } from "../../members/statement.ts";
+import {
+  admissionOf,
+  appointmentOf,
+  encodeStatement,
+  membersKindName,
+  type Statement,
+} from "../../members/statement.ts";
 import { signRecord as signPeerRecord } from "../../mesh/peer-record.ts";
 import { deltasOf } from "../../mesh/topology.ts";
 import { readConfig } from "../../router/config/config.ts";
@@ -148,8 +154,8 @@ function statementBy(author: Identity, statement: Statement) {
   return signRecord(crypto, author, domain, { epoch: 0, version: startMs, content: encodeStatement(statement) });
 }
 
-function admissionOf({ key: peer }: Identity): Statement {
-  return { kind: "host", peer, ejected: false, nickname: "", at: 0, releaseAt: 0, invitation: undefined };
+function statementAbout({ key: peer }: Identity): Statement {
+  return admissionOf({ peer, nickname: "" }, 0);
 }
 
 /** `hostile` connects, and claims to be the neighbour of these hosts. */
@@ -173,7 +179,7 @@ describe("a member", () => {
     const { member, send } = connectWith(victim, [other, ...invented]);
     expect(victim.peers).toBe(3);
     const appointment = appointmentOf(hostile.key, "", false, 0);
-    const statements = [appointment, ...invented.map(admissionOf)].map((one) => statementBy(hostile, one));
+    const statements = [appointment, ...invented.map(statementAbout)].map((one) => statementBy(hostile, one));
     send(member.broadcast("members", encodeRecords(statements)));
     expect(
       victim.router
@@ -245,7 +251,7 @@ describe("an ejected host", () => {
     const victim = new Victim();
     victim.eject(hostile);
     const forged = Array.from({ length: 13 }, () =>
-      statementBy({ ...admin, seed: hostile.seed }, admissionOf(newIdentity())),
+      statementBy({ ...admin, seed: hostile.seed }, statementAbout(newIdentity())),
     );
     const credentials = encodeCredentials({ records: encodeRecords(forged), invitation: undefined });
     expect(credentials.length).toBeGreaterThan(0.9 * payloadBytesMax);
@@ -277,7 +283,7 @@ describe("a dismissed admin", () => {
     victim.writes = 0;
     const invented = newIdentity();
     const credentials = encodeCredentials({
-      records: encodeRecords([statementBy(stolen, admissionOf(invented))]),
+      records: encodeRecords([statementBy(stolen, statementAbout(invented))]),
       invitation: undefined,
     });
     expect(victim.connect(stolen, credentials).member.ended).toMatch(/^ejected/);

@@ -1,9 +1,10 @@
 /**
  * A closed mesh of three hosts: a new host joins with an invitation of its own, is ejected, and then tries to return in every
- * way that it has.
+ * way that it has. Then one joins that is confined to a network.
  */
 import { expect, test } from "vitest";
 import type { InvitationView, MembersView } from "../../api/members.ts";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 4, encrypt: true });
@@ -34,7 +35,7 @@ test("only an admin invites; a token for one host admits one host, through a mem
   await lab.ok("h4", "weave", "launch", "--nickname=h4", `--join=${token}`);
   await until(async () => (await stateOf("h3", "h4")) === "member", { what: "h4 to be a member again" });
   expect(await stateOf("h4", "h1")).toBe("admin");
-  expect((await membersOf("h1")).invitations.filter(({ reusable }) => !reusable)).toEqual([]);
+  expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 1)).toEqual([]);
 });
 
 test("an ejected host is refused within seconds, also after a restart, and other hosts do not notice", async () => {
@@ -60,4 +61,62 @@ test("an ejected host is refused within seconds, also after a restart, and other
 test("the ejection can be taken back", async () => {
   await lab.ok("h1", "weave", "eject", "--undo", "h3");
   await until(() => pings("h3c1", "h2c1"), { what: "h3's containers to reach h2's" });
+});
+
+const hasFile = async (host: string, file: string) => (await lab.exec(host, "test", "-e", file)).status === 0;
+const refusalOn = async (host: string, ...words: string[]) => {
+  const { status, stderr } = await lab.exec(host, "weave", ...words);
+  expect(status, words.join(" ")).not.toBe(0);
+  return stderr;
+};
+
+test("a host deletes its token when it has joined, and starts again without it", async () => {
+  expect(await hasFile("h4", "/run/weave/token")).toBe(false);
+  await lab.ok("h4", "weave", "reset");
+  await lab.ok("h1", "weave", "network", "create", "robots");
+  await lab.ok("h1", "weave", "network", "create", "db");
+  expect(await refusalOn("h1", "invite", "--network=robot")).toContain("there is no network robot");
+  const words = ["--uses=2", "--network=robots", "--ephemeral", "--address=10.99.0.2"];
+  const { token } = await lab.json<{ token: string }>("h1", "invite", ...words);
+  await lab.ok("h4", "sh", "-c", 'echo "$0" >/etc/weave/token', token);
+  const launch = () => lab.ok("h4", "weave", "launch", "--nickname=robot", "--join=/etc/weave/token");
+  expect(await launch()).toContain("weave attach --network robots");
+  await until(async () => !(await hasFile("h4", "/etc/weave/token")), { what: "the token to be deleted" });
+  await lab.ok("h4", "weave", "stop");
+  await launch();
+  expect(await lab.ok("h4", "weave", "status", "targets")).toContain("10.99.0.2");
+});
+
+test("a confined host has containers and names in its network, and refuses all others with the remedy", async () => {
+  expect(await lab.ok("h2", "weave", "status", "members")).toMatch(/^robot .* member .* robots +1h/m);
+  await using robot = await scratchNamespace("robot");
+  await using base = await scratchNamespace("base");
+  await lab.ok("h4", "weave", "attach", "--network=robots", "--name=arm", "--label=app=arm", robot.path);
+  await lab.ok("h2", "weave", "attach", "--network=robots", base.path);
+  const lookUp = async () => (await lab.exec("h2", "weave", "dns-lookup", "arm", "--network=robots")).stdout;
+  await until(async () => (await lookUp()).includes("10."), { what: "h2 to know the robot's name" });
+  expect((await base.run("ping", "-c1", "-w20", (await lookUp()).split("\n")[0] as string)).status).toBe(0);
+
+  for (const words of [
+    ["attach", robot.path],
+    ["attach", "--network=db", robot.path],
+    ["attach", "--network=robots", "--interface=more", "10.32.0.77/12", robot.path],
+    ["expose"],
+    ["network", "create", "more"],
+  ])
+    expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave invite --network/);
+  for (const words of [
+    ["network", "rm", "db"],
+    ["route", "add", "192.0.2.0/24"],
+    ["dns-add", "10.32.0.77", "--name=db"],
+  ])
+    expect(await refusalOn("h4", ...words)).toContain("confined");
+  expect(await refusalOn("h1", "network", "rm", "robots")).toMatch(/granted to invitation \w+, robot/);
+  expect(await lab.ok("h4", "weave", "logs")).not.toMatch(/task-failed|not-shared|not-declared/);
+});
+
+test("an ejection that keeps the token warns of it", async () => {
+  const { stderr } = await lab.exec("h1", "weave", "eject", "--keep-token", "robot");
+  expect(stderr).toContain("admits anyone who has it");
+  expect((await membersOf("h1")).invitations).toMatchObject([{ uses: 2, used: 0 }]);
 });

@@ -75,8 +75,21 @@ export function generatedMembers({ hosts, time }: MeshQuestion): MembersView {
       by: number === 0 ? null : nicknameOf(0),
       at: seconds - 3_600 * (hosts - number),
       reachable: number < hosts,
+      invitation: null,
+      networks: null,
+      ephemeralSeconds: null,
     })),
-    invitations: [{ id: "3f2a9c0b11de", by: nicknameOf(0), reusable: false, expires: seconds + 3_600 }],
+    invitations: [
+      {
+        id: "3f2a9c0b11de",
+        by: nicknameOf(0),
+        uses: 1,
+        used: 0,
+        networks: null,
+        ephemeralSeconds: null,
+        expires: seconds + 3_600,
+      },
+    ],
   };
 }
 

@@ -5,7 +5,7 @@ import { randomBelow } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
 import { encodeRecords, signRecord, versionMax } from "../../gossip/signed-record.ts";
-import { encodeStatement, membersKindName, type Statement } from "../../members/statement.ts";
+import { admissionOf, encodeStatement, membersKindName, type Statement } from "../../members/statement.ts";
 import { chance, pick } from "../simulation/draw.ts";
 import type { SimHost } from "./sim-host.ts";
 import type { SimWorld } from "./sim-world.ts";
@@ -45,7 +45,7 @@ export class Attacker {
 
   /** With any version, so that it looks old, or nothing replaces it. */
   statement(from: SimHost, peer: PeerKey, ejected: boolean): Uint8Array {
-    const content = { kind: "host", peer, ejected, nickname: "", at: 0, releaseAt: 0, invitation: undefined } as const;
+    const content = { ...admissionOf({ peer, nickname: "" }, 0), ejected };
     return this.#signed(from, content);
   }
 

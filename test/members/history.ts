@@ -2,11 +2,13 @@
  * A random history of a closed mesh from a seed: what admins, newcomers, attackers and bad disks do while the network is cut
  * and loses messages. It notes what people were promised; rules.ts compares that with what hosts answer in the end.
  */
+
 import type { PeerKey } from "../../base/peer-name.ts";
 import { randomBelow, seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
 import { invitationKeys, type Token } from "../../members/invitation.ts";
+import { noTerms, type Terms } from "../../members/terms.ts";
 import { chance, pick } from "../simulation/draw.ts";
 import { Attacker } from "./attacker.ts";
 import type { Disk, SimHost } from "./sim-host.ts";
@@ -15,17 +17,20 @@ import { SimWorld } from "./sim-world.ts";
 const hourMs = 3_600_000;
 const none = new Uint8Array(0);
 
+const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
+
 /** What people know of an invitation. */
 export interface Ticket {
   readonly token: Token;
   readonly key: PeerKey;
   readonly issuer: SimHost;
-  readonly reusable: boolean;
+  readonly uses: number;
+  readonly terms: Terms;
   readonly expiresMs: number;
   /** Launched with it. */
   readonly joiners: SimHost[];
   cancelledBy: SimHost | undefined;
-  /** The issuer forgot what it did, so it may admit two hosts. */
+  /** The issuer forgot what it did, so it may admit too many hosts. */
   isExcused: boolean;
 }
 
@@ -127,15 +132,16 @@ export class History {
     const { world } = this;
     const { random } = world;
     const secret = random.bytes(16);
-    const reusable = chance(random, 0.3);
+    const uses = chance(random, 0.3) ? 2 : 1;
+    const terms = { ...noTerms, networks: chance(random, 0.3) ? [robots] : undefined };
     const seconds = pick(random, [600, 36_000, 864_000]);
-    const reply = issuer.request(world.nowMs, { kind: "invite", secret, reusable, seconds });
+    const reply = issuer.request(world.nowMs, { kind: "invite", secret, uses, seconds, terms });
     if (reply !== "done") return;
     const token = { recoveryKey: this.recoveryKey.key, secret, addresses: [] };
     const key = invitationKeys(crypto, secret).key;
     const expiresMs = world.nowMs + (issuer.clockOffMs ?? 0) + 1_000 * seconds;
     const state = { cancelledBy: undefined, isExcused: false };
-    const ticket: Ticket = { token, key, issuer, reusable, expiresMs, joiners: [], ...state };
+    const ticket: Ticket = { token, key, issuer, uses, terms, expiresMs, joiners: [], ...state };
     this.tickets.push(ticket);
     this.join(ticket);
   }
@@ -143,7 +149,7 @@ export class History {
   join(ticket: Ticket): SimHost {
     const host = this.world.launch({ join: ticket.token });
     ticket.joiners.push(host);
-    this.world.log(`${host.nickname} has a token of ${ticket.issuer.nickname}${ticket.reusable ? ", reusable" : ""}`);
+    this.world.log(`${host.nickname} has a token of ${ticket.issuer.nickname} for ${ticket.uses}`);
     return host;
   }
 

@@ -146,10 +146,13 @@ function* promisesHold(history: History): Generator<string> {
     for (const host of outcasts)
       if (counts(admin) && !pardoned.has(host) && judge.members.isMember(host.key))
         yield `${host.nickname} was ejected for ${admin.nickname}, and is back`;
-  for (const { reusable, isExcused, joiners } of tickets) {
+  for (const { uses, terms, isExcused, joiners } of tickets) {
     const admitted = joiners.filter((host) => !accused.has(host) && judge.members.isMember(host.key));
-    if (!reusable && !isExcused && admitted.length > 1)
-      yield `a token for one host admitted ${admitted.map(({ nickname }) => nickname).join(" ")}`;
+    if (!isExcused && admitted.length > uses)
+      yield `a token for ${uses} admitted ${admitted.map(({ nickname }) => nickname).join(" ")}`;
+    for (const { key, nickname } of terms.networks ? joiners : [])
+      if (judge.members.mayUseNetwork(key, 0) && !judge.members.wasAdmin(key))
+        yield `${nickname} was confined, and may use the default network`;
   }
 }
 
@@ -185,7 +188,7 @@ function* ticketsHold(history: History): Generator<string> {
   if (!judge) return;
   for (const ticket of tickets.slice(0, 6)) {
     const isUsed =
-      !ticket.reusable && ticket.joiners.some((host) => !accused.has(host) && judge.members.isMember(host.key));
+      ticket.joiners.filter((host) => !accused.has(host) && judge.members.isMember(host.key)).length >= ticket.uses;
     if (!isUsed && !isCancelled(ticket, judge) && ticket.expiresMs >= world.nowMs) continue;
     const joiner = history.join(ticket);
     for (const member of new Set([judge, ...history.admins()])) world.meet(joiner, member);

@@ -1,4 +1,5 @@
-/** A large mesh with members: its first host is the admin, and all others join with one reusable token. */
+/** A large mesh with members: its first host is the admin, and all others join with one token. */
+import { usesMax } from "../../api/members.ts";
 import { assert } from "../../base/assert.ts";
 import { seededRandom } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
@@ -24,7 +25,7 @@ export function foundClosedMesh(mesh: LargeMesh): void {
     host.twin.peers = new Map();
   }
   mesh.host(0).start();
-  command(mesh, { kind: "invite", secret: join.secret, reusable: true, seconds: daySeconds });
+  command(mesh, { kind: "invite", secret: join.secret, uses: usesMax, seconds: daySeconds });
 }
 
 /** Also cancels the token, so no host can join afterwards. */

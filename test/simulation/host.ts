@@ -357,6 +357,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
         return;
       case "values-changed":
       case "owners-changed":
+      case "members-changed":
         return;
       case "describe":
         this.#inlet.take({ kind: "description", description: this.#description });

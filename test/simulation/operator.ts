@@ -93,8 +93,8 @@ export class Operator {
     const admin = this.#someAdmin();
     if (!admin) return;
     const secret = this.#random.bytes(tokenSecretBytes);
-    const reusable = pick(this.#random, [false, true]);
-    this.#command(admin, { kind: "invite", secret, reusable, seconds: hourSeconds }, () => {
+    const uses = pick(this.#random, [1, 100]);
+    this.#command(admin, { kind: "invite", secret, uses, seconds: hourSeconds }, () => {
       if (!this.#uninvited.delete(host) || host.removed) return;
       const join = { recoveryKey: this.#recoveryKey.key, secret, addresses: [admin.nickname] };
       const targets = [...new Set([...host.launch.targets, ...join.addresses])];

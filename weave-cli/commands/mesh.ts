@@ -36,14 +36,23 @@ export function addMeshCommands(program: Command): void {
   command(program, {
     usage: "invite",
     summary: "Print a token with which a new host can join",
-    details: "Run it on an admin host, normally the first host of the mesh.",
+    details:
+      "Run it on an admin host, normally the first host of the mesh. This admin must be running when a host joins with the token.",
     examples: [
       ["invite", "for one host, within an hour"],
-      ["invite --uses any --expires 30d", "for hosts that are started automatically"],
+      ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
+      ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
+      ["invite --network robots", "for a host that may use only the network robots"],
       ["invite --cancel 3f2a9c0b11de", "weave status members shows the ID"],
     ],
   })
-    .addOption(new Option("--uses <COUNT>", "how many hosts can join with it").choices(["1", "any"]).default("1"))
+    .option("--uses <COUNT>", "how many hosts can be members by this token", "1")
+    .option("--network <NAME>", "confine the hosts to this network; weave is the default network; repeatable", repeated)
+    .addOption(
+      new Option("--ephemeral [TIME]", "eject a host that is gone for TIME; the token then admits another one").preset(
+        "1h",
+      ),
+    )
     .option("--expires <TIME>", "validity, such as 30m, 12h or 7d", "1h")
     .option(
       "--address <HOST:PORT>",
@@ -61,6 +70,7 @@ export function addMeshCommands(program: Command): void {
     examples: [
       ["eject host3", "its addresses return to the mesh after a day"],
       ["eject --now host3", "if it will never return, and all other hosts are connected"],
+      ["eject --keep-token host3", "other hosts still need the token with which it joined"],
       ["eject --undo host3", ""],
     ],
   })
@@ -68,7 +78,13 @@ export function addMeshCommands(program: Command): void {
       "--now",
       "return the addresses to the mesh now. If the host is alive, two containers may get the same address",
     )
-    .addOption(new Option("--undo", "admit the hosts again; run it on the admin that ejected them").conflicts("now"))
+    .option("--keep-token", "keep the token valid. Anyone who has it can join, also the ejected host")
+    .addOption(
+      new Option("--undo", "admit the hosts again; run it on the admin that ejected them").conflicts([
+        "now",
+        "keepToken",
+      ]),
+    )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
     .action(async (hosts: string[], options: EjectOptions) => (await import("../members.ts")).eject(hosts, options));
 
