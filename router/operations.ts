@@ -1,9 +1,11 @@
 /** The API's operations on a running router. */
+
 import { cpus, release, totalmem } from "node:os";
 import type { FloodFilterView, StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
 import { cidrContains, formatEndpoint, type Ipv4 } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
+import { keyBytes } from "../base/peer-name.ts";
 import { Delegations } from "../cni/delegations.ts";
 import type { Containers } from "../containers/attach.ts";
 import type { Entrances } from "../containers/entrances.ts";
@@ -167,7 +169,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
         names: parts.names.status(),
         events: parts.eventCounters(),
         options: optionsShown(config),
-        internals: plain(drive.status()),
+        internals: plain(withoutRecoveryKey(drive.status())),
         host: { kernel: release(), node: process.version, cpus: cpus().length, memoryBytes: totalmem() },
       };
     },
@@ -253,6 +255,13 @@ function optionsShown(config: RouterConfig): Readonly<Record<string, string | nu
     else if (value !== undefined) shown[name] = JSON.stringify(value);
   }
   return shown;
+}
+
+/** The secret of handshakes follows from the key. Its hash still shows whether two hosts have the same one. */
+function withoutRecoveryKey(status: RouterStatus): unknown {
+  const { recoveryKey, ...members } = status.members;
+  const recoveryKeyHash = recoveryKey && realCrypto.sha256(keyBytes(recoveryKey)).subarray(0, 8);
+  return { ...status, members: { ...members, recoveryKeyHash } };
 }
 
 /** Maps, sets and bytes as JSON shows them best. */

@@ -158,8 +158,10 @@ async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> 
         file,
       });
     }
-  if (process.stdin.isTTY) note("recovery phrase (12 words):");
-  using lines = createInterface({ input: process.stdin });
+  const isTerminal = process.stdin.isTTY === true;
+  // This turns the terminal's echo off, and without an output readline shows nothing either.
+  using lines = createInterface({ input: process.stdin, terminal: isTerminal });
+  if (isTerminal) note("recovery phrase (12 words; they are not shown):");
   for await (const line of lines) if (line.trim() !== "") return line.trim();
   throw apiError("RECOVERY_PHRASE_WRONG", "no recovery phrase was entered: type its 12 words, or use --phrase-file");
 }
@@ -206,7 +208,7 @@ function ageText(adminHeardMs: number | null): string {
   return `no admin has been reachable ${since}: this list may be outdated`;
 }
 
-/** Prints the phrase of a mesh that this host founded, until its file is deleted. */
+/** Prints the phrase of a mesh that this host founded, until its file is deleted. Only to a terminal: other output ends up in logs. */
 export function showRecoveryPhrase({ router }: Pick<StatusView, "router">): void {
   const file = recoveryPhraseFile(router.stateDirectory);
   let phrase: string;
@@ -216,8 +218,9 @@ export function showRecoveryPhrase({ router }: Pick<StatusView, "router">): void
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
     throw error;
   }
+  const where = process.stderr.isTTY ? `recovery phrase:\n\n  ${phrase}` : `the recovery phrase is in ${file}`;
   note(
-    `\nrecovery phrase:\n\n  ${phrase}\n\nWrite it down. It makes another host an admin when this one is lost or stolen.\nThen delete ${file}\n`,
+    `\n${where}\n\nWrite it down. It makes another host an admin when this one is lost or stolen.\nThen delete ${file}\n`,
   );
 }
 

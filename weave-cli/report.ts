@@ -1,5 +1,15 @@
 /** `weave report [FILE]`: creates a support archive, or prints the router's part of it as JSON. Neither contains secrets. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  fchmodSync,
+  fstatSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { WeaveClient } from "../api/client.ts";
@@ -39,16 +49,35 @@ export async function report(file: string | undefined, { json = false }: { reado
     const put = (path: string, text: string) => writeFileSync(join(place, path), text);
     const ofRouter = await reportOfRouter().catch((error: Error) => ({ missing: error.message }));
     put("report.json", JSON.stringify(ofRouter, null, 2));
-    for (const [path, [program = "", ...words]] of Object.entries(commands)) put(path, await outputOf(program, words));
+    for (const [path, [program = "", ...words]] of Object.entries(commands))
+      put(path, withoutSessionIndexes(await outputOf(program, words)));
     put("host/nftables.json", await rulesInKernel());
     const log = await logFile().catch(() => undefined);
     if (log !== undefined) put("router.log", endOf(log));
     if (log !== undefined) put("datapath.log", endOf(join(dirname(log), "datapath.log")));
-    await run("tar", ["-czf", archive, "-C", folder, name], { timeoutMs });
+    const packed = join(folder, "archive");
+    await run("tar", ["-czf", packed, "-C", folder, name], { timeoutMs });
+    writePrivately(archive, readFileSync(packed));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
   printLines(archive);
+}
+
+/** Only the owner can read the file, also if it existed with another mode. */
+function writePrivately(file: string, content: Uint8Array): void {
+  const descriptor = openSync(file, "w", 0o600);
+  try {
+    if (fstatSync(descriptor).isFile()) fchmodSync(descriptor, 0o600);
+    writeFileSync(descriptor, content);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** A packet with one of these indexes passes the flood filter (host/flood-filter-rules.ts). */
+function withoutSessionIndexes(ruleset: string): string {
+  return ruleset.replace(/(\bset sessions \{[^{}]*elements = )\{[^}]*\}/g, "$1{ omitted }");
 }
 
 function reportOfRouter(): Promise<ReportView> {

@@ -1,5 +1,5 @@
 /** Commands that look at a running mesh: events, top, trace, capture, bundle. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, expect, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
@@ -83,6 +83,7 @@ test("a report has everything but secrets, also where the program nft crashes", 
   const archive = `${folder}/report.tar.gz`;
   const crashing = `${folder}/nft`;
   writeFileSync(crashing, "#!/bin/sh\nkill -SEGV $$\n", { mode: 0o755 });
+  writeFileSync(archive, "", { mode: 0o644 });
   const script = 'mount --bind "$0" "$(readlink -f "$(command -v nft)")"; exec weave report "$1"';
   expect((await lab.ok("h1", "unshare", "--mount", "sh", "-ec", script, crashing, archive)).trim()).toBe(archive);
   const list = (await run("tar", ["-tzf", archive])).stdout;
@@ -96,7 +97,47 @@ test("a report has everything but secrets, also where the program nft crashes", 
   });
   expect(phrase).toMatch(/^(\w+ ){11}\w+$/);
   expect(everything).not.toContain(phrase);
+  expect(everything).not.toContain((await lab.client("h1").call("GET /v1/members")).fingerprint);
+  expect(statSync(archive).mode & 0o777).toBe(0o600);
   // h2 was launched with the token.
   const { options } = await lab.json<ReportView>("h2", "report");
   expect(options["join"]).toBe(true);
+});
+
+test("a report has no index of a session", async () => {
+  const archive = `${folder}/sessions.tar.gz`;
+  await lab.ok("h1c1", "ping", "-c1", "-w20", lab.address("h2c1"));
+  const listed = async () =>
+    (await lab.ok("h1", "nft", "list", "set", "inet", "weave_flood", "sessions")).split("elements")[1];
+  await until(async () => (await listed()) !== undefined, { what: "the flood filter to know a session" });
+  const indexes = ((await listed())?.match(/\w{6,}/g) ?? []).map(Number);
+  await lab.ok("h1", "weave", "report", archive);
+  const everything = (await run("tar", ["-xzOf", archive], { timeoutMs: 30_000 })).stdout;
+  expect(everything).toContain("set sessions");
+  expect(indexes.length).toBeGreaterThan(0);
+  for (const index of indexes) expect(everything).not.toMatch(new RegExp(`${index}|${index.toString(16)}`));
+});
+
+/** Runs a command on a terminal, types the first argument at its prompt, and prints what the terminal shows. */
+const onTerminal = `import os, pty, sys
+pid, terminal = pty.fork()
+if pid == 0: os.execvp(sys.argv[2], sys.argv[2:])
+try:
+    while shown := os.read(terminal, 4096):
+        sys.stdout.buffer.write(shown)
+        if b"12 words" in shown: os.write(terminal, sys.argv[1].encode() + b"\\r")
+except OSError: pass`;
+
+test("the recovery phrase is read without echo, and printed only to a terminal", async () => {
+  const phraseOf = async (host: string) => (await lab.ok(host, "cat", "/var/lib/weave/recovery-phrase")).trim();
+  const phrase = await phraseOf("h1");
+  const typed = await lab.ok("h2", "python3", "-c", onTerminal, phrase, "weave", "recover");
+  expect(typed).toContain("this host is an admin");
+  expect(typed).not.toContain(phrase);
+
+  const { stdout, stderr } = await lab.exec("h2", "weave", "recover", "--new");
+  expect(stderr).toContain("the recovery phrase is in /var/lib/weave/recovery-phrase");
+  expect(stdout + stderr).not.toContain(await phraseOf("h2"));
+  const shown = await lab.ok("h2", "python3", "-c", onTerminal, "", "weave", "recover", "--new");
+  expect(shown).toContain(await phraseOf("h2"));
 });

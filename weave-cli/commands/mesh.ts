@@ -16,7 +16,7 @@ export function addMeshCommands(program: Command): void {
     details:
       "PEERS are names or addresses, with or without :PORT. The router finds all other hosts of the mesh through them. Where Docker runs, it creates the Docker network weave. Each flag can also be a line in /etc/weave/weave.conf, such as: port = 6783",
     examples: [
-      ["launch", "the first host: starts an encrypted mesh, and prints its recovery phrase"],
+      ["launch", "the first host: starts an encrypted mesh, and shows its recovery phrase on a terminal"],
       ["launch --join TOKEN", "join the mesh of the host where weave invite printed TOKEN"],
       ["launch --password-file /etc/weave/password host1", "join a mesh where a password admits hosts"],
       ["launch --open host1", "join a mesh without encryption, where every host can join"],
