@@ -12,7 +12,7 @@ import { readDeclarations } from "../networks/declaration.ts";
 /** `name`: begins with the key of the host, which is confined to `networks`. */
 export function isWithinNetworks(networks: readonly GrantedNetwork[], name: string, value: Uint8Array): boolean {
   const mayUse = (network: number) => networks.some(({ number }) => number === network);
-  switch (name.split("/")[1]) {
+  switch (name.split("/")[1] ?? "") {
     case "names":
       return readPage(value).every(({ network }) => mayUse(network));
     case "containers":

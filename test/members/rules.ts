@@ -150,7 +150,10 @@ function* promisesHold(history: History): Generator<string> {
     const admitted = joiners.filter((host) => !accused.has(host) && judge.members.isMember(host.key));
     if (!isExcused && admitted.length > uses)
       yield `a token for ${uses} admitted ${admitted.map(({ nickname }) => nickname).join(" ")}`;
-    for (const { key, nickname } of terms.networks ? joiners : [])
+    // An admin may eject and pardon a key that its token never admitted. That is an admission without a token.
+    const cameByKey = (host: SimHost) =>
+      pardoned.has(host) && !judge.members.status().hosts.find(({ peer }) => peer === host.key)?.invitation;
+    for (const { key, nickname } of terms.networks ? joiners.filter((host) => !cameByKey(host)) : [])
       if (judge.members.mayUseNetwork(key, 0) && !judge.members.wasAdmin(key))
         yield `${nickname} was confined, and may use the default network`;
   }
