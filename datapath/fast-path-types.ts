@@ -28,6 +28,8 @@ export interface FastPathPeer {
   readonly shortId: number;
   readonly underlay: Endpoint | undefined;
   readonly hops: readonly PeerKey[];
+  /** Present if an admin confined it to these networks. */
+  readonly networks?: readonly number[] | undefined;
 }
 
 /** How the kernel carries packets to a peer in a mesh that routes: by a plain route, or by a tunnel. */

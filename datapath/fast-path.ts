@@ -291,6 +291,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const notYet = (why: string) => ({ why, final: false });
     if (this.#kernel === undefined) return notYet("this host's kernel is being prepared");
     if (this.#kernel.unusable !== undefined) return never(`this host cannot: ${this.#kernel.unusable}`);
+    if (peer.networks) return never("the peer is confined to some networks, and the kernel checks no sender");
     if (!peer.hops.includes(peer.key)) return notYet("the peer's underlay address is unknown");
     if (address === undefined) return notYet("no underlay address of the peer is known");
     const isIpv6 = address.includes(":");

@@ -24,19 +24,24 @@ function viewWith(stale: boolean): TopologyView {
   };
 }
 
+const unconfined = () => undefined;
+
 test("a stale neighbour keeps its way, and is not linked: a session with it waits for the connection or for frames", () => {
-  expect(overlayOf(viewWith(false))?.peers).toMatchObject([{ hops: [neighbour], linked: true }]);
-  expect(overlayOf(viewWith(true))?.peers).toMatchObject([{ hops: [neighbour], linked: false }]);
+  expect(overlayOf(viewWith(false), unconfined)?.peers).toMatchObject([{ hops: [neighbour], linked: true }]);
+  expect(overlayOf(viewWith(true), unconfined)?.peers).toMatchObject([{ hops: [neighbour], linked: false }]);
 });
 
 test("a peer without a datapath gets no session and no broadcast", () => {
   const { peers, routes } = viewWith(false);
   const controlOnly = { ...(peers.get(neighbour) as PeerView), isControlOnly: true };
-  const overlay = overlayOf({
-    self,
-    peers: new Map([...peers, [neighbour, controlOnly]]),
-    routes: { ...routes, broadcastHops: () => [neighbour] },
-  });
+  const overlay = overlayOf(
+    {
+      self,
+      peers: new Map([...peers, [neighbour, controlOnly]]),
+      routes: { ...routes, broadcastHops: () => [neighbour] },
+    },
+    unconfined,
+  );
   expect(overlay?.peers).toEqual([]);
   expect(overlay?.floods).toEqual(new Map([[self, []]]));
 });

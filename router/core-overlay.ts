@@ -9,6 +9,7 @@ import { areSameItems } from "../base/lists.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
 import type { IpamInput } from "../ipam-crdt/ipam-types.ts";
+import type { GrantedNetwork } from "../members/terms.ts";
 import type { PeerView, TopologyView } from "../mesh/mesh-types.ts";
 
 export type OverlayInput = Extract<DatapathInput, { readonly kind: "overlay" }>;
@@ -18,7 +19,11 @@ export type PeersInput = Extract<IpamInput, { readonly kind: "peers" }>;
  * Peers that are reachable or stale, with their hops, and the peers to which we forward their broadcasts. An unchanged
  * entry is the same object as in `before`: of thousands of peers few change at a time.
  */
-export function overlayOf(view: TopologyView, before?: OverlayInput): OverlayInput | undefined {
+export function overlayOf(
+  view: TopologyView,
+  confinementOf: (host: PeerKey) => readonly GrantedNetwork[] | undefined,
+  before?: OverlayInput,
+): OverlayInput | undefined {
   const self = view.peers.get(view.self);
   if (!self || self.isControlOnly) return undefined;
   const known = new Map(before?.peers.map((peer) => [peer.key, peer]));
@@ -32,7 +37,8 @@ export function overlayOf(view: TopologyView, before?: OverlayInput): OverlayInp
     const hopsBefore = before?.floods.get(peer.key);
     floods.set(peer.key, hopsBefore && areSameItems(hopsBefore, hops) ? hopsBefore : hops);
     if (peer.key === view.self) continue;
-    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)));
+    const networks = confinementOf(peer.key)?.map(({ number }) => number);
+    const made = overlayPeer(peer, withDatapath(view.routes.nextHops(peer.key)), networks);
     const there = known.get(peer.key);
     peers.push(there && isSamePeer(there, made) ? there : made);
   }
@@ -86,13 +92,15 @@ function isPresent(peer: PeerView): boolean {
 }
 
 /** `routes`: by links. Frames take the peer itself first, as soon as it answers where the topology says that it is. */
-function overlayPeer({ key, name, shortId, underlay, stale }: PeerView, routes: readonly PeerKey[]): OverlayPeer {
+function overlayPeer(peer: PeerView, routes: readonly PeerKey[], networks?: readonly number[]): OverlayPeer {
+  const { key, name, shortId, underlay, stale } = peer;
   const isFirst = routes[0] === key;
   const hops = isFirst || underlay === undefined ? routes : [key].concat(routes); // no longer than it is
-  return { key, name, shortId, underlay, hops, linked: isFirst && !stale };
+  return { key, name, shortId, underlay, hops, linked: isFirst && !stale, networks };
 }
 
 function isSamePeer(a: OverlayPeer, b: OverlayPeer): boolean {
   const isThere = a.underlay?.host === b.underlay?.host && a.underlay?.port === b.underlay?.port;
-  return isThere && a.shortId === b.shortId && a.linked === b.linked && areSameItems(a.hops, b.hops);
+  const hasSameNetworks = a.networks?.join() === b.networks?.join();
+  return isThere && hasSameNetworks && a.shortId === b.shortId && a.linked === b.linked && areSameItems(a.hops, b.hops);
 }

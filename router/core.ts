@@ -278,6 +278,7 @@ class Core implements RouterCore {
         this.#post({ to: "values", input: output });
         return;
       case "members-changed":
+        this.#overlayDue ||= this.#view !== undefined;
         this.#post({ to: "mesh", input: output });
         this.#inner.push(...afterMembersChanged(this.#machines));
         this.#inner.push({ to: "ipam", input: output }, ...takeOvers(this.#machines));
@@ -450,7 +451,7 @@ class Core implements RouterCore {
       this.#post({ to: "ipam", input: peers });
       this.#post({ to: "survey", input: peers });
     }
-    this.#overlay = overlayOf(view, this.#overlay);
+    this.#overlay = overlayOf(view, (host) => this.confinementOf(host), this.#overlay);
     if (this.#overlay) this.#post({ to: "datapath", input: this.#overlay });
   }
 }

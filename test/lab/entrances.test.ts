@@ -171,7 +171,7 @@ describe("a closed mesh", () => {
     async "LAN port"() {
       await lans.reaches("h2", "forwarding");
       const own = { mac: device.mac, ipv4: device.address, ipv6: "fd05::10" };
-      return { start: device.start, device: "eth0", own, forged: "h2c2" };
+      return { start: (...command) => device.start(...command), device: "eth0", own, forged: "h2c2" };
     },
     async underlay() {
       await lab.client("h2").call("POST /v1/expose", { from: ["eth0"] });

@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import type { InvitationView, MembersView } from "../../api/members.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { meshLab, until } from "./mesh-lab.ts";
+import { capture, captured, macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 4, encrypt: true });
 const membersOf = (host: string) => lab.json<MembersView>(host, "status", "members");
@@ -113,6 +114,25 @@ test("a confined host has containers and names in its network, and refuses all o
     expect(await refusalOn("h4", ...words)).toContain("confined");
   expect(await refusalOn("h1", "network", "rm", "robots")).toMatch(/granted to invitation \w+, robot/);
   expect(await lab.ok("h4", "weave", "logs")).not.toMatch(/task-failed|not-shared|not-declared/);
+});
+
+test("a confined host can send no frame into another network, and gets none from it", async () => {
+  const [received, overheard] = [await capture(lab, "h2", "udp port 5300"), await capture(lab, "h4", "udp port 5300")];
+  // No host owns the source address, so only the confinement can stop these. The port tells the senders apart.
+  const program = `
+import socket, struct, sys
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW); s.bind(("weave-tap", 0))
+for mac, target in [("${await macOf(lab, "h2c1")}", "${lab.address("h2c1")}"), ("ff:ff:ff:ff:ff:ff", "255.255.255.255")]:
+    header = struct.pack("!BBHIBBH", 0x45, 0, 28, 0, 64, 17, 0) + socket.inet_aton("192.0.2.9") + socket.inet_aton(target)
+    s.send(bytes.fromhex(mac.replace(":", "") + "02005e100001" + "0800") + header + struct.pack("!4H", int(sys.argv[1]), 5300, 8, 0))`;
+  const haveArrived = async () => {
+    await lab.ok("h4", "python3", "-c", program, "4004");
+    await lab.ok("h3", "python3", "-c", program, "3003");
+    return ["255.255.255.255", lab.address("h2c1")].every((to) => received.stdout().includes(`3003 > ${to}`));
+  };
+  await until(haveArrived, { what: "the frames of a host that is not confined" });
+  expect(received.stdout()).not.toContain("9.4004 >");
+  expect(captured(overheard)).toEqual([]);
 });
 
 test("an ejection that keeps the token warns of it", async () => {

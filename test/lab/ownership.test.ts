@@ -8,7 +8,8 @@ import type { AttachRequest } from "../../api/containers.ts";
 import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { cniGround, network } from "./cni-ground.ts";
-import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { capture, captured, macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 3, encrypt: true });
 const { call, newPod } = cniGround(lab);
@@ -31,30 +32,15 @@ async function neighbour(address: string): Promise<string | undefined> {
   return entry?.lladdr;
 }
 
-async function ownMac(container: string): Promise<string> {
-  return JSON.parse(await lab.ok(container, "ip", "-j", "link", "show", "dev", "ethwe"))[0].address;
-}
-
 const pings = async (address: string) => (await lab.exec("h1c1", "ping", "-c1", "-W1", address)).status === 0;
 const reaches = (address: string) => until(() => pings(address), { what: `h1c1 to reach ${address}` });
 
-/** Prints the frames that other hosts send to this one. */
-async function capture(host: string, filter: string): Promise<LabProgram> {
-  const program = lab.start(
-    host,
-    "sh",
-    "-c",
-    `exec tcpdump -lneq --immediate-mode -Q in -i weave-tap '${filter}' 2>&1`,
-  );
-  onTestFinished(() => program.stop());
-  await program.printed("listening on");
-  return program;
-}
-
-const captured = (program: LabProgram) => program.stdout().match(/^\d\d:.*/gm) ?? [];
-
 test("a container that starts and makes its first connection sends nothing to a third host", async () => {
-  const third = await capture("h3", `not ether host ${await ownMac("h3c1")} and not igmp and not ip6 protochain 0`);
+  const third = await capture(
+    lab,
+    "h3",
+    `not ether host ${await macOf(lab, "h3c1")} and not igmp and not ip6 protochain 0`,
+  );
   const container = await attach("h1");
   const digits = (parseIpv4(container.address) ?? 0).toString(16).padStart(8, "0");
   expect(container.view.mac?.replaceAll(":", "").slice(4)).toBe(digits);
@@ -74,7 +60,7 @@ test("a host that sends from a container's chosen MAC gets none of its traffic",
   const { output } = await call({ command: "ADD", container: "chosen", netns: namespace.path, config });
   const address = output?.ips?.[0]?.address.split("/")[0] ?? "";
   await lab.ok("h2c1", "ping", "-c1", "-W10", address);
-  const drawn = await capture("h3", `dst host ${address}`);
+  const drawn = await capture(lab, "h3", `dst host ${address}`);
   const claim = `
 import socket, time
 port = socket.socket(socket.AF_PACKET, socket.SOCK_RAW); port.bind(("weave-tap", 0))
@@ -86,7 +72,7 @@ while True: port.send(bytes.fromhex("ffffffffffff${mac.replaceAll(":", "")}9000"
   expect(await lab.ok("h2c1", "ping", "-c10", "-i0.1", "-W5", address)).toContain("10 received");
   expect(captured(drawn)).toEqual([]);
 
-  const taken = network({ runtimeConfig: { mac: await ownMac("h1c1") } });
+  const taken = network({ runtimeConfig: { mac: await macOf(lab, "h1c1") } });
   const refused = await call({
     command: "ADD",
     container: "taken",
@@ -98,7 +84,7 @@ while True: port.send(bytes.fromhex("ffffffffffff${mac.replaceAll(":", "")}9000"
 });
 
 test("no other host can speak as a container's DNS server, also behind a VLAN tag", async () => {
-  const [mac, address] = [await ownMac("h1c1"), lab.address("h1c1")];
+  const [mac, address] = [await macOf(lab, "h1c1"), lab.address("h1c1")];
   const listener = `require("node:dgram").createSocket("udp4").on("message", (text) => console.log(String(text)))
     .bind(5300, () => console.log("bound"));`;
   const service = lab.start("h1c1", process.execPath, "--eval", listener);

@@ -9,7 +9,6 @@ options:
   ipalloc-range: 10.32.0.0/12
   # Interfaces and networks outside the mesh that may connect to pods through a node. NodePorts work without it.
   # expose-from: wg0,10.244.0.0/16
-
 # true: the cluster keeps its pod network, and weave gives pods further interfaces through Multus. NetworkPolicy does not apply
 # to them. Do not change this after the installation.
 secondary: false
