@@ -204,6 +204,8 @@ const statusOfCode: Readonly<Record<string, number>> = {
   HOST_COMMAND_FAILED: 500,
   HOST_NFTABLES_REFUSED: 500,
   HOST_COMMAND_MISSING: 500,
+  HOST_REQUIREMENT_MISSING: 500,
+  HOST_NOT_PROTECTED: 503,
 };
 
 /** The error for a socket that refuses connections. */

@@ -2547,7 +2547,7 @@ components:
           items:
             type: object
             properties:
-              name: {enum: [datapath, bridge, addresses, peers, policy], type: string}
+              name: {enum: [datapath, bridge, addresses, peers, protection, policy], type: string}
               ok: {type: boolean}
               detail: {type: string}
             required: [name, ok, detail]

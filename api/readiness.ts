@@ -4,7 +4,7 @@
 export interface ReadyView {
   readonly ready: boolean;
   readonly checks: readonly {
-    /** `datapath`, `bridge`, `addresses`, `peers`. */
+    /** `datapath`, `bridge`, `addresses`, `peers`, `protection`, `policy`. */
     readonly name: string;
     readonly ok: boolean;
     readonly detail: string;

@@ -315,7 +315,7 @@ export const ReadyView = v.object({
   ready: v.boolean(),
   checks: v.array(
     v.object({
-      name: v.picklist(["datapath", "bridge", "addresses", "peers", "policy"]),
+      name: v.picklist(["datapath", "bridge", "addresses", "peers", "protection", "policy"]),
       ok: v.boolean(),
       detail: v.string(),
     }),

@@ -62,6 +62,7 @@ const numbers: Readonly<Record<string, number>> = {
   IPAM_NO_MAJORITY: tryLater,
   IPAM_UNREACHABLE_OWNERS: tryLater,
   POLICY_POD_UNKNOWN: tryLater,
+  HOST_NOT_PROTECTED: tryLater,
   API_TIMEOUT: tryLater,
   API_TOO_MANY_REQUESTS: tryLater,
   API_ROUTER_ENDING: tryLater,

@@ -8,6 +8,7 @@ import type { DualAddress } from "../containers/overlay.ts";
 import { type AddressOwner, machineInterface } from "../containers/owners.ts";
 import { type Attachment, recordTag } from "../host/attachment.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
+import { filterBridgedFrames } from "../host/bridged-frames.ts";
 import { bridgeOf } from "../host/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
 import { checkInterface } from "./check.ts";
@@ -151,6 +152,8 @@ async function attach(
 ): Promise<CniResult> {
   const machine = await machineOf(invocation, { network, source }, overlay, signal);
   const hosts = inFamily(await gatewaysFor(network, source, overlay), network);
+  // The gateway translates the addresses of Services and mapped ports, and must see the replies that the bridge carries.
+  if (hosts.ipv4 !== undefined || hosts.ipv6 !== undefined) await filterBridgedFrames();
   // A guest keeps its routes when it moves, and every host answers at the link-local address.
   const gateways = machine && hosts.ipv4 ? { ...hosts, ipv4: linkLocalAddress } : hosts;
   const routes = routesBy(gateways, network, source);

@@ -25,6 +25,7 @@ import { type Container, resolveContainer } from "../host/container.ts";
 import type { KernelChanges } from "../host/kernel-watch.ts";
 import { showLink } from "../host/link.ts";
 import type { Task } from "../host/periodic.ts";
+import { protecting } from "../host/protections.ts";
 import { assureAntiSpoofing } from "../host/spoof.ts";
 import { atMost, queuesByName } from "../host/turns.ts";
 import type { AddressOwner, IpamStatus } from "../ipam-crdt/ipam-types.ts";
@@ -334,7 +335,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         seen = departures;
         swept = await listAttached();
       }
-      if ((changed.interfaces || changed.rules) && !(await assureAntiSpoofing()))
+      if ((changed.interfaces || changed.rules) && !(await protecting("the anti-spoofing rules", assureAntiSpoofing)))
         ports.event(event("warn", "anti-spoofing-restored", { containers: swept.length }));
       const attached = swept;
       adoption.look(attached);

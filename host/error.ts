@@ -35,6 +35,8 @@ export type HostErrorCode =
   | "HOST_CONTAINER_NOT_RUNNING"
   /** The container shares the host's network namespace. Facts: container. */
   | "HOST_CONTAINER_IN_HOST_NETWORK"
+  /** The kernel refuses rules or settings that protect containers, so none is attached. */
+  | "HOST_NOT_PROTECTED"
   /** The host lacks something that weave needs. Facts: missing. */
   | "HOST_REQUIREMENT_MISSING";
 

@@ -81,9 +81,13 @@ export interface FastPathUnusable {
 /**
  * Before anything else at a launch: the guard stands, and what another mode or port let pass passes no more. Traffic of a
  * launch in the same mode goes on. Where no guard can stand no device does, and the answer says why.
+ * @throws HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
  */
-export function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
-  return usable(() => guard(settings, netns), netns);
+export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
+  const unusable = await usable(() => guard(settings, netns), netns);
+  // Also without a fast path here: other hosts may have one.
+  await commit(hostPortsRules(settings.controlPort, settings.port), netns);
+  return unusable;
 }
 
 /**
@@ -116,9 +120,7 @@ async function usable<T>(work: () => Promise<T>, netns: string | undefined): Pro
 }
 
 async function guard(settings: FastPathSettings, netns: string | undefined): Promise<undefined> {
-  const { mode, port, controlPort } = settings;
-  // Whatever this host does without, others may have.
-  await commit(hostPortsRules(controlPort, port), netns);
+  const { mode, port } = settings;
   if (mode === "off") {
     await removeDevices(netns);
     await removeTable(guardTable, netns);

@@ -20,6 +20,7 @@ import {
   set,
 } from "./nftables/rules.ts";
 import { type Hook, type Table, Transaction } from "./nftables/transaction.ts";
+import { protecting } from "./protections.ts";
 
 /** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
 export const probePort = 9;
@@ -148,6 +149,8 @@ export function routedRouteGuard(forwarded: readonly Interval[], range: string, 
   return { sets: { forwarded }, opened: [], chains };
 }
 
+const protection = "the guard of weave route";
+
 /** Replaces the table in one transaction. @throws HOST_NFTABLES_REFUSED */
 export async function setRouteGuard({ sets, opened, chains }: RouteGuard): Promise<void> {
   const to = new Transaction(table.family, table.name);
@@ -169,7 +172,7 @@ export async function setRouteGuard({ sets, opened, chains }: RouteGuard): Promi
     to.addChain(name, hook);
     to.replaceRules(name, rules);
   }
-  await commit(to);
+  await protecting(protection, () => commit(to));
 }
 
 /** `opened` of the guard that the kernel has. */
@@ -182,5 +185,5 @@ export function hasRouteGuard(): Promise<boolean> {
 }
 
 export async function removeRouteGuard(): Promise<void> {
-  await removeTable(table);
+  await protecting(protection, () => removeTable(table));
 }

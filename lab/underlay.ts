@@ -76,11 +76,15 @@ export async function makeSwitch(lab: Lab): Promise<void> {
   );
   await commit(switchRules(), netns);
   // A switch does not look into packets, whatever the machine's rules say.
-  const filters = ["net/bridge/bridge-nf-call-iptables", "net/bridge/bridge-nf-call-ip6tables"];
-  if ((await readSysctl(filters[0] as string)) !== undefined) {
-    await writeSysctls(Object.fromEntries(filters.map((filter) => [filter, "0"])), netns);
-  }
+  await unfilterBridges(netns);
   await changePairs(lab, "apart", "add", absentPairs(lab));
+}
+
+/** Keeps bridged frames of a namespace from its IP firewall. With br_netfilter loaded, a new namespace filters them. */
+export async function unfilterBridges(netns: string): Promise<void> {
+  const filters = ["net/bridge/bridge-nf-call-iptables", "net/bridge/bridge-nf-call-ip6tables"];
+  if ((await readSysctl(filters[0] as string)) === undefined) return;
+  await writeSysctls(Object.fromEntries(filters.map((filter) => [filter, "0"])), netns);
 }
 
 /** Lays the cable between the switch and the host, or its outermost NAT router, and gives that end its addresses. */

@@ -29,7 +29,7 @@ import {
   writeHolder,
   writeJson,
 } from "./state.ts";
-import { plugIn, unplug } from "./underlay.ts";
+import { plugIn, unfilterBridges, unplug } from "./underlay.ts";
 
 const ownFolders: readonly (readonly [string, string])[] = [
   ["run", "/run/weave"],
@@ -42,6 +42,8 @@ const ownFolders: readonly (readonly [string, string])[] = [
 export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
   for (const [folder] of ownFolders) await mkdir(join(host.folder, folder), { recursive: true, mode: 0o755 });
   for (const netns of [host.netns, ...host.routers]) await run("ip", ["netns", "add", netns]);
+  // As on a stock kernel, where br_netfilter is a module that nothing has loaded.
+  await unfilterBridges(netnsOfName(host.netns));
   await plugIn(lab, host);
   if (host.nat !== "none") await connectNat(lab, host);
   // As an operator sets it for a mesh that routes.

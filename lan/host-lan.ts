@@ -196,7 +196,12 @@ export class HostLan {
     if (refusal !== undefined) return refusal;
     // An adapter that was plugged in again is a new interface with the old name.
     if (this.#written.has(port) && !isLanPort(link)) await this.#release(port);
-    await this.#writeRules(setting);
+    try {
+      await this.#writeRules(setting);
+    } catch (error) {
+      // Also a port that worked until now: without its rules, devices could use containers' addresses.
+      return `${(error as Error).message}. LAN ports need Linux 5.16`;
+    }
     await takeInterface(link);
     const working = this.#working.get(port);
     if (working !== undefined) {
@@ -214,9 +219,7 @@ export class HostLan {
     const filter = this.#filterOf(setting);
     const isWritten = this.#written.get(port) === JSON.stringify(filter);
     if (isWritten && (await listRules(lanTableOf(port))).length === lanRuleCount(filter)) return;
-    await commit(lanRules(port, filter)).catch((error: Error) => {
-      throw new Error(`${error.message}. LAN ports need Linux 5.16`, { cause: error });
-    });
+    await commit(lanRules(port, filter));
     this.#written.set(port, JSON.stringify(filter));
   }
 

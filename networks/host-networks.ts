@@ -17,6 +17,7 @@ import type { KernelChanges } from "../host/kernel-watch.ts";
 import { defaultNetwork } from "../host/network-devices.ts";
 import { isolateNetworks } from "../host/network-isolation.ts";
 import type { Task } from "../host/periodic.ts";
+import { protecting } from "../host/protections.ts";
 import { oneAtATime, sharedTurns } from "../host/turns.ts";
 import { confinementText } from "../ipam-crdt/address-checks.ts";
 import type { IpamStatus } from "../ipam-crdt/ipam-types.ts";
@@ -372,7 +373,7 @@ export class HostNetworks {
   }
 
   #isolate(): Promise<void> {
-    return isolateNetworks(this.here());
+    return protecting("the rules that separate networks", () => isolateNetworks(this.here()));
   }
 
   async #notify(): Promise<void> {

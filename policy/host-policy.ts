@@ -110,7 +110,7 @@ export class HostPolicy {
     for (const one of attached) this.#here.set(nameOf(one), placed(one));
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.#isOfKubernetes) this.#mesh.readAll();
-    if (this.#isKnown) await this.#settle().catch(() => {});
+    await this.#settle().catch(() => {});
     await this.#recall();
   }
 
@@ -137,15 +137,14 @@ export class HostPolicy {
     this.#isLookOwed ||= policy;
     try {
       if (this.#trouble !== undefined) await this.#settle();
-      if (!this.#isFiltering) {
-        releaseBridgedFrames();
-        // There is nothing that others could have changed.
-        this.#isLookOwed = false;
-        return;
-      }
-      await filterBridgedFrames();
+      await this.#filterBridgedFrames();
     } catch (error) {
       this.#fails(error as Error);
+      return;
+    }
+    if (!this.#isFiltering) {
+      // There is nothing that others could have changed.
+      this.#isLookOwed = false;
       return;
     }
     if ((!policy || (await this.#enforcement.holds("entry"))) && (await this.#isAsLeft())) return;
@@ -193,7 +192,7 @@ export class HostPolicy {
   /**
    * Before a container's interface is made. One that no runtime called a pod's need not wait: most are none, a static pod must
    * start without the API server, and some runtimes do not say. It is a pod as soon as an object has its address. One that is
-   * none and has no labels is beyond policies.
+   * none and has no labels is beyond policies. But a host that cannot enforce its policies admits no container at all.
    * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
    */
   async admit(
@@ -204,7 +203,7 @@ export class HostPolicy {
     if (pod !== undefined && this.#isOfKubernetes) await this.#objectOf(pod, signal);
     this.#here.set(nameOf(container), placed(container));
     const isLabelled = await this.#mesh.label(containerId, labelled, this.#addressesOf(containerId));
-    if (pod !== undefined || isLabelled) await this.#settle();
+    if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
   }
 
   /** Waits for it as `admit` does; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
@@ -301,23 +300,32 @@ export class HostPolicy {
     }
     this.#objects.place(here);
     this.#handedIn.setPodRanges(this.#options.podRanges());
-    // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
-    if (!this.#isKnown) return;
     try {
-      const compiled = this.#compiler.compile(this.#objects);
-      if (compiled.rules.size > 0) await filterBridgedFrames();
-      await this.#enforcement.enforce(compiled.rules);
-      await this.#groups.guard(this.#closedPorts(compiled));
-      if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
-        this.#ports.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
-      this.#compiled = compiled;
-      this.#alignLater();
+      // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
+      if (this.#isKnown) await this.#writeRules();
+      await this.#filterBridgedFrames();
       if (this.#trouble !== undefined) this.#ports.event(event("info", "policy-in-force"));
       this.#trouble = undefined;
     } catch (error) {
       this.#fails(error as Error);
       throw error;
     }
+  }
+
+  async #writeRules(): Promise<void> {
+    const compiled = this.#compiler.compile(this.#objects);
+    await this.#enforcement.enforce(compiled.rules);
+    await this.#groups.guard(this.#closedPorts(compiled));
+    if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
+      this.#ports.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
+    this.#compiled = compiled;
+    this.#alignLater();
+  }
+
+  /** A Kubernetes node needs it from the start, for Services. Otherwise the node would be ready and its pods would fail. */
+  async #filterBridgedFrames(): Promise<void> {
+    if (this.#options.isExpected || this.#isFiltering) await filterBridgedFrames();
+    else releaseBridgedFrames();
   }
 
   /** Once no change has come for a while; after a failure the next one begins with what the kernel has. */

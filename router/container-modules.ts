@@ -18,6 +18,7 @@ import { HostDocker } from "../docker/host-docker.ts";
 import { HostFlows } from "../flows/host-flows.ts";
 import { DnsAddress } from "../host/dns-address.ts";
 import { defaultNetwork } from "../host/network-devices.ts";
+import { assertProtected } from "../host/protections.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { HostPolicy } from "../policy/host-policy.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -138,6 +139,7 @@ export function containerModules(parts: ContainerModuleParts) {
         await floating.admit(container, signal);
         await routes.admit(container);
         await policy.admit(container, signal);
+        assertProtected();
       },
       attached: (container, attachment, wanted) => names.greet(container, attachment, wanted),
       departed(container) {

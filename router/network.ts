@@ -44,6 +44,7 @@ import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/netwo
 import { isolateNetworks } from "../host/network-isolation.ts";
 import { removeTable } from "../host/nftables/remove-table.ts";
 import type { Task } from "../host/periodic.ts";
+import { recordProtection } from "../host/protections.ts";
 import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings, removeRouted } from "../host/routed.ts";
 import { removeSpoofTable } from "../host/spoof.ts";
 import { restoreSysctls } from "../host/sysctl.ts";
@@ -68,7 +69,7 @@ export interface Network {
   readonly warnings: readonly string[];
 }
 
-/** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_COMMAND_MISSING */
+/** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_COMMAND_MISSING, HOST_NFTABLES_REFUSED */
 export async function bringUpNetwork(options: {
   readonly mac: PeerName;
   readonly mtu: number;
@@ -206,6 +207,8 @@ export class HostNetwork {
       if (!this.#refusedSettings.has(path)) report("setting-not-restored", path, { reason: message });
     });
     this.#refusedSettings = refused;
+    const names = Array.from(refused, (path) => path.replaceAll("/", ".")).join(", ");
+    recordProtection("kernel settings", refused.size === 0 ? undefined : `cannot restore ${names}; see weave logs`);
     for (const [path, found] of restored) report("setting-restored", path, { found });
   }
 

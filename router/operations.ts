@@ -21,6 +21,7 @@ import type { HostFlows } from "../flows/host-flows.ts";
 import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { overlayBridge } from "../host/bridge.ts";
 import type { FastPathCounters } from "../host/fast-path-entries.ts";
+import { missingProtections } from "../host/protections.ts";
 import { readPortDrops } from "../host/spoof.ts";
 import { MeshMap } from "../map-server/mesh-map.ts";
 import type { HostMulticast } from "../multicast/host-multicast.ts";
@@ -102,7 +103,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
       stateDirectory: config.stateDirectory,
       logFile: config.logFile ?? null,
       policy: parts.policy.state(),
-      warnings: [...parts.warnings(), ...(await refusals()).map(({ text }) => text)],
+      warnings: [...missingProtections(), ...parts.warnings(), ...(await refusals()).map(({ text }) => text)],
       datapathStarts: parts.datapathStarts(),
       longestStallMs: parts.longestStallMs(),
       portDrops: await portDrops(),
@@ -112,6 +113,7 @@ export function operationsOf(parts: OperationsParts): Operations & Pick<MeshMap,
   const ready = async () =>
     readiness(drive.status(), parts.now(), {
       bridge: await bridgeTrouble(),
+      protection: missingProtections().join("; ") || undefined,
       policy: parts.policy.state().trouble ?? undefined,
     });
   const map = new MeshMap({

@@ -38,7 +38,7 @@ function statusOf({ process = true, ipam = "ready", fenced = false, established 
 }
 
 const readyWith = (status: RouterStatus, bridge?: string, policy?: string) =>
-  readiness(status, 1_000, { bridge, policy });
+  readiness(status, 1_000, { bridge, protection: undefined, policy });
 const failing = (status: RouterStatus, bridge?: string) =>
   readyWith(status, bridge)
     .checks.filter(({ ok }) => !ok)

@@ -1,11 +1,12 @@
 /**
- * Ready means that allowed packets can pass, not only that a process runs. All five checks must succeed:
+ * Ready means that allowed packets can pass, not only that a process runs. All checks must succeed:
  *
  * - `datapath`: the packet thread answered within `answerMsMax` (it tells its counters every second);
  * - `bridge`: the bridge and the TAP device exist and are up;
  * - `addresses`: this host can give out addresses, or will once the first one is asked for;
  * - `peers`: at least one host with an established control connection has a path that works. A host without connections
  * is ready: otherwise hosts that start together would wait for each other;
+ * - `protection`: the kernel has accepted all rules and settings that protect containers (host/protections.ts);
  * - `policy`: the rules of NetworkPolicy are in force, if there are any.
  *
  * Pure, but for `bridgeTrouble`, which asks the kernel (two programs, the answer kept for a second).
@@ -29,16 +30,18 @@ type Check = ReadyView["checks"][number];
 /** What is wrong; undefined: nothing. */
 export interface Troubles {
   readonly bridge: string | undefined;
+  readonly protection: string | undefined;
   readonly policy: string | undefined;
 }
 
 /** `now`: of the clock that drives the machines. */
-export function readiness(status: RouterStatus, now: Millis, { bridge, policy }: Troubles): ReadyView {
+export function readiness(status: RouterStatus, now: Millis, { bridge, protection, policy }: Troubles): ReadyView {
   const checks: readonly Check[] = [
     datapathCheck(status, now),
     bridgeCheck(bridge),
     addressesCheck(status),
     peersCheck(status),
+    { name: "protection", ok: protection === undefined, detail: protection ?? "the kernel refuses no protection" },
     { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
   ];
   return { ready: checks.every(({ ok }) => ok), checks };

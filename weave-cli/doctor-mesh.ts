@@ -40,7 +40,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     versions(facts),
     ...identity(status),
     ...readiness(facts),
-    ...status.router.warnings.map((text) =>
+    ...otherWarnings(facts).map((text) =>
       warn("router", text, "the router reports this problem", "follow the message; weave logs has more"),
     ),
     ...clockFindings(status.connections),
@@ -53,6 +53,11 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
       ? [ok("path", `${plural(facts.unprobed, "more host")} not probed; weave trace HOST does`)]
       : []),
   ];
+}
+
+/** Without those that a failed readiness check reports. */
+function otherWarnings({ status, ready }: MeshFacts): readonly string[] {
+  return status.router.warnings.filter((text) => !ready.checks.some(({ detail }) => detail.includes(text)));
 }
 
 function hasBridge({ ready }: MeshFacts): boolean {
@@ -98,6 +103,8 @@ function identity({ router }: StatusView): readonly Finding[] {
   return [fail("identity", `another host has this host's identity: ${router.fenced}`, matters, identityNext)];
 }
 
+const unprotected = "running containers may be unprotected, and no container can be attached";
+
 /** By the names of the router's checks. */
 const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string, next: string]>> = {
   datapath: [
@@ -116,7 +123,8 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
     "containers cannot reach other hosts",
     "see the findings udp and path, and run weave doctor on another host",
   ],
-  policy: ["policy", "new pods have to wait", "weave policy list shows the reason"],
+  protection: ["protection", unprotected, "remove the cause; the router tries again within 20 seconds"],
+  policy: ["policy", unprotected, "remove the cause; the router tries again by itself"],
 };
 
 function readiness({ ready, status }: MeshFacts): readonly Finding[] {

@@ -110,6 +110,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   HOST_CONTAINER_NOT_RUNNING: "refused",
   HOST_CONTAINER_IN_HOST_NETWORK: "refused",
   HOST_REQUIREMENT_MISSING: "unavailable",
+  HOST_NOT_PROTECTED: "unavailable",
   KUBE_UNREACHABLE: "failed",
   KUBE_ANSWER_INVALID: "failed",
   KUBE_CONFLICT: "failed",

@@ -11,10 +11,11 @@ import { overlayVni } from "../../host/fast-path.ts";
 import type { FastPathCounters } from "../../host/fast-path-entries.ts";
 import { allowForwarding } from "../../host/firewall.ts";
 import type { Task } from "../../host/periodic.ts";
+import { protecting } from "../../host/protections.ts";
 import { ensureRouted, guardRouted, type RoutedSettings } from "../../host/routed.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import { unroutedText } from "./route-plan.ts";
-import { type RoutedParts, RoutedShell } from "./routed-path.ts";
+import { type RoutedParts, RoutedShell, routedProtection } from "./routed-path.ts";
 import {
   type FastPathConfig,
   type FastPathFound,
@@ -110,7 +111,7 @@ export class KernelPath {
 
   async #changeOver(): Promise<void> {
     const settings = this.#parts.routed;
-    await guardRouted(settings);
+    await protecting(routedProtection, () => guardRouted(settings));
     await this.#vxlan.retire();
     await ensureRouted(settings);
     // The periodic check in router/network.ts reports what still blocks the traffic.

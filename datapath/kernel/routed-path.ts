@@ -15,6 +15,7 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import type { KernelChanges } from "../../host/kernel-watch.ts";
 import { startTasks } from "../../host/periodic.ts";
+import { protecting } from "../../host/protections.ts";
 import {
   countRoutedDrops,
   ensureRouted,
@@ -44,6 +45,9 @@ const lookEveryMs = 200;
 const mendEveryMs = 2_000;
 const retryMs = 5_000;
 const devices = { route: overlayTap, ...tunnelDevices } as const;
+
+/** The name of the guard for `protecting`. */
+export const routedProtection = "the guard of the routed mesh";
 
 export interface RoutedParts {
   readonly settings: RoutedSettings;
@@ -161,8 +165,11 @@ export class RoutedShell {
     if (interfaces || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
     const own = this.#addresses.get("route");
     const hostAddress = own === undefined ? undefined : formatIpv4(own);
-    if (!(interfaces || routes || rules) || (await routedHolds(this.#parts.settings, hostAddress))) return;
-    if (this.#isEnded) return;
+    if (interfaces || routes || rules) await protecting(routedProtection, () => this.#restoreRouted(hostAddress));
+  }
+
+  async #restoreRouted(hostAddress: string | undefined): Promise<void> {
+    if ((await routedHolds(this.#parts.settings, hostAddress)) || this.#isEnded) return;
     this.#parts.event(event("warn", "routed-network-restored"));
     await guardRouted(this.#parts.settings);
     await ensureRouted(this.#parts.settings);
@@ -186,7 +193,7 @@ export class RoutedShell {
     const sources = [...new Set(served.flatMap(({ source }) => source ?? []))].sort();
     if (!isDoubted && sources.join() === this.#sources) return;
     this.#sources = undefined;
-    await this.#tunnels.mend(sources);
+    await protecting("the guard of its tunnels", () => this.#tunnels.mend(sources));
     for (const tunnel of this.#tunnels.present) {
       const address = this.#addresses.get(tunnel);
       if (address !== undefined) await setHostAddress(formatIpv4(address), undefined, devices[tunnel]);

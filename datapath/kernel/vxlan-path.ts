@@ -30,6 +30,7 @@ import {
 } from "../../host/fast-path-entries.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { splitMac } from "../../host/network-mac.ts";
+import { protecting } from "../../host/protections.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { DatapathInput } from "../datapath-types.ts";
 import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-path-types.ts";
@@ -37,6 +38,7 @@ import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-pa
 /** Frames that renew an element are counted by it as well, one in five seconds. */
 const renewalsMax = 3;
 const retryMs = 1_000;
+const protection = "the rules that keep containers from the hosts' ports";
 /** Less than half a second: rates are made of two readings. */
 const countersFreshMs = 400;
 
@@ -131,8 +133,11 @@ export class FastPathShell {
     this.#isMending = true;
     await this.#inTurn(async () => {
       this.#isMending = false;
-      const holds = await fastPathHolds(this.#isUnusable ? "off" : settings.mode, this.#devices);
-      if (!holds) this.#tell(await ensureFastPath(settings));
+      const holds = await protecting(protection, async () => {
+        const isIntact = await fastPathHolds(this.#isUnusable ? "off" : settings.mode, this.#devices);
+        if (!isIntact) this.#tell(await ensureFastPath(settings));
+        return isIntact;
+      });
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
       if (holds && damaged.length === 0) return;
       this.#parts.event(event("warn", "fast-path-restored"));
@@ -192,7 +197,7 @@ export class FastPathShell {
     this.#wanted = undefined;
     this.#isUnusable = true;
     this.#isRetired = true;
-    return this.#inTurn(() => removeFastPath());
+    return this.#inTurn(() => protecting(protection, removeFastPath));
   }
 
   /** What the kernel counts; undefined without a guard. */

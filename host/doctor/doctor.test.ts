@@ -21,7 +21,7 @@ const kernel: KernelFacts = {
   tunDevice: "ok",
   bridge: true,
   vxlan: true,
-  nftables: true,
+  refusedRules: [],
   missingPrograms: [],
   root: true,
   settingsRemedy: undefined,
@@ -116,7 +116,7 @@ describe("each trouble is named, with why and what to do", () => {
     ["a closed TAP", kernelFindings({ ...kernel, tunDevice: "denied" }), ["fail tun"]],
     [
       "no bridge, no nftables",
-      kernelFindings({ ...kernel, bridge: false, nftables: false }),
+      kernelFindings({ ...kernel, bridge: false, refusedRules: ["ENOTSUP"] }),
       ["fail kernel", "fail kernel"],
     ],
     [

@@ -8,14 +8,15 @@ import { existsSync, readFileSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
+import { hostPortsRules } from "../fast-path-rules.ts";
 import { ipv4Addresses } from "../link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks } from "../network-devices.ts";
-import { isAcceptable } from "../nftables/kernel.ts";
-import { Transaction } from "../nftables/transaction.ts";
+import { check } from "../nftables/kernel.ts";
 import { checkRequirements } from "../preflight.ts";
 import { isProgram } from "../program.ts";
 import { routesOverlapping } from "../route.ts";
 import { run } from "../run.ts";
+import { newPortTable, newSpoofTable } from "../spoof-rules.ts";
 import { readSysctl } from "../sysctl.ts";
 import { underlayDevices } from "../underlay-devices.ts";
 import { cniFindings } from "./cni.ts";
@@ -65,7 +66,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
     state,
     waysFound,
   ] = await Promise.all([
-    kernelFacts(),
+    kernelFacts(port),
     judgeRules(port).catch(() => undefined),
     bridgedFramesAreFiltered(),
     forwardsForContainers(range),
@@ -111,7 +112,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
   ];
 }
 
-async function kernelFacts(): Promise<KernelFacts> {
+async function kernelFacts(port: number): Promise<KernelFacts> {
   const root = process.geteuid?.() === 0;
   const requirements = await checkRequirements();
   const programs = requirements.filter(({ name, met }) => !met && name !== "root" && !name.startsWith("/"));
@@ -120,7 +121,7 @@ async function kernelFacts(): Promise<KernelFacts> {
   return {
     tunDevice: tun?.met ? "ok" : existsSync("/dev/net/tun") ? "denied" : "missing",
     bridge: await made("ip", "link", "add", "wd0", "type", "bridge"),
-    nftables: root ? await takesBridgeRules() : undefined,
+    refusedRules: root ? await refusedRules(port) : [],
     vxlan: await made("ip", "link", "add", "wd0", "type", "vxlan", "id", "1", "dstport", "4789"),
     missingPrograms: programs.map(({ name, remedy }) => ({ name, remedy })),
     root,
@@ -128,11 +129,12 @@ async function kernelFacts(): Promise<KernelFacts> {
   };
 }
 
-function takesBridgeRules(): Promise<boolean> {
-  const tried = new Transaction("bridge", "weave-doctor");
-  tried.addTable();
-  tried.addChain("tried", { type: "filter", hook: "prerouting", priority: 0 });
-  return isAcceptable(tried).catch(() => false);
+/** Tries the tables without which no router starts. */
+async function refusedRules(port: number): Promise<readonly string[]> {
+  const reasons: string[] = [];
+  for (const table of [newSpoofTable(), newPortTable(), hostPortsRules(port, port ^ 1)])
+    await check(table).catch(({ message }: Error) => reasons.push(message));
+  return reasons;
 }
 
 /** Whether bridged frames pass the host's IP firewall, where others' forward rules judge them. */

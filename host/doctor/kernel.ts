@@ -4,10 +4,11 @@ import { type Finding, fail, ok, warn } from "./finding.ts";
 export interface KernelFacts {
   /** `missing`: no /dev/net/tun. `denied`: it is there and cannot be opened. */
   readonly tunDevice: "ok" | "missing" | "denied";
-  /** Whether an interface of the kind, or a table, could be made in a namespace that is thrown away; undefined: not tried. */
+  /** Whether an interface of the kind could be made in a namespace that is thrown away; undefined: not tried. */
   readonly bridge: boolean | undefined;
-  readonly nftables: boolean | undefined;
   readonly vxlan: boolean | undefined;
+  /** Why the kernel refuses nftables tables that every router needs. */
+  readonly refusedRules: readonly string[];
   /** Programs that are not installed, with Debian's package. */
   readonly missingPrograms: readonly { readonly name: string; readonly remedy: string }[];
   readonly root: boolean;
@@ -58,22 +59,20 @@ function settings({ settingsRemedy }: KernelFacts): Finding {
   );
 }
 
-function devices({ bridge, nftables, vxlan }: KernelFacts): readonly Finding[] {
+function devices({ bridge, refusedRules, vxlan }: KernelFacts): readonly Finding[] {
   if (bridge === undefined) return [];
   const missing = [
     ...(bridge
       ? []
       : [fail("kernel", "the kernel makes no bridge", "containers hang on one", "modprobe bridge, or another kernel")]),
-    ...(nftables
-      ? []
-      : [
-          fail(
-            "kernel",
-            "the kernel takes no nftables rules for bridges",
-            "they keep containers from sending with addresses of others",
-            "modprobe nf_tables, or another kernel",
-          ),
-        ]),
+    ...refusedRules.map((reason) =>
+      fail(
+        "kernel",
+        reason,
+        "these rules protect containers and the host, and no router starts without them",
+        "install the kernel's modules, or use another kernel; docs/install.md lists the options",
+      ),
+    ),
   ];
   if (missing.length > 0) return missing;
   // Speed alone, and no trouble.

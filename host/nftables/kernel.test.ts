@@ -1,8 +1,9 @@
 /** Changes and lists in a real kernel, beside tables that other programs made. */
 import { expect, test } from "vitest";
+import { physdevRule } from "../bridged-frames.ts";
 import { run } from "../run.ts";
 import { scratchNamespace } from "../scratch-namespace.ts";
-import { commit, isAcceptable } from "./kernel.ts";
+import { check, commit } from "./kernel.ts";
 import { hasTable, listChains, listCounters, listElements, listRanges, listRules, listSets } from "./listing.ts";
 import { accept, counterNamed, drop, goto, match, type NamedSet, set } from "./rules.ts";
 import { Transaction } from "./transaction.ts";
@@ -48,11 +49,27 @@ test("a transaction is tried without a change", async () => {
   const to = own();
   to.addTable();
   to.addChain("in", { type: "filter", hook: "input", priority: 0, policy: "drop" });
-  expect(await isAcceptable(to, host.path)).toBe(true);
+  await check(to, host.path);
   expect(await hasTable(table, host.path)).toBe(false);
   const refused = own();
   refused.addChain("in");
-  expect(await isAcceptable(refused, host.path)).toBe(false);
+  await expect(check(refused, host.path)).rejects.toMatchObject({ code: "HOST_NFTABLES_REFUSED" });
+});
+
+test("a rule that the kernel does not support names the option and the module", async () => {
+  await using host = await scratchNamespace("unsupported");
+  // No kernel has `fib` for bridges.
+  const to = new Transaction("bridge", "ours");
+  to.addTable();
+  to.addChain("in");
+  to.addRule("in", [match("fib saddr type", "==", "local"), drop]);
+  await expect(commit(to, host.path)).rejects.toThrow("kernel has CONFIG_NFT_FIB_INET (module nft_fib_inet)");
+});
+
+test("the kernel accepts the rule that makes it load br_netfilter", async () => {
+  await using host = await scratchNamespace("physdev");
+  await check(physdevRule(), host.path);
+  expect(await listChains(host.path)).toEqual([]);
 });
 
 test("what was written is read again", async () => {

@@ -22,6 +22,8 @@ const interrupted = 0x10;
 const triesMax = 20;
 
 const notFound = 2;
+/** ENOENT, EOPNOTSUPP and EAFNOSUPPORT: the answers of a kernel that lacks an option. */
+const unsupported = [notFound, 95, 97];
 
 class Channel {
   readonly #isForChanges: boolean;
@@ -63,11 +65,25 @@ function ask(channel: Channel, messages: Buffer, netns = ""): Promise<Buffer | n
 export async function commit(transaction: Transaction, netns?: string): Promise<void> {
   // The kernel answers only messages that change something.
   if (transaction.changes.length === 0) return;
-  const answer = await ask(changes, transaction.end(), netns);
+  assertAccepted(transaction, await ask(changes, transaction.end(), netns));
+}
+
+/**
+ * Asks whether the kernel would accept it. The kernel loads the modules that it needs, and changes no rule: it does not carry out a
+ * transaction without its end.
+ * @throws HOST_NFTABLES_REFUSED
+ */
+export async function check(transaction: Transaction, netns?: string): Promise<void> {
+  assertAccepted(transaction, await ask(changes, transaction.end().subarray(0, -headerBytes), netns));
+}
+
+function assertAccepted(transaction: Transaction, answer: Buffer | number): void {
   const { errno, sequence } = typeof answer === "number" ? { errno: answer, sequence: 0 } : errorIn(answer);
   if (errno === 0) return;
   const { family, name } = transaction.table;
-  throw refusal(errno, `cannot change nftables' table ${family} ${name}: ${transaction.subjectOf(sequence)}`);
+  const options = unsupported.includes(errno) ? transaction.optionsOf(sequence) : [];
+  const remedy = options.length === 0 ? "" : `. Check that the kernel has ${options.join(" and ")}`;
+  throw refusal(errno, `cannot change nftables' table ${family} ${name}: ${transaction.subjectOf(sequence)}`, remedy);
 }
 
 /** What to list: `attributes` says of which table, chain or set. */
@@ -110,18 +126,12 @@ function errorIn(answer: Buffer): { readonly errno: number; readonly sequence: n
   return { errno: 0, sequence: 0 };
 }
 
-function refusal(errno: number, what: string): Error {
+function refusal(errno: number, what: string, remedy = ""): Error {
   const [name = String(errno), text = "unknown error"] = getSystemErrorMap().get(-errno) ?? [];
-  return hostError("HOST_NFTABLES_REFUSED", `${what}: ${text} (${name})`, { errno: name });
+  return hostError("HOST_NFTABLES_REFUSED", `${what}: ${text} (${name})${remedy}`, { errno: name });
 }
 
 /** Resolves when no packet is among rules any more that was there before. At once where the kernel cannot tell (`nohz_full`). */
 export async function packetsGone(): Promise<void> {
   await loadAddon().packetsGone();
-}
-
-/** Whether the kernel would take it. Nothing changes: a transaction without its end is not carried out. */
-export async function isAcceptable(transaction: Transaction, netns?: string): Promise<boolean> {
-  const answer = await ask(changes, transaction.end().subarray(0, -headerBytes), netns);
-  return typeof answer !== "number" && errorIn(answer).errno === 0;
 }

@@ -57,6 +57,8 @@ export type Statement =
   | { readonly decide: Selection; readonly map: SetReference | readonly Element[] }
   | { readonly transportAt: number; readonly bytes: readonly number[] }
   | { readonly cgroup: number; readonly level: number }
+  /** A match of iptables; `info` is its structure. */
+  | { readonly extension: string; readonly info: Uint8Array }
   | { readonly counter: string }
   | { readonly limitPerSecond: Limit }
   | { readonly log: { readonly prefix: string; readonly group: number; readonly snaplen: number } }

@@ -1,6 +1,7 @@
 /** Changes of one table that take effect together or not at all. In the order in which they are said here. */
 import { compile, type Family, plain, type RuleContext, verdictOf } from "./compile.ts";
 import { type Data, writeData, writeExpression } from "./expressions.ts";
+import { optionsOfHook, optionsOfRule, optionsOfTable } from "./kernel-options.ts";
 import { MessageWriter } from "./netlink-message.ts";
 import { counter, type Element, type NamedSet, type Rule, type Value } from "./rules.ts";
 import { bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
@@ -77,6 +78,8 @@ export class Transaction {
   readonly table: Table;
   readonly #to = new MessageWriter();
   readonly #changes: string[] = [];
+  /** The kernel options that a message needs, by its index in `#changes`. */
+  readonly #options = new Map<number, readonly string[]>();
   #makesIntervals = false;
   #anonymous = 0;
   #bytes: Buffer | undefined;
@@ -101,6 +104,7 @@ export class Transaction {
 
   addTable(): void {
     this.#message("table", "add", this.table.name, 1);
+    this.#needs(optionsOfTable(this.table.family));
   }
 
   /** With all that is in it. It is no error when there is none. */
@@ -119,6 +123,7 @@ export class Transaction {
   addChain(name: string, hook?: Hook): void {
     this.#message("chain", "add", name, 3);
     if (hook === undefined) return;
+    this.#needs([...optionsOfTable(this.table.family), ...optionsOfHook(hook)]);
     this.#to.nest(4, () => {
       this.#to.u32(1, hooks[hook.hook]);
       this.#to.u32(2, hook.priority);
@@ -147,6 +152,7 @@ export class Transaction {
     };
     const expressions = compile(rule, context);
     this.#message("rule", "add", chain, 2);
+    this.#needs(optionsOfRule(expressions));
     this.#to.nest(4, () => {
       for (const expression of expressions) this.#to.nest(1, () => writeExpression(this.#to, expression));
     });
@@ -207,6 +213,15 @@ export class Transaction {
   subjectOf(sequence: number): string {
     // The first one begins the transaction.
     return this.#changes[sequence - 2] ?? "transaction";
+  }
+
+  /** The kernel options that this message needs. */
+  optionsOf(sequence: number): readonly string[] {
+    return this.#options.get(sequence - 2) ?? [];
+  }
+
+  #needs(options: readonly string[]): void {
+    if (options.length > 0) this.#options.set(this.#changes.length - 1, options);
   }
 
   /** Begins a message with the table's name, and the object's as the attribute of this number. */

@@ -89,7 +89,7 @@ test("a kernel that shows no bridged frames to its rules, and is not to be moved
   const policyLine = async () => /Policy: .*/.exec(await lab.ok("h2", "weave", "status"))?.[0];
   expect(await policyLine()).toBe("Policy: in force");
   await lab.ok("h2", "sh", "-ec", `echo 0 >/run/weave/off; mount --bind -o ro /run/weave/off ${setting}`);
-  await until(async () => (await policyLine())?.includes("FAILING: policies cannot be enforced"), {
+  await until(async () => (await policyLine())?.includes("FAILING: policies and Services do not work"), {
     what: "the trouble",
   });
   await lab.ok("h2", "umount", setting);

@@ -1,0 +1,70 @@
+/** A host whose kernel refuses a protection is not ready, says why, and attaches no container. */
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { cniCaller } from "./cni-calls.ts";
+import { troublesAt } from "./doctor-ground.ts";
+import { lockTables } from "./locked-tables.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { container, netavarkCaller } from "./netavark-calls.ts";
+
+const lab = meshLab({ hosts: 2 });
+const failedChecks = async (host: string) =>
+  (await lab.client(host).call("GET /v1/ready")).checks.filter(({ ok }) => !ok);
+
+test.concurrent("tables that cannot be restored stop all runtimes, until they are back", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "weave-protections-"));
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => rm(folder, { recursive: true, force: true }));
+  await using namespace = await scratchNamespace("protections");
+  await lab.ok("h1", "weave", "setup-cni", "--bin-dir", folder, "--conf-dir", join(folder, "conf"));
+  await lab.ok("h1", "weave", "network", "create", "db");
+  await lab.ok("h1", "weave", "expose", "--network", "db");
+  await lab.ok("h1", "weave", "route", "add", "192.168.5.0/24");
+
+  const tables = ["inet weave", "inet weave_host_ports", "inet weave_networks", "inet weave_routes"];
+  const owner = await lockTables(lab, "h1", tables);
+  const isNamed = (text: string) => tables.every((table) => text.includes(`table ${table}: `));
+  await until(async () => (await failedChecks("h1")).some(({ detail }) => isNamed(detail)), {
+    what: "the router to report all tables",
+    everyMs: 300,
+  });
+  expect(await lab.ok("h1", "weave", "status")).toSatisfy(isNamed);
+  expect(await troublesAt(lab, "h1")).toContain("fail protection");
+
+  const refusal = expect.stringContaining("cannot attach a container, because this host lacks");
+  expect(await lab.exec("h1", "weave", "attach", namespace.path)).toMatchObject({ status: 9, stderr: refusal });
+  const config = { cniVersion: "1.0.0", name: "weave", type: "weave-net" };
+  const cni = cniCaller(() => lab.name, "h1", folder);
+  const added = await cni({ command: "ADD", container: "pod", netns: namespace.path, config });
+  expect(added.output).toMatchObject({ code: 11, msg: refusal });
+  expect(await netavarkCaller(lab)(["setup", namespace.path], container("1"))).toEqual({ error: refusal });
+
+  await owner.stop();
+  await until(async () => (await failedChecks("h1")).length === 0, { what: "the rules to be back", everyMs: 300 });
+  await lab.ok("h1", "weave", "attach", namespace.path);
+});
+
+test.concurrent("a host that cannot filter bridged frames admits no container, and no router starts without its guard", async () => {
+  await using namespace = await scratchNamespace("unfiltered");
+  await lab.ok("h2", "weave", "stop");
+  const owner = await lockTables(lab, "h2", ["inet weave_host_ports"]);
+  const refused = await lab.exec("h2", "weave", "launch", "--open");
+  expect(refused.status).not.toBe(0);
+  expect(refused.stderr).toContain("table inet weave_host_ports");
+  expect(await troublesAt(lab, "h2")).toContain("fail kernel");
+  await owner.stop();
+
+  // As without the module. A Kubernetes node needs it before its first pod.
+  await lab.ok("h2", "mount", "-t", "tmpfs", "none", "/proc/sys/net/bridge");
+  await lab.ok("h2", "weave", "launch", "--open", "--expect-policy");
+  const remedy = expect.stringContaining("modprobe br_netfilter");
+  expect(await failedChecks("h2")).toContainEqual({ name: "policy", ok: false, detail: remedy });
+  expect(await troublesAt(lab, "h2")).toContain("fail policy");
+  expect(await lab.exec("h2", "weave", "attach", namespace.path)).toMatchObject({ status: 9, stderr: remedy });
+  await lab.ok("h2", "umount", "/proc/sys/net/bridge");
+  await lab.ok("h2", "weave", "attach", namespace.path);
+  expect(await lab.ok("h2", "sysctl", "-n", "net.bridge.bridge-nf-call-iptables")).toBe("1\n");
+});
