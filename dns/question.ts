@@ -8,11 +8,28 @@ import { decode, type OptAnswer } from "dns-packet";
 const headerLength = 12;
 const optionsLength = 11;
 const labelLengthMax = 63;
+const nameBytesMax = 255;
+/** The longest name, and EDNS with cookies and padding (RFC 8467), need less than half of it. */
+const queryBytesMax = 1_232;
+const optionsType = 41;
+
+/**
+ * Whether a message has one question, and at most the record of EDNS besides. Check this before decoding: the names of other
+ * records may be chains of compression pointers, and one message of them takes a third of a second to decode.
+ */
+export function isPlainQuery(query: Buffer): boolean {
+  if (query.length > queryBytesMax) return false;
+  const end = questionEnd(query);
+  if (end > query.length || query.readUInt16BE(4) !== 1 || query.readUInt32BE(6) !== 0) return false;
+  const additionals = query.readUInt16BE(10);
+  if (additionals !== 1) return additionals === 0;
+  return end + optionsLength <= query.length && query[end] === 0 && query.readUInt16BE(end + 1) === optionsType;
+}
 
 /** Undefined: it is no question. */
 export function passedOn(query: Buffer): Buffer | undefined {
+  if (!isPlainQuery(query)) return undefined;
   const end = questionEnd(query);
-  if (end > query.length) return undefined;
   let options: OptAnswer | undefined;
   try {
     options = decode(query).additionals?.find(({ type }) => type === "OPT") as OptAnswer | undefined;
@@ -24,7 +41,7 @@ export function passedOn(query: Buffer): Buffer | undefined {
   question.fill(0, 6, 10);
   question.writeUInt16BE(options === undefined ? 0 : 1, 10);
   if (options !== undefined) {
-    question.writeUInt16BE(41, end + 1);
+    question.writeUInt16BE(optionsType, end + 1);
     question.writeUInt16BE(options.udpPayloadSize, end + 3);
     question.writeUInt16BE(options.flag_do ? 0x8000 : 0, end + 7);
   }
@@ -45,6 +62,7 @@ export function questionEnd(query: Buffer): number {
     // No more bytes, or a pointer, which a first name has no use for (RFC 1035, 4.1.4).
     if (length === undefined || length > labelLengthMax) return Number.POSITIVE_INFINITY;
     at += 1 + length;
+    if (at - headerLength >= nameBytesMax) return Number.POSITIVE_INFINITY;
   }
   return at + 5;
 }

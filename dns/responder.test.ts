@@ -179,6 +179,22 @@ test("nonsense is refused or ignored, and answers are never answered", () => {
   );
 });
 
+test("a message with more than a question and EDNS is refused, so that no chain of pointers is decoded", () => {
+  const record = { type: "A", name: "db.weave.local", data: "10.32.0.1" } as const;
+  const questions = [{ name: "db.weave.local", type: "A" } as const];
+  const refused = [
+    ...[{ answers: [record] }, { authorities: [record] }, { additionals: [record] }].map((more) =>
+      queryFor("db.weave.local", "A", more),
+    ),
+    queryFor("db.weave.local", "A", { questions: [...questions, ...questions] }),
+    queryFor(`${"a.".repeat(128)}weave.local`, "A"),
+    Buffer.concat([queryFor("db.weave.local", "A"), Buffer.alloc(2_000)]),
+  ];
+  expect(refused.map((query) => rcode(answerTo(query, true)))).toEqual(refused.map(() => 1));
+  // The longest valid name: 253 characters.
+  expect(rcode(answerTo(queryFor(`${"a.".repeat(121)}weave.local`, "A")))).toBe(3);
+});
+
 test("what is passed on has the question and the size, and no cookie", () => {
   const cookie = { code: 10, data: Buffer.from("cookie!!") } as unknown as PacketOpt;
   const options = {

@@ -18,7 +18,7 @@ import {
 import type { Random } from "../base/random.ts";
 import { answerTo, authorityOf, type OwnAnswer, type Zone } from "./answer.ts";
 import type { Directory } from "./directory.ts";
-import { numberedAs, questionEnd } from "./question.ts";
+import { isPlainQuery, numberedAs, questionEnd } from "./question.ts";
 
 export type Response =
   | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
@@ -53,14 +53,14 @@ export class Responder {
   respond(query: Buffer, isStream: boolean, networks: readonly number[]): Response {
     // An answer to an answer would begin a conversation without end.
     if (query.length < headerLength || ((query[2] as number) & 0x80) !== 0) return { kind: "ignore" };
+    if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
+    if (!isPlainQuery(query)) return refusal(query, codes.formatError);
     const key = isStream ? undefined : `${networks.join()} ${query.toString("latin1", 2)}`;
     const kept = key === undefined ? undefined : this.#find(key);
     if (kept !== undefined) return { ...kept, bytes: numberedAs(query, kept.bytes) };
     const packet = read(query);
-    if (packet === undefined) return refusal(query, codes.formatError);
-    const [question] = packet.questions ?? [];
-    if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
-    if (question === undefined || packet.questions?.length !== 1) return refusal(query, codes.formatError);
+    const [question] = packet?.questions ?? [];
+    if (packet === undefined || question === undefined) return refusal(query, codes.formatError);
     const answer = answerTo(question, this.#directory.seenFrom(networks), this.#zone, this.#random);
     if (answer === undefined) return { kind: "forward" };
     const bytes = this.#encode(packet, question, answer, isStream);

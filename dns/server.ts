@@ -2,10 +2,13 @@
  * Where questions come in, by UDP and TCP, on addresses that come and go. An exception costs the question that caused it and nothing
  * else.
  */
-import { createSocket, type Socket as UdpSocket } from "node:dgram";
+import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { oneAtATime } from "../host/turns.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { networksOf, noClients } from "./clients.ts";
+import { DatagramSocket } from "./datagram-socket.ts";
 import { failure, type Responder } from "./responder.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, type Upstream } from "./upstream.ts";
@@ -29,7 +32,7 @@ export interface Listening {
 }
 
 interface Sockets {
-  readonly udp: UdpSocket;
+  readonly udp: DatagramSocket;
   readonly tcp: Server;
 }
 
@@ -55,9 +58,13 @@ export class DnsServer {
   readonly #upstream: Upstream;
   readonly #open = new Map<string, Sockets>();
   readonly #connections = new ClientQuota(connectionsMax);
+  readonly #isOfMesh: (address: string) => boolean;
+  /** For the questions of all TCP connections. */
+  readonly #inTurn = oneAtATime();
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(port: number, responder: Responder, upstream: Upstream) {
+  constructor(port: number, responder: Responder, upstream: Upstream, isOfMesh: (address: string) => boolean) {
+    this.#isOfMesh = isOfMesh;
     this.#port = port;
     this.#responder = responder;
     this.#upstream = upstream;
@@ -93,25 +100,22 @@ export class DnsServer {
   }
 
   async #bind(address: string): Promise<Sockets> {
-    const udp = createSocket(address.includes(":") ? "udp6" : "udp4");
-    const tcp = createServer((connection) => this.#serve(connection));
-    udp.on("message", (query, { port, address: client }) => {
-      // `send` throws for port 0, and when the socket was closed before another server answered.
-      this.#take({ query, isStream: false, client, send: (answer) => udp.send(answer, port, client, () => {}) });
+    const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
+    const udp: DatagramSocket = new DatagramSocket(address, this.#port, {
+      message: (query, { port, address: client }) =>
+        this.#take({ query, isStream: false, client, send: (answer) => udp.send(answer, port, client) }),
+      // An address that goes away takes its sockets with it; the next call finds that.
+      failed: () => {
+        this.#open.delete(address);
+        tcp.close();
+      },
     });
     try {
-      await bound(udp, () => udp.bind(this.#port, address));
-      await bound(tcp, () => tcp.listen(this.#port, address));
+      await once(tcp.listen(this.#port, address), "listening");
     } catch (error) {
       close({ udp, tcp });
       throw error;
     }
-    // An address that goes away takes its sockets with it; the next call finds that.
-    const gone = () => {
-      this.#open.delete(address);
-      close({ udp, tcp });
-    };
-    udp.on("error", gone);
     // An accept that fails (no descriptors left) concerns that attempt only.
     tcp.on("error", () => {});
     return { udp, tcp };
@@ -119,22 +123,36 @@ export class DnsServer {
 
   #serve(connection: Socket): void {
     const client = connection.remoteAddress ?? "";
-    const leave = this.#connections.take(client);
+    const leave = this.#connections.take(this.#quotaKey(client));
     if (leave === undefined) {
       connection.destroy();
       return;
     }
     connection.once("close", leave);
-    const reader = new FrameReader();
     connection.setTimeout(idleMs, () => connection.destroy());
     connection.on("error", () => connection.destroy());
+    this.#read(connection, client).catch(() => connection.destroy());
+  }
+
+  /** One read may hold thousands of questions. Connections take turns, and datagrams are answered between any two questions. */
+  async #read(connection: Socket, client: string): Promise<void> {
+    const reader = new FrameReader();
     const send = (answer: Uint8Array) => {
       if (connection.writableLength > unreadBytesMax) connection.destroy();
-      if (!connection.destroyed) connection.write(framed(answer));
+      if (connection.writable) connection.write(framed(answer));
     };
-    connection.on("data", (data) => {
-      for (const query of reader.take(data)) this.#take({ query, isStream: true, client, send });
-    });
+    for await (const data of connection.iterator({ destroyOnReturn: false }))
+      for (const query of reader.take(data as Buffer)) {
+        await this.#inTurn(() => nextTurn());
+        if (connection.destroyed) return;
+        this.#take({ query, isStream: true, client, send });
+      }
+    connection.end();
+  }
+
+  /** Clients outside the mesh, such as those on Docker's bridges, can forge their addresses. So they share one quota. */
+  #quotaKey(client: string): string {
+    return this.#isOfMesh(client) || this.isAt(client) ? client : "foreign";
   }
 
   #take(asked: Asked): void {
@@ -149,7 +167,7 @@ export class DnsServer {
       send(response.bytes);
       return;
     }
-    const answer = await this.#upstream.ask(query, isStream, client);
+    const answer = await this.#upstream.ask(query, isStream, this.#quotaKey(client));
     if (answer !== undefined && !isRefusal(answer)) {
       this.counts.forwarded++;
       send(answer);
@@ -161,22 +179,6 @@ export class DnsServer {
 }
 
 function close({ udp, tcp }: Sockets): void {
-  try {
-    udp.close();
-  } catch {
-    // It never was open.
-  }
+  udp.close();
   tcp.close();
-}
-
-function bound(socket: UdpSocket | Server, bind: () => unknown): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const isBound = () => {
-      socket.off("error", reject);
-      resolve();
-    };
-    socket.once("error", reject);
-    (socket as UdpSocket).once("listening", isBound);
-    bind();
-  });
 }

@@ -50,9 +50,10 @@ function systemOrder(): Random {
 
 function serve(router: MessagePort, { zone, port, resolvConf }: ThreadSettings): void {
   let ranges: readonly string[] = [];
-  const directory = new Directory((address) => ranges.some((range) => networkHas(range, address)));
+  const isOfMesh = (address: string) => ranges.some((range) => networkHas(range, address));
+  const directory = new Directory(isOfMesh);
   const upstream = new Upstream(resolvConf, (address) => server.isAt(address));
-  const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream);
+  const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream, isOfMesh);
 
   router.on("message", (message: ToThread) => {
     if (message.kind === "page") {

@@ -36,7 +36,7 @@ export class Upstream {
     this.#isOwn = isOwn;
   }
 
-  /** `client`: its address. Undefined: no server answered in time, or the client waits for too many answers already. */
+  /** `client`: the key of its quota. Undefined: no server answered in time, or the client waits for too many answers already. */
   async ask(query: Buffer, isStream: boolean, client: string): Promise<Buffer | undefined> {
     const leave = this.#quota.take(client);
     if (leave === undefined) return undefined;

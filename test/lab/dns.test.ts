@@ -12,6 +12,7 @@ import type { NamesView } from "../../api/names.ts";
 import type { StatusView } from "../../api/status.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { run } from "../../host/run.ts";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3 });
@@ -55,6 +56,32 @@ setInterval(() => {
 }, 250);
 const hold = () => connect(53, server).on("error", () => {}).on("close", () => setTimeout(hold, 1000));
 asking.on("connect", () => { for (let at = 0; at < 300; at++) hold(); });`;
+
+/** Sends questions on 40 connections as fast as the server reads them, and reads the answers. */
+const streamingClient = `
+const question = Buffer.from("\\0\\x16\\0\\x01\\x01\\0\\0\\x01\\0\\0\\0\\0\\0\\0\\x04h2c1\\0\\0\\x01\\0\\x01", "latin1");
+const many = Buffer.concat(Array(10000).fill(question));
+for (let at = 0; at < 40; at++) {
+  const connection = require("node:net").connect(53, process.argv[1]).on("error", () => {});
+  const write = (error) => error || connection.write(many, write);
+  connection.once("data", () => console.log("asking")).resume();
+  write();
+}`;
+
+/**
+ * Asks from 200 addresses that do not answer ARP: for a name of the mesh, and for names that no other server answers. More addresses
+ * would fill the machine's neighbour table.
+ */
+const forgingClient = `
+import itertools, socket, struct, sys, time
+raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
+for at in itertools.count():
+    name = b"\\4h2c1" if at // 200 % 2 else b"\\x08%08d\\6silent\\4test" % at
+    question = b"\\0\\1\\1\\0\\0\\1" + bytes(6) + name + b"\\0\\0\\1\\0\\1"
+    ip = struct.pack("!B7xBB2x4B4s", 0x45, 64, 17, 172, 17, 1, at % 200, socket.inet_aton(sys.argv[1]))
+    raw.sendto(ip + struct.pack("!HHHH", 5353, 53, 8 + len(question), 0) + question, (sys.argv[1], 0))
+    if at % 10 == 0: time.sleep(0.005)
+    if at == 3000: print("asking")`;
 
 /** A question for `h2c1.weave.local` whose UDP header has the source port 0, which no ordinary socket sends. */
 const fromPortZero = `
@@ -248,6 +275,32 @@ describe("with two servers in resolv.conf, of which the first refuses everything
       (await lab.ok("h1", "dig", "+short", `@${server}`, ...words)).trim().split("\n").at(-1);
     for (const label of ["a", "b", "c", "d", "e"]) expect(await fromHost(`${label}.example.com`)).toBe("192.0.2.99");
     expect(await fromHost("+tcp", "h2c1.weave.local")).toBe(lab.address("h2c1"));
+  });
+
+  test("a container on Docker's bridge that forges addresses delays neither the mesh nor its neighbour", async () => {
+    await using docker = await scratchNamespace("dns-docker");
+    const outside = `ip link add docker0 type veth peer name eth0 netns ${docker.path}
+      ip address add 172.17.0.1/16 dev docker0; ip link set docker0 up`;
+    await lab.ok("h1", "sh", "-ec", outside);
+    const inside = "ip address add 172.17.0.2/16 dev eth0; ip link set eth0 up; ip route add default via 172.17.0.1";
+    await docker.run("sh", "-ec", inside);
+    const forger = lab.start("h1", "nsenter", `--net=${docker.path}`, "python3", "-uc", forgingClient, server);
+    onTestFinished(() => forger.stop());
+    await forger.printed("asking");
+    const fromNeighbour = await docker.run("dig", "+short", "+tries=2", "+time=1", `@${server}`, "h2c1.weave.local");
+    expect(fromNeighbour.stdout).toContain(lab.address("h2c1"));
+    for (const label of ["f", "g", "h"])
+      expect(await dig("+tries=2", "+time=1", `${label}.example.com`)).toContain("192.0.2.99");
+  });
+
+  test("a client that streams questions without end does not delay datagrams", async () => {
+    const streaming = lab.start("h1c1", process.execPath, "--eval", streamingClient, server);
+    onTestFinished(() => streaming.stop());
+    await streaming.printed("asking");
+    for (const transport of ["+notcp", "+notcp", "+notcp", "+tcp"])
+      expect(await lab.ok("h1", "dig", "+short", "+tries=1", "+time=2", transport, `@${server}`, "h2c1")).toContain(
+        lab.address("h2c1"),
+      );
   });
 
   test("without an answer a name with a dot is a failure, and one without does not exist", async () => {
