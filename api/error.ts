@@ -49,6 +49,10 @@ export type RouterErrorCode =
   | "POLICY_POD_UNKNOWN"
   /** Not a valid DNS name for a container. Facts: name. */
   | "NAME_INVALID"
+  /** DNS servers would ignore the name: it needs an approval, or its address is another host's. Facts: name. */
+  | "NAME_REFUSED"
+  /** The name is not approved for the host. Facts: name. */
+  | "NAME_UNKNOWN"
   /** Another router uses the state directory. Facts: directory, pid. */
   | "STATE_IN_USE"
   /** The state directory comes from another machine. Facts: directory, remembered, found. */

@@ -1,7 +1,7 @@
 /** The routes of the API for DNS names. */
 import * as v from "valibot";
-import { NameRequest, NamesView, RegisteredName, RemoveNamesRequest } from "./names.ts";
-import { integer } from "./schema.ts";
+import { NameApprovalRequest, NameRequest, NamesView, RegisteredName, RemoveNamesRequest } from "./names.ts";
+import { done, integer } from "./schema.ts";
 
 export const namesRoutes = {
   "GET /v1/names": {
@@ -12,11 +12,23 @@ export const namesRoutes = {
     summary: "Add a DNS name for a container or for addresses",
     request: NameRequest,
     answer: RegisteredName,
-    errors: ["NAME_INVALID", "CONTAINER_UNKNOWN"],
+    errors: ["NAME_INVALID", "NAME_REFUSED", "CONTAINER_UNKNOWN"],
   },
   "DELETE /v1/names": {
     summary: "Remove names that this host published: by container, name or address",
     request: RemoveNamesRequest,
     answer: v.object({ removed: integer }),
+  },
+  "PUT /v1/names/approvals": {
+    summary: "Allow a host to publish a name as a wildcard, or with addresses outside the mesh",
+    request: NameApprovalRequest,
+    answer: done,
+    errors: ["NAME_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
+  },
+  "DELETE /v1/names/approvals": {
+    summary: "Withdraw the approval of a name",
+    request: NameApprovalRequest,
+    answer: done,
+    errors: ["NAME_INVALID", "NAME_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
 } as const;

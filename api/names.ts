@@ -37,6 +37,10 @@ export const NamesView = v.object({
       ),
     }),
   ),
+  approvals: about(
+    v.array(v.object({ name: v.string(), host: v.object({ name: v.string(), nickname: v.string() }) })),
+    "Names that a host may publish as a wildcard, or with addresses outside the mesh.",
+  ),
 });
 
 export type NameRequest = Json<typeof NameRequest>;
@@ -51,4 +55,9 @@ export const RemoveNamesRequest = v.object({
   container: NameRequest.entries.container,
   name: v.optional(word),
   addresses: v.optional(about(listOf(word), "Only these addresses of the names."), []),
+});
+
+export const NameApprovalRequest = v.object({
+  name: about(word, "`printer`, `*.apps` or `printer.weave.local`."),
+  host: about(word, "Its name or nickname."),
 });

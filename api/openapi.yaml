@@ -1027,7 +1027,7 @@ paths:
           description: Success
           content: {application/json: {schema: {$ref: "#/components/schemas/RegisteredName"}}}
         default:
-          description: Failure, NAME_INVALID, CONTAINER_UNKNOWN
+          description: Failure, NAME_INVALID, NAME_REFUSED, CONTAINER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
       summary: "Remove names that this host published: by container, name or address"
@@ -1057,6 +1057,41 @@ paths:
             application/json: {schema: {type: object, properties: {removed: {type: integer}}, required: [removed]}}
         default:
           description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/names/approvals:
+    put:
+      summary: Allow a host to publish a name as a wildcard, or with addresses outside the mesh
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NameApprovalRequest"}}}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NAME_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Withdraw the approval of a name
+      parameters:
+        - name: name
+          in: query
+          required: true
+          description: "`printer`, `*.apps` or `printer.weave.local`."
+          schema: {type: string, minLength: 1, maxLength: 4096}
+        - name: host
+          in: query
+          required: true
+          description: Its name or nickname.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NAME_INVALID, NAME_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy:
     get:
@@ -2049,6 +2084,16 @@ components:
         hosts: {type: array, items: {$ref: "#/components/schemas/MapHostView"}}
         ring: {anyOf: [{$ref: "#/components/schemas/MapRingView"}, {type: "null"}]}
       required: [self, time, hosts, ring]
+    NameApprovalRequest:
+      type: object
+      properties:
+        name:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: "`printer`, `*.apps` or `printer.weave.local`."
+        host: {type: string, minLength: 1, maxLength: 4096, description: Its name or nickname.}
+      required: [name, host]
     NameRequest:
       type: object
       properties:
@@ -2126,7 +2171,19 @@ components:
                 type: boolean
                 description: That host is not reachable. Its addresses are only used if no other host has the name.
             required: [name, addresses, services, owner, host, away]
-      required: [domain, ttl, listening, failures, upstream, questions, names]
+        approvals:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              host:
+                type: object
+                properties: {name: {type: string}, nickname: {type: string}}
+                required: [name, nickname]
+            required: [name, host]
+          description: Names that a host may publish as a wildcard, or with addresses outside the mesh.
+      required: [domain, ttl, listening, failures, upstream, questions, names, approvals]
     NetavarkRequest:
       type: object
       properties:

@@ -4,12 +4,14 @@ import type { PeerKey } from "../base/peer-name.ts";
 import type { Attachment } from "../host/attachment.ts";
 import type { Container } from "../host/container.ts";
 import { HostNames, type NamesPorts } from "./host-names.ts";
+import { writePage } from "./registration.ts";
 
 const self = "a".repeat(64) as PeerKey;
 
 function namesOn(
   told: Map<string, Uint8Array | undefined>,
   addressOwners: () => ReturnType<NamesPorts["ipam"]>["addressOwners"] = () => undefined,
+  isAdmin: NamesPorts["isAdmin"] = () => true,
 ): HostNames {
   const options = { domain: "weave.local", ttl: 1, listenAt: [] };
   return new HostNames(options, {
@@ -18,6 +20,7 @@ function namesOn(
     values: { get: (name) => told.get(name), all: () => told.entries() },
     share: async (name, value) => told.set(name, value),
     host: () => ({ name: "a", nickname: "a", isAway: false }),
+    isAdmin,
     separateNetworks: () => [],
     networkName: () => undefined,
     warn: (what) => expect.fail(what),
@@ -133,4 +136,41 @@ test("a change that the mesh refused is an error, and is shared later", async ()
   isRefused = false;
   await names.recall();
   expect([...told.values()]).toEqual([undefined]);
+});
+
+test("a member's wildcards and outside addresses count only while it is an admin or has an approval", async () => {
+  const [member, third] = ["b", "c"].map((digit) => digit.repeat(64) as PeerKey) as [PeerKey, PeerKey];
+  const told = new Map<string, Uint8Array | undefined>();
+  const owners = {
+    isOwner: (host: PeerKey, address: string) => (address === "10.32.0.1" ? host === member : undefined),
+  };
+  const admins = new Set([self]);
+  const names = namesOn(
+    told,
+    () => owners,
+    (host) => admins.has(host),
+  );
+  // As a hostile router would publish them.
+  const page = [named("c", "*.com", 1), { ...named("c", "api", 1), addresses: ["10.32.0.1", "169.254.169.254"] }];
+  told.set(`${member}/names/0`, writePage(page));
+  names.update(told.keys());
+  const shown = () =>
+    names.status().names.map(({ name, addresses }) => [name.split(".weave")[0], ...addresses].join(" "));
+  const change = async (how: "approve" | "revoke", host: PeerKey, name: string) => {
+    await names[how](host, names.whole(`${name}.weave.local`));
+    names.update([...told.keys()].filter((one) => one.startsWith("name/")));
+    return shown();
+  };
+  const [plain, wildcard, outside] = ["api 10.32.0.1", "*.com 10.32.0.1", "api 10.32.0.1 169.254.169.254"];
+  expect(shown()).toEqual([plain]);
+  expect(await change("approve", third, "*.com")).toEqual([plain]);
+  expect(await change("approve", member, "*.com")).toEqual([wildcard, plain]);
+  expect(await change("approve", member, "api")).toEqual([wildcard, outside]);
+  expect(await change("revoke", member, "*.com")).toEqual([outside]);
+  admins.add(member);
+  names.ownersChanged();
+  expect(shown()).toEqual([wildcard, outside]);
+  admins.delete(member);
+  names.ownersChanged();
+  expect(shown()).toEqual([outside]);
 });

@@ -1,9 +1,11 @@
 /**
  * Names of this host's containers, which it shares with the mesh, and those of all other hosts, for the name server. A host's names are
  * shared values of its own: they outlast its router, and no other host can change them. They come in pages; one that changed is read,
- * and no other. An address of the mesh counts only if the host owns it. The record of that may arrive after the name, so a change of
- * owners is a reason to look again.
+ * and no other. `approval.ts` decides which names count. The records for that may arrive after the name, so a change of owners,
+ * admins or approvals is a reason to look again.
  */
+
+import { apiError } from "../api/error.ts";
 import type { NamesView, RegisteredName } from "../api/names.ts";
 import { type Cidr, formatCidr } from "../base/address.ts";
 import { ignoring } from "../base/error.ts";
@@ -19,16 +21,9 @@ import { defaultNetwork } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { resolvConf } from "../host/resolv-conf.ts";
 import { sharedTurns } from "../host/turns.ts";
+import { approval, approvalName, countedNames, type Publisher, readApprovalName, refusalOf } from "./approval.ts";
 import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
-import {
-  addressesMax,
-  countedNames,
-  nameFor,
-  nameOf,
-  type Registration,
-  readPage,
-  servicesMax,
-} from "./registration.ts";
+import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax } from "./registration.ts";
 import { RegistrationPages } from "./registration-pages.ts";
 import { NameService } from "./service.ts";
 import { checkedName, invalid } from "./user-input.ts";
@@ -55,6 +50,8 @@ export interface NamesPorts {
   };
   /** Undefined: the mesh has forgotten it. */
   host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  /** True for all hosts of a mesh without admins. */
+  isAdmin(host: PeerKey): boolean;
   /** The separate networks that have a bridge on this host. */
   separateNetworks(): readonly Segment[];
   /** Undefined: the mesh has no network of this number. */
@@ -69,6 +66,8 @@ interface HostPages {
   readonly pages: Map<string, readonly Registration[]>;
   /** When the name server learned them; undefined: the mesh had forgotten the host. */
   isAway: boolean | undefined;
+  /** At the same moment. */
+  isAdmin: boolean;
 }
 
 /** Whose names stay when no container has them. */
@@ -90,6 +89,8 @@ export class HostNames {
   /** Addresses of each container when somebody last looked. */
   #here = new Map<string, ReadonlySet<string>>();
   readonly #hosts = new Map<PeerKey, HostPages>();
+  /** The shared values that approve a name. */
+  readonly #approvals = new Set<string>();
   /** As of the last `#review`. */
   #addressOwners: AddressOwners;
   /** Own pages as they were shared last, and those that changed since `recall` read them. */
@@ -178,10 +179,12 @@ export class HostNames {
     await this.readClients();
     const { network } = attachment;
     for (const name of new Set(names)) await this.add({ owner: container.id, name, network, addresses, services: {} });
+    const refusals = names.flatMap((name) => this.refusalOf({ name, addresses })?.message ?? []);
     const [name] = names;
     if (wanted !== undefined || name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`))
-      return [];
+      return refusals;
     return [
+      ...refusals,
       `${container.name} is not a valid DNS name: the container is found as ${name}; --name NAME gives it another name`,
     ];
   }
@@ -193,6 +196,25 @@ export class HostNames {
     this.#saw(owner, addresses);
     if (former !== undefined) await this.remove((one) => one.owner === owner && one.name === nameFor(former, domain));
     for (const name of names) await this.add({ owner, name: nameFor(name, domain), network, addresses, services: {} });
+  }
+
+  /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
+  refusalOf(registration: Pick<Registration, "name" | "addresses">): Error | undefined {
+    const { self } = this.#ports;
+    const publisher = this.#publisher(self, this.#ports.ipam().addressOwners);
+    return refusalOf(registration, publisher, this.#ports.host(self)?.name ?? "HOST");
+  }
+
+  /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
+  async approve(host: PeerKey, name: string): Promise<void> {
+    await this.#ports.share(approvalName(host, name), approval);
+  }
+
+  /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
+  async revoke(host: PeerKey, name: string): Promise<void> {
+    if (this.#ports.values.get(approvalName(host, name)) === undefined)
+      throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave status dns`, { name });
+    await this.#ports.share(approvalName(host, name), undefined);
   }
 
   /** A name more, or addresses and services more for one that its owner has. @throws NAME_INVALID */
@@ -250,14 +272,25 @@ export class HostNames {
   /** Reads these values, which changed. */
   update(names: Iterable<string>): void {
     const { addressOwners } = this.#ports.ipam();
+    const approved = new Set<PeerKey>();
     for (const name of names) {
+      const approvedHost = readApprovalName(name)?.host;
+      if (approvedHost !== undefined) {
+        approved.add(approvedHost);
+        if (this.#ports.values.get(name) === undefined) this.#approvals.delete(name);
+        else this.#approvals.add(name);
+      }
       const host = pageName.exec(name)?.[1] as PeerKey | undefined;
       if (host === undefined) continue;
       if (host === this.#ports.self) this.#toRecall.add(name);
-      const known = this.#hosts.get(host) ?? { pages: new Map(), isAway: undefined };
+      const known = this.#hosts.get(host) ?? { pages: new Map(), isAway: undefined, isAdmin: false };
       this.#hosts.set(host, known);
       known.pages.set(name, readPage(this.#ports.values.get(name)));
       this.#serve(host, known, [name], addressOwners);
+    }
+    for (const host of approved) {
+      const known = this.#hosts.get(host);
+      if (known !== undefined) this.#serve(host, known, [...known.pages.keys()], addressOwners);
     }
   }
 
@@ -279,20 +312,29 @@ export class HostNames {
     this.#warn();
   }
 
-  /** Tells the name server about pages that may have changed; about all of a host that came or went. */
+  /** Tells the name server about pages that may have changed; about all of a host that came, went, or changed its role. */
   #serve(host: PeerKey, known: HostPages, changed: Iterable<string>, owners: AddressOwners): void {
     const isAway = this.#ports.host(host)?.isAway;
-    const pages = isAway === known.isAway ? changed : [...known.pages.keys()];
+    const isAdmin = this.#ports.isAdmin(host);
+    const pages = isAway === known.isAway && isAdmin === known.isAdmin ? changed : [...known.pages.keys()];
     known.isAway = isAway;
+    known.isAdmin = isAdmin;
     const { domain } = this.#options;
     for (const page of pages) {
       const shared = known.pages.get(page) ?? [];
       if (shared.length === 0) known.pages.delete(page);
-      const registrations = countedNames(shared, domain, (address) => owners?.isOwner(host, address) !== false);
+      const registrations = countedNames(shared, domain, this.#publisher(host, owners));
       // A host that the mesh has forgotten has no names.
       const isGone = registrations.length === 0 || isAway === undefined;
       this.#service.set(page, isGone ? undefined : { registrations, isAway });
     }
+  }
+
+  #publisher(host: PeerKey, owners: AddressOwners): Publisher {
+    return {
+      owns: (address) => owners?.isOwner(host, address),
+      isApproved: (name) => this.#ports.isAdmin(host) || this.#ports.values.get(approvalName(host, name)) !== undefined,
+    };
   }
 
   /** Returns when the DNS server has tried its addresses for the first time. The launch does not wait for that. */
@@ -326,14 +368,16 @@ export class HostNames {
   status(): NamesView {
     const { addresses, failures, counts, upstream } = this.#service.state;
     const names = [...this.#service.pages].flatMap(([page, { registrations, isAway }]) => {
-      const host = this.#ports.host(page.split("/")[0] as PeerKey);
+      const host = this.#hostView(page.split("/")[0] as PeerKey);
       return registrations.map((registration) => ({
         ...this.viewOf(registration),
-        host: { name: host?.name ?? "", nickname: host?.nickname ?? "" },
+        host,
         away: isAway,
       }));
     });
+    const approvals = [...this.#approvals].flatMap((value) => readApprovalName(value) ?? []);
     return {
+      approvals: approvals.map(({ name, host }) => ({ name, host: this.#hostView(host) })),
       domain: this.#options.domain,
       ttl: this.#options.ttl,
       listening: addresses,
@@ -342,6 +386,11 @@ export class HostNames {
       questions: counts,
       names: names.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     };
+  }
+
+  #hostView(key: PeerKey): { readonly name: string; readonly nickname: string } {
+    const { name = "", nickname = "" } = this.#ports.host(key) ?? {};
+    return { name, nickname };
   }
 
   close(): void {

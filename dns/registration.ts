@@ -87,24 +87,6 @@ export function readPage(value: Uint8Array | undefined): readonly Registration[]
   }
 }
 
-/**
- * The names of a host that count, with the addresses that `mayName` allows; the same array if all do. A wildcard for the whole domain
- * does not: it would answer for each name that programs look up in the mesh first, `www.example.com.weave.local`.
- */
-export function countedNames(
-  shared: readonly Registration[],
-  domain: string,
-  mayName: (address: string) => boolean,
-): readonly Registration[] {
-  const counted = shared.flatMap((one) => {
-    const addresses = one.addresses.filter(mayName);
-    const isOfDomain = one.name.endsWith(`.${domain}`) && one.name !== `*.${domain}`;
-    if (!isOfDomain || addresses.length === 0) return [];
-    return addresses.length === one.addresses.length ? one : { ...one, addresses };
-  });
-  return counted.length === shared.length && counted.every((one, at) => one === shared[at]) ? shared : counted;
-}
-
 function readRegistration(value: unknown): Registration | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const { owner, name, network, addresses, services } = value as Partial<Record<keyof Registration, unknown>>;

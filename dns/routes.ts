@@ -5,6 +5,7 @@ import { apiError } from "../api/error.ts";
 import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../api/names.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { Parsed } from "../api/schema.ts";
+import type { PeerKey } from "../base/peer-name.ts";
 import { listAttached } from "../host/attachment.ts";
 import { resolveContainer } from "../host/container.ts";
 import type { HostNames } from "./host-names.ts";
@@ -13,12 +14,25 @@ import { checkedAddress, checkedService } from "./user-input.ts";
 
 export type NamesOperations = Pick<
   HostNames,
-  "status" | "servedDomain" | "publish" | "whole" | "add" | "remove" | "started" | "networkAt" | "viewOf"
+  | "status"
+  | "servedDomain"
+  | "publish"
+  | "whole"
+  | "add"
+  | "remove"
+  | "started"
+  | "networkAt"
+  | "viewOf"
+  | "refusalOf"
+  | "approve"
+  | "revoke"
 >;
 
 interface Parts {
   readonly names: NamesOperations;
   readonly containers: { list(): Promise<readonly ContainerView[]> };
+  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+  peerKeyOf(host: string): PeerKey;
 }
 
 /** The owner of names that belong to no container. */
@@ -33,6 +47,10 @@ export function namesHandlers(parts: Parts): Pick<Handlers, NamesRoute> {
     "GET /v1/names": () => parts.names.started().then(() => parts.names.status()),
     "POST /v1/names": (request) => add(parts, request),
     "DELETE /v1/names": (request) => remove(parts, request),
+    "PUT /v1/names/approvals": ({ name, host }) =>
+      parts.names.approve(parts.peerKeyOf(host), parts.names.whole(name)).then(() => ({ done: true })),
+    "DELETE /v1/names/approvals": ({ name, host }) =>
+      parts.names.revoke(parts.peerKeyOf(host), parts.names.whole(name)).then(() => ({ done: true })),
   };
 }
 
@@ -46,6 +64,8 @@ async function add({ names, containers }: Parts, request: Parsed<typeof NameRequ
     services: Object.fromEntries(Object.entries(services).map(([one, port]) => checkedService(one, port))),
   };
   const all = given.length > 0 ? given : await addressesOf(who.id ?? who.owner, containers);
+  const refusal = names.refusalOf({ name: common.name, addresses: all });
+  if (refusal !== undefined) throw refusal;
   // Each network finds the addresses that are on it.
   const added: Registration[] = [];
   for (const [network, onIt] of Map.groupBy(all, (address) => names.networkAt(address)))

@@ -72,7 +72,16 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
   const ready = { ready: true, checks: [{ name: "bridge", ok: true, detail: "" }] } as const;
   const policy = { state: "unused", trouble: null, dropped: { egress: 0, ingress: 0 }, policies: [] } as const;
   const questions = { answered: 3, unknown: 1, forwarded: 2, failed: 0 };
-  const names = { domain: "weave.local", ttl: 1, listening: [], failures: {}, upstream: [], questions, names: [] };
+  const names = {
+    domain: "weave.local",
+    ttl: 1,
+    listening: [],
+    failures: {},
+    upstream: [],
+    questions,
+    names: [],
+    approvals: [],
+  };
   const times = new Times().read({ channels: [{ channel: "ring", lag }] } as unknown as GossipStatus);
   return { status, ready, policy, names, times, events: { "direct-path-died": 1 }, residentBytes: 1, cpuSeconds: 1 };
 }

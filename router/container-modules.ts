@@ -91,6 +91,7 @@ export function containerModules(parts: ContainerModuleParts) {
     share,
     host: (peer) => standingOf(core.topology(), peer),
     ipam,
+    isAdmin: (peer) => core.isAdmin(peer),
     separateNetworks: () => networks.usedHere(),
     networkName: (number) => networks.find(number)?.name,
     warn: (what, facts) => report(event("warn", what, facts)),

@@ -43,6 +43,8 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   ipamStatus(): RouterStatus["ipam"];
   topology(): RouterStatus["topology"];
   peerAddresses(): readonly string[];
+  /** True for all hosts of a mesh without admins. */
+  isAdmin(peer: PeerKey): boolean;
   /** What hosts share with the whole mesh. */
   readonly values: SharedValuesView;
   /** Who owns which addresses, where the mesh routes; the same object while nothing changed. */
@@ -149,6 +151,10 @@ class Core implements RouterCore {
 
   get values(): SharedValuesView {
     return this.#machines.values;
+  }
+
+  isAdmin(peer: PeerKey): boolean {
+    return this.#machines.members.isAdmin(peer);
   }
 
   ownership(): Ownership | undefined {

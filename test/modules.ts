@@ -98,9 +98,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "names of containers: publishes this host's, and answers DNS questions",
     imports: ["base", "host", "api", "gossip"],
     shells: {
+      "datagram-socket.ts": ["node:dgram"],
       "host-names.ts": ["node:os"],
       "routes.ts": [],
-      "server.ts": ["node:dgram", "node:net"],
+      "server.ts": ["node:events", "node:net", "node:timers/promises"],
       "service.ts": ["node:path", "node:worker_threads"],
       "thread.ts": ["node:crypto", "node:net", "node:worker_threads"],
       "upstream.ts": ["node:crypto", "node:dgram", "node:fs", "node:net"],

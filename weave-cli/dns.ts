@@ -1,4 +1,4 @@
-/** `weave dns-add`, `dns-remove`, `dns-lookup` and `weave status dns`: names of containers. */
+/** `weave dns-add`, `dns-remove`, `dns-approve`, `dns-revoke`, `dns-lookup` and `weave status dns`: names of containers. */
 import { Resolver } from "node:dns/promises";
 import { WeaveClient } from "../api/client.ts";
 import type { NameRequest, NamesView } from "../api/names.ts";
@@ -29,6 +29,14 @@ export async function add(words: readonly string[], { json = false, name, servic
 export async function remove(words: readonly string[], { json = false, name }: NameOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/names", requestOf(words, name));
   print({ json }, answer, ({ removed }) => (removed === 0 ? "this host has no such name" : ""));
+}
+
+export async function approve(name: string, host: string, { json = false }: NameOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("PUT /v1/names/approvals", { name, host }), () => "");
+}
+
+export async function revoke(name: string, host: string, { json = false }: NameOptions): Promise<void> {
+  print({ json }, await new WeaveClient().call("DELETE /v1/names/approvals", { name, host }), () => "");
 }
 
 /**
@@ -71,7 +79,7 @@ async function addressesOf(name: string, resolver: Resolver): Promise<readonly s
  * NAME  ADDRESSES  CONTAINER     HOST
  * db    10.32.0.2  4f0c11d2a5b3  h1
  */
-export function namesText({ domain, listening, failures, upstream, names }: NamesView): string {
+export function namesText({ domain, listening, failures, upstream, names, approvals }: NamesView): string {
   const where = listening.length === 0 ? "not served on this host" : `served at ${listening.join(", ")}`;
   const others =
     upstream.length === 0
@@ -79,8 +87,10 @@ export function namesText({ domain, listening, failures, upstream, names }: Name
       : `other names are forwarded to ${upstream.join(", ")}`;
   const hasSeparate = names.some(({ network }) => network !== undefined);
   const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
+  const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
+  const approved = approvals.map(({ name, host }) => [short(name), host.nickname || "(gone)"]);
   const rows = names.map(({ name, network, addresses, owner, host, away }) => [
-    name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name,
+    short(name),
     ...(hasSeparate ? [network ?? "weave"] : []),
     addresses.join(" "),
     /^[0-9a-f]{64}$/.test(owner) ? owner.slice(0, 12) : owner,
@@ -90,6 +100,7 @@ export function namesText({ domain, listening, failures, upstream, names }: Name
     `names of ${domain} are ${where}; ${others}`,
     ...Object.entries(failures).map(([address, reason]) => `  ! not served at ${address}: ${reason}`),
     ...(rows.length === 0 ? [] : ["", table([headings, ...rows])]),
+    ...(approved.length === 0 ? [] : ["", table([["APPROVED NAME", "HOST"], ...approved])]),
   ].join("\n");
 }
 

@@ -59,6 +59,8 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   FLOWS_NOT_COUNTED: "unavailable",
   NOT_A_MEMBER: "refused",
   NAME_INVALID: "usage",
+  NAME_REFUSED: "refused",
+  NAME_UNKNOWN: "unknown",
   POLICY_INVALID: "usage",
   POLICY_OF_KUBERNETES: "refused",
   POLICY_OUTDATED: "refused",

@@ -10,7 +10,7 @@ const complete = async (...words: readonly string[]) =>
   (await run(weave, ["complete-words", "--", ...words])).stdout.trim().split("\n");
 
 test("commands, their commands and flags are completed, and nothing hidden", async () => {
-  expect(await complete("dns")).toEqual(["dns-add", "dns-lookup", "dns-remove"]);
+  expect(await complete("dns")).toEqual(["dns-add", "dns-approve", "dns-lookup", "dns-remove", "dns-revoke"]);
   expect(await complete("policy", "")).toEqual(["apply", "delete", "explain", "list", "show"]);
   expect(await complete("attach", "--w")).toEqual(["--without-dns"]);
   expect(await complete("status", "d")).toEqual(["datapath", "dns"]);

@@ -69,19 +69,20 @@ for (let at = 0; at < 40; at++) {
 }`;
 
 /**
- * Asks from 200 addresses that do not answer ARP: for a name of the mesh, and for names that no other server answers. More addresses
- * would fill the machine's neighbour table.
+ * Asks for a name of the mesh from 200 addresses that do not answer ARP; more would fill the machine's neighbour table. Also asks for
+ * names that no other server answers, each from another address.
  */
 const forgingClient = `
 import itertools, socket, struct, sys, time
 raw = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
 for at in itertools.count():
-    name = b"\\4h2c1" if at // 200 % 2 else b"\\x08%08d\\6silent\\4test" % at
+    name, source = b"\\x08%08d\\6silent\\4test" % at, (198, 18, at >> 8 & 255, at & 255)
+    if at % 5 == 0: name, source = b"\\4h2c1", (172, 17, 1, at // 5 % 200)
     question = b"\\0\\1\\1\\0\\0\\1" + bytes(6) + name + b"\\0\\0\\1\\0\\1"
-    ip = struct.pack("!B7xBB2x4B4s", 0x45, 64, 17, 172, 17, 1, at % 200, socket.inet_aton(sys.argv[1]))
+    ip = struct.pack("!B7xBB2x4B4s", 0x45, 64, 17, *source, socket.inet_aton(sys.argv[1]))
     raw.sendto(ip + struct.pack("!HHHH", 5353, 53, 8 + len(question), 0) + question, (sys.argv[1], 0))
-    if at % 10 == 0: time.sleep(0.005)
-    if at == 3000: print("asking")`;
+    if at % 20 == 0: time.sleep(0.005)
+    if at == 5000: print("asking")`;
 
 /** A question for `h2c1.weave.local` whose UDP header has the source port 0, which no ordinary socket sends. */
 const fromPortZero = `
@@ -280,7 +281,8 @@ describe("with two servers in resolv.conf, of which the first refuses everything
   test("a container on Docker's bridge that forges addresses delays neither the mesh nor its neighbour", async () => {
     await using docker = await scratchNamespace("dns-docker");
     const outside = `ip link add docker0 type veth peer name eth0 netns ${docker.path}
-      ip address add 172.17.0.1/16 dev docker0; ip link set docker0 up`;
+      ip address add 172.17.0.1/16 dev docker0; ip link set docker0 up
+      ip route add 198.18.0.0/16 via 172.17.0.2 dev docker0 onlink`;
     await lab.ok("h1", "sh", "-ec", outside);
     const inside = "ip address add 172.17.0.2/16 dev eth0; ip link set eth0 up; ip route add default via 172.17.0.1";
     await docker.run("sh", "-ec", inside);
@@ -289,7 +291,7 @@ describe("with two servers in resolv.conf, of which the first refuses everything
     await forger.printed("asking");
     const fromNeighbour = await docker.run("dig", "+short", "+tries=2", "+time=1", `@${server}`, "h2c1.weave.local");
     expect(fromNeighbour.stdout).toContain(lab.address("h2c1"));
-    for (const label of ["f", "g", "h"])
+    for (const label of ["f", "g", "h", "i", "j"])
       expect(await dig("+tries=2", "+time=1", `${label}.example.com`)).toContain("192.0.2.99");
   });
 

@@ -28,6 +28,23 @@ test("h1 is the admin, and all hosts know the same members", async () => {
   }
 });
 
+test("a member adds a wildcard or an outside address only with an admin's approval", async () => {
+  const add = (...words: string[]) => lab.exec("h2", "weave", "dns-add", ...words);
+  const found = async () => (await lab.exec("h3", "weave", "dns-lookup", "printer.weave.local")).stdout;
+  const refusal = (text: string) => ({ status: 5, stderr: expect.stringContaining(text) });
+  expect(await add(lab.address("h2c1"), "--name", "*.apps")).toMatchObject(refusal("it is a wildcard"));
+  expect(await add(lab.address("h1c1"), "--name", "web")).toMatchObject(refusal("does not own the address"));
+  const { stderr } = await add("192.0.2.7", "--name", "printer");
+  const remedy = /weave dns-approve '\S+' [\w:]+/.exec(stderr)?.[0] as string;
+  expect(await lab.exec("h2", "sh", "-c", remedy)).toMatchObject(refusal("not an admin"));
+  await lab.ok("h1", "sh", "-c", remedy);
+  await until(async () => (await add("192.0.2.7", "--name", "printer")).status === 0, { what: "the approval" });
+  await until(async () => (await found()) === "192.0.2.7\n", { what: "the name" });
+  expect(await lab.ok("h3", "weave", "status", "dns")).toMatch(/^APPROVED NAME +HOST\nprinter +h2$/m);
+  await lab.ok("h1", "weave", "dns-revoke", "printer", "h2");
+  await until(async () => (await found()) === "", { what: "the name to go" });
+});
+
 test("only an admin invites; a token for one host admits one host, through a member that is no admin", async () => {
   const refused = await lab.exec("h2", "weave", "invite");
   expect(refused.stderr).toContain("run the command on h1");

@@ -8,7 +8,8 @@ export function addDnsCommands(program: Command): void {
   command(program, {
     usage: "dns-add [words...]",
     summary: "Add a DNS name for a container or for addresses",
-    details: "Without ADDRESS: all addresses of the container. Without --name: the container's name.",
+    details:
+      "Without ADDRESS: all addresses of the container. Without --name: the container's name. If this host is not an admin, a wildcard or an address outside the mesh needs weave dns-approve first.",
     examples: [
       ["dns-add web --name www", "www.weave.local"],
       ["dns-add 192.0.2.7 --name printer", "for a machine outside the mesh"],
@@ -34,6 +35,28 @@ export function addDnsCommands(program: Command): void {
     .usage("[options] [ADDRESS...] [CONTAINER]")
     .option("--name <NAME>", "only this name")
     .action(async (words: string[], options: NameOptions) => (await import("../dns.ts")).remove(words, options));
+
+  command(program, {
+    usage: "dns-approve <name> <host>",
+    summary: "Allow a member to add a wildcard or an outside address",
+    details:
+      "Run it on an admin. The host can then add NAME with addresses of its own, and with any address outside the mesh. weave status dns lists the approvals.",
+    examples: [
+      ["dns-approve '*.apps' server", ""],
+      ["dns-approve printer office", "then, on office: weave dns-add 192.0.2.7 --name printer"],
+    ],
+  }).action(async (name: string, host: string, options: NameOptions) =>
+    (await import("../dns.ts")).approve(name, host, options),
+  );
+
+  command(program, {
+    usage: "dns-revoke <name> <host>",
+    summary: "Withdraw the approval of a name",
+    details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
+    examples: [["dns-revoke printer office", ""]],
+  }).action(async (name: string, host: string, options: NameOptions) =>
+    (await import("../dns.ts")).revoke(name, host, options),
+  );
 
   command(program, {
     usage: "dns-lookup <name>",
