@@ -159,7 +159,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const now = (await listAttached()).find((one) => isOf(one, owner));
       const mtu = (await showLink(name, netns))?.mtu ?? options.mtu;
       if (now === undefined) return;
-      await attachContainer({ ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu });
+      const request = { ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu };
+      // Policies must apply to the new addresses first.
+      await ports.prepare(request, undefined);
+      await attachContainer(request);
       ports.event(event("info", "ipv6-given", { container: containerId, interface: name }));
     }).catch((error: Error) => {
       ports.event(event("info", "ipv6-not-given", { container: containerId, interface: name, reason: error.message }));

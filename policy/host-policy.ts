@@ -78,7 +78,7 @@ export class HostPolicy {
   readonly #ports: MeshPorts;
   /** From the Kubernetes agent, and from the mesh. */
   readonly #handedIn = new Objects();
-  readonly #shared = new Objects();
+  readonly #shared = new Objects("mesh");
   readonly #kubernetes: KubernetesObjects;
   readonly #mesh: MeshObjects;
   readonly #enforcement = new Enforcement();
@@ -225,8 +225,12 @@ export class HostPolicy {
     // The connections of a virtual machine continue in its other pod.
     const ended = gone.texts.filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
     if (this.#isFiltering) this.#forgetConnections(ended);
-    const isGone = ![...this.#here.values()].some(({ containerId }) => containerId === container.containerId);
-    if (isGone) this.#mesh.forget(container.containerId).catch(() => {});
+    // The next container with this address must not have the labels.
+    const { containerId } = container;
+    const left = this.#addressesOf(containerId);
+    (left.length === 0 ? this.#mesh.forget(containerId) : this.#mesh.label(containerId, undefined, left)).catch(
+      () => {},
+    );
     this.#settle().catch(() => {});
   }
 
@@ -295,8 +299,10 @@ export class HostPolicy {
   async #enforce(): Promise<void> {
     const here = new Map<PodTag, readonly string[]>();
     for (const one of this.#here.values()) {
-      const tag = one.pod ?? this.#handedIn.podWith(one.texts) ?? recordTag(this.#mesh.uidOf(one.containerId));
-      here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
+      const tag = this.#isOfKubernetes
+        ? (one.pod ?? this.#handedIn.podWith(one.texts))
+        : this.#mesh.uidOf(one.containerId);
+      if (tag !== undefined) here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
     }
     this.#objects.place(here);
     this.#handedIn.setPodRanges(this.#options.podRanges());

@@ -9,6 +9,7 @@ import { Compiler } from "./compiler/compile.ts";
 import { MeshObjects } from "./mesh-objects.ts";
 import { Objects } from "./objects/objects.ts";
 import { nearSaid } from "./objects/testing/near-policy.ts";
+import { podAt } from "./verdict.ts";
 
 const [a, b] = ["a", "b"].map((digit) => digit.repeat(64) as PeerKey) as [PeerKey, PeerKey];
 
@@ -27,7 +28,7 @@ function mesh() {
   };
   const logged: EventOutput["facts"][] = [];
   const hosts = [a, b].map((self) => {
-    const objects = new Objects();
+    const objects = new Objects("mesh");
     const ports = {
       self,
       values: { get: (name: string) => told.get(name), all: () => told.entries() },
@@ -157,7 +158,7 @@ test("a host labels addresses of its own only, as long as the ring says that the
   known();
   const shown = ({ objects }: typeof first) =>
     [...objects.pods.values()].flatMap((pod) => pod.addresses.map(({ text }) => text));
-  expect(shown(first)).toEqual(addresses);
+  expect(shown(first)).toEqual(["10.32.0.1", "fd00::a20:1"]);
   expect(shown(second)).toEqual(["10.32.0.1", "fd00::a20:1"]);
   expect(second.of.review()).toBe(false);
   move("10.40.0.2", a);
@@ -168,12 +169,37 @@ test("a host labels addresses of its own only, as long as the ring says that the
   expect(shown(second)).toEqual(["fd00::a20:1", "10.40.0.2"]);
 });
 
+test("a host cannot replace another host's container by choosing its name", async () => {
+  const { first, second, known } = mesh();
+  await first.of.label("c", web, ["10.32.0.1"]);
+  await second.of.label("d", web, ["10.40.0.1"]);
+  await second.of.label("e", { ...web, name: `web@${recordTag(first.of.uidOf("c"))}`, labels: {} }, ["10.40.0.2"]);
+  known();
+  for (const { objects } of [first, second]) expect(podAt(objects, "10.32.0.1")?.labels).toEqual(web.labels);
+  await second.of.forget("e");
+  await second.of.forget("d");
+  expect(known()).toEqual([["shop/web 10.32.0.1"], ["shop/web 10.32.0.1"]]);
+});
+
+test("a host cannot label another host's container by choosing an id with the same hash", async () => {
+  const { first, second, known } = mesh();
+  const [victim, chosen] = ["c136981", "c39727"];
+  expect(recordTag(first.of.uidOf(victim))).toBe(recordTag(second.of.uidOf(chosen)));
+  await second.of.label(chosen, web, []);
+  known();
+  // Also as a tag: the interface of a pod has one in its record.
+  for (const key of [first.of.uidOf(victim), recordTag(first.of.uidOf(victim))]) {
+    first.objects.place(new Map([[key, ["10.32.0.1"]]]));
+    expect(podAt(first.objects, "10.32.0.1")).toBeUndefined();
+  }
+});
+
 test("a value that cannot be read costs itself alone, and is logged once", async () => {
   const { first, second, told, logged, known } = mesh();
   await first.of.label("c", web, ["10.32.0.1"]);
   await first.of.apply([policy("good")]);
   const deep = `${"[".repeat(50_000)}${"]".repeat(50_000)}`;
-  const container = `{"id":"d","namespace":"shop","name":"db","labels":{},"addresses":["10.32.0.2"]`;
+  const container = `{"id":"d","namespace":"shop","name":"db","labels":{},"addresses":["10.40.0.2"]`;
   const values = {
     [`${b}/containers`]: `[${container},"labels":${deep}},${container},"unknown":${deep}}]`,
     "policy/shop/deep": deep,
@@ -183,7 +209,7 @@ test("a value that cannot be read costs itself alone, and is logged once", async
     "namespace/lab": "not JSON",
   };
   for (const [name, text] of Object.entries(values)) told.set(name, Buffer.from(text));
-  expect(known()[1]).toEqual(["shop/web 10.32.0.1", "shop/db 10.32.0.2"]);
+  expect(known()[1]).toEqual(["shop/web 10.32.0.1", "shop/db 10.40.0.2"]);
   expect([...second.objects.policies.keys()]).toEqual(["shop/good", "shop/misspelt"]);
   expect(second.objects.policies.get("shop/misspelt")?.ingress).toEqual([]);
   expect([...second.objects.namespaces.keys()]).toEqual(["shop"]);
@@ -199,7 +225,7 @@ test("whatever members tell, it is read and compiled", () => {
       const { first, told, known } = mesh();
       for (const [name, value] of values) told.set(name, Buffer.from(JSON.stringify(value)));
       known();
-      first.objects.place(new Map([...first.objects.pods.keys()].map((uid) => [recordTag(uid), ["10.32.0.1"]])));
+      first.objects.place(new Map([...first.objects.pods.keys()].map((uid) => [uid, ["10.32.0.1"]])));
       new Compiler("keep").compile(first.objects);
     }),
   );

@@ -236,7 +236,7 @@ export class MeshObjects {
   #setReport(host: PeerKey, pods: readonly PodObject[], { present, owners }: MeshNow, changes: Changes): void {
     const before = this.#reports.get(host)?.shown ?? [];
     const isPresent = present.has(host);
-    const report = { pods, isPresent, shown: isPresent ? this.#ownedBy(host, pods, owners) : [] };
+    const report = { pods, isPresent, shown: isPresent ? ownedBy(host, pods, owners) : [] };
     if (pods.length > 0) this.#reports.set(host, report);
     else this.#reports.delete(host);
     if (before.length === report.shown.length && before.every((pod, at) => pod === report.shown[at])) return;
@@ -251,16 +251,6 @@ export class MeshObjects {
       changes.namespaces.add(namespace);
       changes.pods.add(`${namespace}/${name}`);
     }
-  }
-
-  /**
-   * A host labels only addresses that it owns. Of its own containers this host knows every address, also those that are
-   * not of the mesh: no other host can prove that it has one.
-   */
-  #ownedBy(host: PeerKey, pods: readonly PodObject[], owners: MeshNow["owners"]): readonly PodObject[] {
-    if (host === this.#ports.self) return pods;
-    const isOwn = (address: string) => owners?.isOwner(host, address) === true;
-    return pods.map((pod) => (pod.addresses.every(isOwn) ? pod : { ...pod, addresses: pod.addresses.filter(isOwn) }));
   }
 
   #apply(changes: Changes, refused: readonly RefusedObject[]): void {
@@ -299,6 +289,12 @@ class Changes {
   get isEmpty(): boolean {
     return this.namespaces.size + this.pods.size + this.policies.size + this.clusterPolicies.size === 0;
   }
+}
+
+/** A host labels only addresses that it owns in the ring. Nothing proves who uses another address, not even on this host. */
+function ownedBy(host: PeerKey, pods: readonly PodObject[], owners: MeshNow["owners"]): readonly PodObject[] {
+  const isOwn = (address: string) => owners?.isOwner(host, address) === true;
+  return pods.map((pod) => (pod.addresses.every(isOwn) ? pod : { ...pod, addresses: pod.addresses.filter(isOwn) }));
 }
 
 function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined): void {

@@ -22,7 +22,7 @@ function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] 
   return [
     ...addresses.map(({ address }) => formatIpv4(address)),
     ...ipv6.map((text) => text.split("/")[0] ?? ""),
-    // The whole mesh reaches it by this one, too. Of Kubernetes' pods on other hosts nobody tells it: they are strangers there.
+    // The whole mesh reaches it by this one, too. It does not identify the container as a peer (`Pod.peerAddresses`).
     linkLocalOfMac(mac),
   ];
 }

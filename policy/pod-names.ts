@@ -2,10 +2,10 @@
 import type { PodObject } from "../api/policy-types.ts";
 import { recordTag } from "../host/attachment.ts";
 
-/** Gives each container a name of its own: of several that share one, each gets a part of its uid's hash. */
+/** Of several containers that share a name, each gets a part of its uid's hash. The result is for people, and is never a key. */
 export class PodNames {
   readonly #sharing = new Map<string, Map<string, PodObject>>();
-  /** Ids that `take` returned. */
+  /** By `namespace/name`, the uids that `take` returned. */
   readonly #taken = new Map<string, readonly string[]>();
   readonly #inNamespace = new Map<string, number>();
 
@@ -27,7 +27,7 @@ export class PodNames {
     return this.#inNamespace.has(namespace);
   }
 
-  /** The pods that have these names now, and the ids under which there are none any more. */
+  /** The pods that have these names now, and the uids of those that no longer have them. */
   take(ids: Iterable<string>): { readonly set: readonly PodObject[]; readonly removed: readonly string[] } {
     const set: PodObject[] = [];
     const removed: string[] = [];
@@ -35,7 +35,7 @@ export class PodNames {
       const pods = [...(this.#sharing.get(id)?.values() ?? [])];
       const named =
         pods.length === 1 ? pods : pods.map((pod) => ({ ...pod, name: `${pod.name}@${recordTag(pod.uid)}` }));
-      const now = named.map(idOf);
+      const now = pods.map(({ uid }) => uid);
       removed.push(...(this.#taken.get(id) ?? []).filter((before) => !now.includes(before)));
       if (now.length > 0) this.#taken.set(id, now);
       else this.#taken.delete(id);

@@ -59,20 +59,25 @@ export interface Opening extends Passes {
 export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[]): Relation {
   const [from, to] = [podAt(cluster, ends.from.text), podAt(cluster, ends.to.text)];
   const on = (direction: Direction): DirectionRelation => {
-    const [subject, peer, address] = direction === "egress" ? [from, to, ends.to] : [to, from, ends.from];
+    const [subject, other, address] = direction === "egress" ? [from, to, ends.to] : [to, from, ends.from];
+    const peer = identifies(address, other) ? other : undefined;
     const selecting = subject === undefined ? [] : policiesOn(direction, subject, cluster);
     const rules = rulesOf(direction, selecting).rules.filter((rule) => matchesPeer(cluster, rule, peer, address));
     return { isolatedBy: selecting.filter(isolates).map(({ id }) => id), rules };
   };
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
   const isOwn = ({ text }: IpWithText) => own.some((address) => readIp(address)?.text === text);
-  if (from !== undefined && from === to) return { ...relation, exempt: "itself" };
+  if (from === to && identifies(ends.from, from)) return { ...relation, exempt: "itself" };
   if (isOwn(ends.from) && to?.isHere) return { ...relation, exempt: "own-host" };
   if (!(isOwn(ends.to) && from?.isHere)) return relation;
   // NetworkPolicy does not isolate a pod from its own host.
   const rules = relation.egress.rules.filter(isOfClusterPolicy);
   if (rules.length === 0) return { ...relation, exempt: "own-host" };
   return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
+}
+
+function identifies(address: IpWithText, pod: Pod | undefined): boolean {
+  return pod?.peerAddresses.some(({ text }) => text === address.text) ?? false;
 }
 
 export function isOfClusterPolicy(rule: Rule): rule is Rule & { readonly tier: "Admin" | "Baseline" } {

@@ -6,5 +6,5 @@ import { objectsIn } from "../policy/objects/shared-values.ts";
 /** Every reader gets every value, and ignores those of other readers. @throws anything: then the value must not be stored */
 export function validateValue(name: string, value: Uint8Array): void {
   readPage(value);
-  new Objects().replace(objectsIn([name, value]).objects);
+  new Objects("mesh").replace(objectsIn([name, value]).objects);
 }

@@ -96,7 +96,9 @@ function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[
   return families.flatMap((family) => {
     const type = addressType[family];
     const textsOf = (direction: Direction) => addressesOf(subjects[direction], family);
-    const selves = directions.flatMap(textsOf).map((text) => `${text} ${text}`);
+    const selves = directions
+      .flatMap((direction) => subjects[direction].flatMap(({ pod }) => pod.peerAddresses))
+      .flatMap((ip) => (ip.family === family ? `${ip.text} ${ip.text}` : []));
     return [
       ...directions.map((direction) => [`${direction}_subjects${family}`, setOf(type, textsOf(direction))] as const),
       [`selves${family}`, setOf([type, type], selves)] as const,

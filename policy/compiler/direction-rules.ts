@@ -245,7 +245,7 @@ export class DirectionRules {
   ): Readonly<Record<Family, Part>> {
     const parts = { 4: new Map<string, string>(), 6: new Map<string, string>() };
     for (const pod of pods)
-      for (const ip of pod.addresses.filter(({ text }) => shared.has(text))) {
+      for (const ip of pod.peerAddresses.filter(({ text }) => shared.has(text))) {
         const [peer, place] = [this.#identities.of(pod), intervalAt(this.#intervals[ip.family], ip)];
         const verdict = this.#verdictOf(peer, place);
         if (peer !== undefined) use(this.#classOf(peer, place));

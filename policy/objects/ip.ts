@@ -22,6 +22,8 @@ export interface Block {
 }
 
 export const families: readonly Family[] = [4, 6];
+/** fe80::/10 */
+export const linkLocalBlock: Block = { family: 6, first: 0xfe80n << 112n, last: (0xfec0n << 112n) - 1n };
 /** nftables' words for them: a set's type, and the header in a rule. */
 export const addressType = { 4: "ipv4_addr", 6: "ipv6_addr" } as const;
 const headerName = { 4: "ip", 6: "ip6" } as const;

@@ -14,15 +14,24 @@ import type {
 } from "../../api/policy-types.ts";
 import { recordTag } from "../../host/attachment.ts";
 import type { Cluster } from "./cluster.ts";
-import { parseBlock, readIp } from "./ip.ts";
+import { contains, type IpWithText, linkLocalBlock, parseBlock, readIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 import { readPolicy, type Tolerate } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
 
-/** `recordTag` of a pod's uid: what the record of its interface has. Two pods of a large cluster may share one. */
+/**
+ * Finds the pod of an interface. In Kubernetes it is the `recordTag` of the pod's uid, which the interface's record has; two pods of a
+ * large cluster may share one. Without Kubernetes it is the whole uid.
+ */
 export type PodTag = string;
+
+/**
+ * Where pods come from. The API server of Kubernetes keeps their names unique and chooses their uids. In a mesh each host chooses
+ * the names and ids of its own, so only the uid, which begins with the host's key, identifies a pod.
+ */
+export type PodSource = "kubernetes" | "mesh";
 
 export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
@@ -33,15 +42,20 @@ export class Objects implements Cluster {
   readonly podGroups = new PodGroups();
   here: ReadonlySet<Pod> = new Set();
   policies: ReadonlyMap<string, Policy> = new Map();
+  readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
   readonly #clusterPolicyObjects = new Map<string, ClusterPolicyObject>();
   readonly #nodes = new Map<string, NodeObject>();
-  /** Uids of the pods that have an object, by `namespace/name`. */
+  /** Uids of the pods that have an object, by `#keyOf`. */
   readonly #uids = new Map<string, string>();
   readonly #sharing = new Map<PodTag, readonly string[]>();
   #podRanges: readonly string[] = [];
   #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
+
+  constructor(source: PodSource = "kubernetes") {
+    this.#source = source;
+  }
 
   /** Everything that was handed in. */
   given(): PolicyObjects {
@@ -57,7 +71,7 @@ export class Objects implements Cluster {
   /** These and no others; returns the policies that cannot be enforced as they were written. */
   replace(objects: PolicyObjects): readonly RefusedObject[] {
     const named = new Set(objects.namespaces.map(({ name }) => name));
-    const pods = new Set(objects.pods.map(idOf));
+    const pods = new Set(objects.pods.map((pod) => this.#keyOf(pod)));
     const policies = new Set(objects.policies.map(({ metadata }) => idOf(metadata)));
     const clusterPolicies = new Set(objects.clusterPolicies?.map(({ metadata }) => metadata.name));
     const nodes = new Set(objects.nodes?.map(({ name }) => name));
@@ -75,7 +89,10 @@ export class Objects implements Cluster {
     });
   }
 
-  /** The same. Of a policy that cannot be read at all what was handed in before stays in force. */
+  /**
+   * The same. Of a policy that cannot be read at all what was handed in before stays in force. `removed.pods`: `namespace/name` in
+   * Kubernetes, uids in a mesh.
+   */
   change({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
     const gone = new Set(removed.namespaces);
     if (gone.size + set.namespaces.length > 0)
@@ -168,7 +185,7 @@ export class Objects implements Cluster {
   /** The pod whose object has one of these addresses. */
   podWith(addresses: readonly string[]): PodTag | undefined {
     for (const object of this.#podObjects.values())
-      if (object.addresses.some((text) => addresses.includes(text))) return recordTag(object.uid);
+      if (object.addresses.some((text) => addresses.includes(text))) return this.#tagOf(object.uid);
     return undefined;
   }
 
@@ -181,15 +198,23 @@ export class Objects implements Cluster {
       if (addresses !== before.get(tag) && addresses.join() !== before.get(tag)?.join()) this.#refresh(tag);
   }
 
+  #keyOf(pod: PodObject): string {
+    return this.#source === "mesh" ? pod.uid : idOf(pod);
+  }
+
+  #tagOf(uid: string): PodTag {
+    return this.#source === "mesh" ? uid : recordTag(uid);
+  }
+
   #setPod(object: PodObject): void {
-    const [id, { uid }] = [idOf(object), object];
+    const [id, { uid }] = [this.#keyOf(object), object];
     // One of the same name that came before it is another pod.
     if (this.#uids.get(id) !== uid) this.#removePod(id);
     this.#uids.set(id, uid);
     this.#podObjects.set(uid, object);
     if (object.machine === undefined) this.machinePods.delete(uid);
     else this.machinePods.set(uid, object);
-    const tag = recordTag(uid);
+    const tag = this.#tagOf(uid);
     const sharing = this.#sharing.get(tag) ?? [];
     if (!sharing.includes(uid)) this.#sharing.set(tag, [...sharing, uid]);
     this.#refresh(tag);
@@ -198,7 +223,7 @@ export class Objects implements Cluster {
   #removePod(id: string): void {
     const uid = this.#uids.get(id);
     this.#uids.delete(id);
-    if (uid !== undefined) this.#refresh(recordTag(uid));
+    if (uid !== undefined) this.#refresh(this.#tagOf(uid));
   }
 
   /** All pods of a tag, as their objects and this host's interfaces are now; without either a pod is gone. */
@@ -206,9 +231,9 @@ export class Objects implements Cluster {
     const objects = (this.#sharing.get(tag) ?? []).flatMap((uid) => this.#podObjects.get(uid) ?? []);
     const addresses = this.#here.get(tag);
     const owner = addresses && ownerOf(addresses, objects);
-    const left = objects.filter((object) => object === owner || this.#uids.get(idOf(object)) === object.uid);
+    const left = objects.filter((object) => object === owner || this.#uids.get(this.#keyOf(object)) === object.uid);
     for (const object of objects) {
-      const pod = left.includes(object) ? podOf(object, object === owner ? addresses : undefined) : undefined;
+      const pod = left.includes(object) ? this.#podOf(object, object === owner ? addresses : undefined) : undefined;
       const before = this.pods.get(object.uid);
       this.podGroups.change(before, pod);
       if (before?.isHere === true || pod?.isHere === true) this.#changeHere(before, pod);
@@ -221,6 +246,17 @@ export class Objects implements Cluster {
         left.map(({ uid }) => uid),
       );
     else this.#sharing.delete(tag);
+  }
+
+  /** `here`: the addresses of its interfaces, if it is on this host. */
+  #podOf(object: PodObject, here: readonly string[] | undefined): Pod {
+    const { namespace, labels, ports } = object;
+    const addresses = (here ?? object.addresses).flatMap((text) => readIp(text) ?? []);
+    // In a mesh the object has only the addresses that its host owns (mesh-objects.ts).
+    const isProven = (ip: IpWithText) =>
+      !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || object.addresses.includes(ip.text));
+    const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
+    return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere: here !== undefined };
   }
 
   #changeHere(before: Pod | undefined, after: Pod | undefined): void {
@@ -238,12 +274,6 @@ function ownerOf(addresses: readonly string[], objects: readonly PodObject[]): P
     objects.find((object) => object.addresses.length === 0) ??
     objects[0]
   );
-}
-
-function podOf(object: PodObject, here: readonly string[] | undefined): Pod {
-  const { namespace, labels, ports } = object;
-  const addresses = (here ?? object.addresses).flatMap((text) => readIp(text) ?? []);
-  return { id: idOf(object), namespace, labels, ports, addresses, isHere: here !== undefined };
 }
 
 function idOf({ namespace, name }: { readonly namespace: string; readonly name: string }): string {

@@ -27,9 +27,10 @@ export class PodGroup {
     return this.pods[0] as Pod;
   }
 
+  /** The addresses that identify the pods as peers. */
   addresses(family: Family, without: ReadonlySet<string>): Pod["addresses"] {
-    return this.pods.flatMap(({ addresses }) =>
-      addresses.filter((ip) => ip.family === family && !without.has(ip.text)),
+    return this.pods.flatMap(({ peerAddresses }) =>
+      peerAddresses.filter((ip) => ip.family === family && !without.has(ip.text)),
     );
   }
 

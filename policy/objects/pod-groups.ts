@@ -75,8 +75,8 @@ export class PodGroups {
     this.#count(pod, -1);
   }
 
-  #count({ addresses }: Pod, by: 1 | -1): void {
-    for (const { text } of addresses) {
+  #count({ peerAddresses }: Pod, by: 1 | -1): void {
+    for (const { text } of peerAddresses) {
       const owners = (this.#owners.get(text) ?? 0) + by;
       if (owners === 0) this.#owners.delete(text);
       else this.#owners.set(text, owners);

@@ -7,7 +7,7 @@ import type { ClusterPolicyObject, NodeObject } from "../../api/policy-types.ts"
 import { isFields } from "../../base/fields.ts";
 import { printable } from "../../base/printable.ts";
 import { dnsSubdomainOf, FieldError, fieldsOf, listOf, oneOf, wrong } from "./fields.ts";
-import { type Block, contains, parseBlock, readIp } from "./ip.ts";
+import { type Block, contains, linkLocalBlock, readIp } from "./ip.ts";
 import {
   type BlockPeer,
   blockPeerOf,
@@ -42,10 +42,10 @@ interface PodNetwork {
 type Network = PodNetwork | undefined;
 
 /**
- * Every pod and node also has a link-local address, which other hosts do not know. So a rule that denies pods or nodes denies all
+ * Every pod and node also has a link-local address, which does not identify it. So a rule that denies pods or nodes denies all
  * such addresses; otherwise any pod could get around it.
  */
-const linkLocal = blockPeerOf(parseBlock("fe80::/10") as Block);
+const linkLocal = blockPeerOf(linkLocalBlock);
 
 /** Some peers become addresses of the network, so read the policy again when it changes. @throws FieldError */
 export function readClusterPolicy(

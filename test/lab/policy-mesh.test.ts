@@ -79,6 +79,16 @@ test("a policy applied on one host holds on all, until it is deleted on any", as
   expect((await lab.exec("h2", "weave", "policy", "delete", "shop/db")).stderr).toContain("unknown policy shop/db");
 });
 
+test("the address of a detached interface loses the container's labels on other hosts", async () => {
+  const { path } = made.get("web")!;
+  const second = (await lab.ok("h2", "weave", "attach", "--interface=eth7", path)).trim();
+  const isLabelled = async () =>
+    (await lab.ok("h1", "weave", "policy", "explain", second, made.get("db")!.address)).includes(made.get("web")!.name);
+  await until(isLabelled, { what: "the labels at the second address" });
+  await lab.ok("h2", "weave", "detach", "--interface=eth7", path);
+  await until(async () => !(await isLabelled()), { what: "the labels to go", timeoutMs: 20_000 });
+});
+
 /** The manifest with another rule. */
 const letting = (rule: string) => manifest.replace(/from: .*/, rule);
 

@@ -91,6 +91,16 @@ test("link-local addresses, by which any pod of the mesh reaches any other, lead
   const policies = [{ metadata: { namespace: "n", name: "deny" }, spec: { podSelector: {} } }];
   await ground.handIn({ ...open, policies });
   expect(await answers()).toEqual([false, false]);
+  // A LAN device could send from the neighbour's link-local address.
+  const friend = { ...pod, name: "friend", uid: neighbour!.uid, addresses: neighbour!.place };
+  const spec = { podSelector: {}, ingress: [{ from: [{ podSelector: {} }] }] };
+  await ground.handIn({
+    ...open,
+    pods: [pod, friend],
+    policies: [{ metadata: { namespace: "n", name: "own" }, spec }],
+  });
+  await neighbour!.namespace.run("ping", "-c1", "-W5", place[0]).then(({ status }) => expect(status).toBe(0));
+  expect(await answers()).toEqual([false, false]);
 });
 
 test("a pod of another host whose address is not reported yet does not get past a Deny rule", async () => {

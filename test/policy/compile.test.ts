@@ -12,6 +12,7 @@ import { addChanges, type RuleSet, type Whole, wholeOf } from "../../policy/comp
 import type { Cluster } from "../../policy/objects/cluster.ts";
 import { readIp } from "../../policy/objects/ip.ts";
 import { Objects } from "../../policy/objects/objects.ts";
+import { endsMeant } from "../../policy/policy-view.ts";
 import { openingsOf, relationOf, verdictOn } from "../../policy/verdict.ts";
 import { conformanceCases } from "./conformance.ts";
 import { drawObjects, drawProbe } from "./draw.ts";
@@ -140,6 +141,46 @@ test("an address that two pods have, as while one of them ends, is the last one'
   seen.push(isLet());
   expect(seen).toEqual([true, false, true, true]);
 });
+
+test.each(["kubernetes", "mesh"] as const)(
+  "in %s, an address that others can use is a subject and never a peer",
+  (source) => {
+    const pod = (name: string, ...addresses: string[]) => {
+      return { namespace: "n", name, uid: name, labels: { app: name }, addresses, ports: [] };
+    };
+    const ofApp = (app: string) => ({ podSelector: { matchLabels: { app } } });
+    const cluster = new Objects(source);
+    cluster.replace({
+      namespaces: [{ name: "n", labels: {} }],
+      pods: [pod("web", "10.32.0.1", "fd00::1"), pod("db", "10.32.0.2", "fd00::2")],
+      policies: [
+        { metadata: { namespace: "n", name: "db" }, spec: { ...ofApp("db"), ingress: [{ from: [ofApp("web")] }] } },
+      ],
+    });
+    const here = (name: string, last: number) =>
+      [
+        source === "mesh" ? name : recordTag(name),
+        [`10.32.0.${last}`, `fd00::${last}`, `fe80::${last}`, `192.0.2.${last}`],
+      ] as const;
+    cluster.place(new Map([here("web", 1), here("db", 2)]));
+    const rules = rulesOf(cluster, new Compiler("keep"));
+    const cases = [
+      ["10.32.0.1", "192.0.2.2", true],
+      ["10.32.0.9", "192.0.2.2", false],
+      ["fd00::1", "fe80::2", true],
+      ["fd00::9", "fe80::2", false],
+      ["fe80::1", "fd00::2", false],
+      ["fe80::2", "fe80::2", false],
+      // Kubernetes reports a pod's addresses, whichever plugin gave them.
+      ["192.0.2.1", "10.32.0.2", source === "kubernetes"],
+    ] as const;
+    const service = { protocol: "TCP", port: 80 } as const;
+    const explained = (from: string, to: string) =>
+      verdictOn(relationOf(cluster, endsMeant(cluster, from, to, source), []), service).isAllowed;
+    expect(cases.map(([from, to]) => [from, to, lets(rules, { from, to, ...service })])).toEqual(cases);
+    expect(cases.map(([from, to]) => [from, to, explained(from, to)])).toEqual(cases);
+  },
+);
 
 test("replicas on both sides of a block are judged anew when rules change, though they are in no block", () => {
   const pod = (name: string, labels: Readonly<Record<string, string>>, address: string) => {
