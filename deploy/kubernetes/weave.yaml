@@ -321,15 +321,16 @@ spec:
       # It runs before there is a pod network. It listens on no port.
       hostNetwork: true
       terminationGracePeriodSeconds: 5
+      # Root on its node can read the admin secret, so the scheduler never chooses an arbitrary worker.
       nodeSelector:
         kubernetes.io/os: linux
-      # Root on its node can read the admin secret.
+      # In a managed cluster, which has no control-plane nodes, give a node that you trust the second label.
       affinity:
         nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              preference:
-                matchExpressions: [{ key: node-role.kubernetes.io/control-plane, operator: Exists }]
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions: [{ key: node-role.kubernetes.io/control-plane, operator: Exists }]
+              - matchExpressions: [{ key: node-restriction.kubernetes.io/weave-controller, operator: Exists }]
       tolerations:
         - { key: node-role.kubernetes.io/control-plane, operator: Exists }
         - { key: CriticalAddonsOnly, operator: Exists }
@@ -423,4 +424,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 834348ba7c25876d957639c5cab803a4a5c7270c6033da4e3797cdfd95d81434
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 924aa40ba43e7d2ee4332345b770fcc2d5ea71309e20dcc0468a6b4bfb14e343

@@ -19,6 +19,25 @@ const { lab, kubectl, startKubectl, get, node, apply, restartApiServer } = runni
 const { install, addressOf, conditionOf, routerPodOf, statusOf } = running;
 const { webPods, ask, askAll } = webClient(running);
 
+test("without a control-plane node the controller runs nowhere, and Helm says what to do", async () => {
+  const label = "node-restriction.kubernetes.io/weave-controller";
+  await kubectl("label", "nodes", "--all", `${label}-`);
+  const chart = [`${root}build/kubernetes-clients/helm`, "template", "weave", `${root}deploy/helm/weave`];
+  const helm = (...words: string[]) =>
+    lab.exec(outside, ...chart, `--kubeconfig=${running.kubeconfig()}`, "--dry-run=server", ...words);
+  expect(await helm()).toMatchObject({ status: 1, stderr: expect.stringContaining(`label node NODE ${label}=true`) });
+  expect((await helm("--set=controller.nodeSelector.pool=trusted")).stdout).toContain("pool: trusted");
+  await kubectl("apply", `--filename=${manifests}`);
+  const pod = ["--namespace=weave", "get", "pods", "--selector=app.kubernetes.io/name=weave-controller"];
+  const why = () => kubectl(...pod, "--output=jsonpath={.items[*].status.conditions[*].message}");
+  await until(async () => (await why()).includes("3 node(s) didn't match Pod's node affinity"), {
+    what: "the scheduler to refuse all nodes",
+    everyMs: 1_000,
+  });
+  await kubectl("label", "nodes", "--all", `${label}=true`);
+  expect((await helm()).status).toBe(0);
+});
+
 test("nodes become ready by the manifests and the Secret, and no router runs without it", {
   timeout: 600_000,
 }, async () => {

@@ -142,6 +142,8 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     );
     const areThere = async () => (await conditionOf("Ready")).length === hosts.length;
     await until(areThere, { what: "the nodes", timeoutMs: 180_000, everyMs: 1_000 });
+    // As in a managed cluster, the control plane is on no node.
+    await kubectl("label", "nodes", "--all", "node-restriction.kubernetes.io/weave-controller=true");
   }, longBuild.timeoutMs);
 
   hooks.afterAll(async () => {

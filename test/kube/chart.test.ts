@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Ajv, type AnySchemaObject } from "ajv";
 import { expect, test } from "vitest";
-import { parse } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { launchOptions } from "../../api/launch-options.ts";
 import { run } from "../../host/run.ts";
 import { readConfig } from "../../router/config/config.ts";
@@ -30,6 +30,18 @@ interface OptionSchema {
 
 test("the manifests are what the chart makes", async () => {
   await run("sh", [`${deploy}helm/generate.sh`, "--check"]);
+});
+
+test("the controller, which has the admin key, runs only on nodes with a label that no kubelet can set", () => {
+  const controller = parseAllDocuments(read(`${deploy}kubernetes/weave.yaml`))
+    .map((document) => document.toJS())
+    .find((object) => object?.kind === "Deployment");
+  const keys = ["node-role.kubernetes.io/control-plane", "node-restriction.kubernetes.io/weave-controller"];
+  expect(controller.spec.template.spec.affinity.nodeAffinity).toEqual({
+    requiredDuringSchedulingIgnoredDuringExecution: {
+      nodeSelectorTerms: keys.map((key) => ({ matchExpressions: [{ key, operator: "Exists" }] })),
+    },
+  });
 });
 
 test("the chart has the product's version", () => {

@@ -19,9 +19,9 @@ controller:
   secret: weave-admin
   # How long a Node must be gone before its router is ejected and its addresses return.
   reclaimAfterSeconds: 300
-  # Root on the controller's node can read the Secret. Control-plane nodes are preferred.
-  nodeSelector:
-    kubernetes.io/os: linux
+  # Root on the controller's node can read the Secret, so choose nodes that you trust. Empty: control-plane nodes, and nodes
+  # with the label node-restriction.kubernetes.io/weave-controller.
+  nodeSelector: {}
   # In addition to the taints of control-plane nodes and of nodes without a network.
   tolerations: []
 

@@ -38,15 +38,20 @@ spec:
       # It runs before there is a pod network. It listens on no port.
       hostNetwork: true
       terminationGracePeriodSeconds: 5
+      # Root on its node can read the admin secret, so the scheduler never chooses an arbitrary worker.
       nodeSelector:
-        {{- toYaml .Values.controller.nodeSelector | nindent 8 }}
-      # Root on its node can read the admin secret.
+        {{- toYaml (merge (dict) .Values.controller.nodeSelector (dict "kubernetes.io/os" "linux")) | nindent 8 }}
+      {{- if not .Values.controller.nodeSelector }}
+      {{- include "weave.assertControllerNode" . }}
+      # In a managed cluster, which has no control-plane nodes, give a node that you trust the second label.
       affinity:
         nodeAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              preference:
-                matchExpressions: [{ key: node-role.kubernetes.io/control-plane, operator: Exists }]
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              {{- range include "weave.controllerLabels" . | splitList " " }}
+              - matchExpressions: [{ key: {{ . }}, operator: Exists }]
+              {{- end }}
+      {{- end }}
       tolerations:
         - { key: node-role.kubernetes.io/control-plane, operator: Exists }
         - { key: CriticalAddonsOnly, operator: Exists }
