@@ -21,10 +21,11 @@ const { webPods, ask, askAll } = webClient(running);
 
 test("without a control-plane node the controller runs nowhere, and Helm says what to do", async () => {
   const label = "node-restriction.kubernetes.io/weave-controller";
-  await kubectl("label", "nodes", "--all", `${label}-`);
   const chart = [`${root}build/kubernetes-clients/helm`, "template", "weave", `${root}deploy/helm/weave`];
   const helm = (...words: string[]) =>
     lab.exec(outside, ...chart, `--kubeconfig=${running.kubeconfig()}`, "--dry-run=server", ...words);
+  expect(await helm()).toMatchObject({ status: 0, stderr: "" });
+  await kubectl("label", "nodes", "--all", `${label}-`);
   expect(await helm()).toMatchObject({ status: 1, stderr: expect.stringContaining(`label node NODE ${label}=true`) });
   expect((await helm("--set=controller.nodeSelector.pool=trusted")).stdout).toContain("pool: trusted");
   await kubectl("apply", `--filename=${manifests}`);
@@ -35,7 +36,6 @@ test("without a control-plane node the controller runs nowhere, and Helm says wh
     everyMs: 1_000,
   });
   await kubectl("label", "nodes", "--all", `${label}=true`);
-  expect((await helm()).status).toBe(0);
 });
 
 test("nodes become ready by the manifests and the Secret, and no router runs without it", {

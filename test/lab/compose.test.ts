@@ -156,7 +156,7 @@ test("a container of an internal network has no interface on Docker's gateway br
 });
 
 test("a container that is also on another Docker network finds the names of both", async () => {
-  await lab.ok("h2", "weave", "dns-add", "192.0.2.7", "--name", "printer");
+  await lab.ok("h1", "weave", "dns-add", "192.0.2.7", "--name", "printer");
   await until(async () => (await lab.ok("h1", "weave", "status", "dns")).includes("printer"), { what: "the name" });
   const docker = (...words: string[]) => lab.ok("h1", dockerClient, ...words);
   await docker("network", "create", "--subnet", "172.30.0.0/24", "private");

@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rmdir } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { filterBridges } from "./bridged-filtering.ts";
 import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 
 /** By path: another client may come first. */
@@ -37,6 +38,7 @@ exec dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storag
 export async function startDocker(lab: MeshLab, host: string, folder: string): Promise<LabProgram> {
   const own = join(folder, host);
   await mkdir(own, { recursive: true });
+  await filterBridges(lab, host);
   const daemon = lab.start(host, "sh", "-c", script, "sh", own, join(cgroupOf(folder), host));
   const answers = async () => (await lab.exec(host, dockerClient, "version")).status === 0;
   await until(answers, { what: `Docker of ${host}`, everyMs: 300 });

@@ -4,6 +4,7 @@
  */
 import { mkdir } from "node:fs/promises";
 import { run } from "../../host/run.ts";
+import { filterBridges } from "./bridged-filtering.ts";
 import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 
 const packages = ["firewalld", "python3-firewall", "python3-nftables", "libnm0", "gir1.2-nm-1.0"];
@@ -28,6 +29,7 @@ export async function placeFirewalld(lab: MeshLab, host: string, folder: string)
   await mkdir(folder, { recursive: true });
   await run("sh", ["-c", unpacking, "sh", folder, ...packages], { timeoutMs: downloadMsMax });
   await lab.ok(host, "sh", "-c", mounting, "sh", folder);
+  await filterBridges(lab, host);
   lab.start(host, "dbus-daemon", "--system", "--nofork", "--nopidfile");
 }
 

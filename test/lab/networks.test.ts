@@ -12,6 +12,7 @@ import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-name
 import { alignedBlocks, rangeOf, without } from "../../ipam-crdt/range.ts";
 import { labKill, labStart } from "../../lab/power.ts";
 import { numberOf } from "../../networks/network.ts";
+import { filterBridges } from "./bridged-filtering.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 2, containers: 0, encrypt: true });
@@ -80,6 +81,7 @@ async function capture({ host, namespace, device }: Member) {
 
 test("a member that is not an admin creates networks, and all hosts learn them", async () => {
   // As Docker leaves a host.
+  await filterBridges(lab, "h2");
   await lab.ok(
     "h2",
     "sh",

@@ -5,6 +5,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Protocol } from "../../api/policy-types.ts";
 import type { Probe } from "../policy/judge.ts";
+import { filterBridges } from "./bridged-filtering.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { type PolicyProber, startProber } from "./policy-prober.ts";
 
@@ -55,6 +56,7 @@ test.each([
 ])("what a host drops is not reached, and nothing else: $rule", async ({ rule, forbids }) => {
   const [ipv4, ipv6] = [lab.address("h1c1"), lab.ipv6("h1c1")];
   const chain = "type filter hook forward priority 0; policy accept;";
+  await filterBridges(lab, "h1");
   const rules = `ip daddr ${ipv4} ${rule} drop; ip6 daddr ${ipv6} ${rule} drop;`;
   await lab.ok("h1", "nft", `table inet prober-test { chain forward { ${chain} ${rules} }; }`);
   try {

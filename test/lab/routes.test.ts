@@ -54,7 +54,6 @@ beforeAll(async () => {
     await site.addDockersFirewall(host);
   }
   // As on a host with firewalld: connections of which it sees only one direction fail.
-  await lab.ok("h1", "sysctl", "-e", "-w", "net.bridge.bridge-nf-call-iptables=0");
   await lab.ok("h1", "iptables", "-A", "FORWARD", "-m", "conntrack", "--ctstate", "INVALID", "-j", "DROP");
 });
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll } from "vitest";
 import { ipBatch } from "../../host/link.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { filterBridges } from "./bridged-filtering.ts";
 import { netnsOf } from "./fast-path-lab.ts";
 import { type LabProgram, type MeshLab, programOf, until } from "./mesh-lab.ts";
 
@@ -83,6 +84,7 @@ export function siteOf(lab: MeshLab, more: readonly string[] = []): Site {
       await run("sysctl", ["-q", "-w", "net.ipv4.conf.site.rp_filter=1"], { netns });
     },
     async addDockersFirewall(host) {
+      await filterBridges(lab, host);
       await run("iptables-restore", [], { netns: netnsOf(lab, host), input: dockersFirewall });
     },
   };
