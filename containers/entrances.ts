@@ -12,6 +12,7 @@ import { bridgeOf, networkOfBridge } from "../host/network-devices.ts";
 import { hasTable } from "../host/nftables/listing.ts";
 import { removeTable } from "../host/nftables/remove-table.ts";
 import type { Task } from "../host/periodic.ts";
+import { protecting, recordProtection } from "../host/protections.ts";
 import { sharedTurns } from "../host/turns.ts";
 import type { IpamStatus } from "../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -34,6 +35,7 @@ export interface EntrancesOptions {
 
 const keyPrefix = "expose/from/";
 const originsMax = 64;
+const protection = "the guard of its entrances to the mesh";
 const checkEveryMs = 2_000;
 
 export class Entrances {
@@ -61,12 +63,15 @@ export class Entrances {
       ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
     );
     this.#isNeeded = own.length > 0 && ipam.mode !== "routed";
-    if (!this.#isNeeded) return this.#removeUnlessAddressed();
+    if (!this.#isNeeded) {
+      recordProtection(protection, undefined);
+      return this.#removeUnlessAddressed();
+    }
     const { range = this.#options.range, ipv6Prefix } = ipam;
     const delegated = ipam.allocations.flatMap((one) =>
       one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
     );
-    await guardEntrances({
+    const guard = {
       ranges: rangesOf({ range, ipv6Prefix }),
       delegated: delegated.flatMap((cidr) => [
         formatIpv4(cidr.address),
@@ -75,7 +80,8 @@ export class Entrances {
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: own.flatMap(({ owner }) => (owner.container === gatewayOwner ? owner.interface : [])),
       ...(await this.#ports.routes()),
-    });
+    };
+    await protecting(protection, () => guardEntrances(guard));
   });
 
   /** The interfaces and networks that may connect to the containers of a bridge. */

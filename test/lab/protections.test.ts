@@ -45,6 +45,13 @@ test.concurrent("tables that cannot be restored stop all runtimes, until they ar
   await owner.stop();
   await until(async () => (await failedChecks("h1")).length === 0, { what: "the rules to be back", everyMs: 300 });
   await lab.ok("h1", "weave", "attach", namespace.path);
+
+  // Not with the others: without it the router does not try the guard of routes.
+  await lockTables(lab, "h1", ["inet weave_entrances"]);
+  await until(async () => (await failedChecks("h1")).some(({ detail }) => detail.includes("weave_entrances")), {
+    what: "the router to report the guard of the entrances",
+    everyMs: 300,
+  });
 });
 
 test.concurrent("a host that cannot filter bridged frames admits no container, and no router starts without its guard", async () => {
