@@ -424,4 +424,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 924aa40ba43e7d2ee4332345b770fcc2d5ea71309e20dcc0468a6b4bfb14e343
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 121a36a822ea549611c1b26192369e876598f635a8d911b9b17ea1d131a6f3bd

@@ -123,10 +123,15 @@ test("a confined host has containers and names in its network, and refuses all o
     ["network", "create", "more"],
   ])
     expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave invite --network/);
+  // An address outside the mesh is on the default network, so an approval does not help.
+  await lab.ok("h1", "weave", "dns-approve", "db", (await lab.client("h4").call("GET /v1/status")).router.name);
+  await until(async () => (await lab.client("h4").call("GET /v1/names")).approvals.length > 0, {
+    what: "the approval",
+  });
   for (const words of [
     ["network", "rm", "db"],
     ["route", "add", "192.0.2.0/24"],
-    ["dns-add", "10.32.0.77", "--name=db"],
+    ["dns-add", "192.0.2.77", "--name=db"],
   ])
     expect(await refusalOn("h4", ...words)).toContain("confined");
   expect(await refusalOn("h1", "network", "rm", "robots")).toMatch(/granted to invitation \w+, robot/);
