@@ -64,20 +64,21 @@ export async function measureNames(
     const added = JSON.parse(given.stdout) as number[];
     const questions = join(folder, "questions");
     writeFileSync(questions, Array.from({ length: names }, (_, at) => `n${at}.weave.local A\n`).join(""));
-    const ask = async (what: string, ...words: readonly string[]): Promise<NamesFigure> => {
+    const ask = async (what: string, from: string, ...words: readonly string[]): Promise<NamesFigure> => {
       say(what);
-      const { stdout } = await exec("h1c1", "dnsperf", "-s", server, "-d", questions, "-l", String(seconds), ...words);
+      const { stdout } = await exec(from, "dnsperf", "-s", server, "-d", questions, "-l", String(seconds), ...words);
       return { what, ...figureOf(stdout) };
     };
     // The first questions find a server that has never answered one.
-    await ask("warming up", "-Q", "10000");
-    const figures = [await ask("10,000 a second", "-v", "-Q", "10000")];
+    await ask("warming up", "h1c1", "-Q", "10000");
+    const figures = [await ask("10,000 a second", "h1c1", "-v", "-Q", "10000")];
     const far = lab.hosts[1]?.containers[0]?.addresses[0] ?? "";
     const listening = exec("h2c1", "iperf3", "--server", "--one-off");
     const stream = exec("h1c1", "iperf3", "--client", far, "--time", String(seconds + 2));
-    figures.push(await ask("5,000 a second beside a stream to the other host", "-v", "-Q", "5000"));
+    figures.push(await ask("5,000 a second beside a stream to the other host", "h1c1", "-v", "-Q", "5000"));
     await Promise.all([listening, stream]);
-    figures.push(await ask("as many as are answered", "-c", "8", "-q", "200"));
+    // From the host, because a container has a limit.
+    figures.push(await ask("as many as are answered", "h1", "-c", "8", "-q", "200"));
     return { names, addMs: { p50: quantileOf(added, 0.5), p99: quantileOf(added, 0.99) }, figures };
   } finally {
     await labDownOrFail(name).catch((error: Error) => say(error.message));

@@ -15,8 +15,14 @@ import { removeTable } from "./nftables/remove-table.ts";
 import { deliverTo, drop, match, type NamedSet, type Rule, set, update } from "./nftables/rules.ts";
 import { type Table, Transaction } from "./nftables/transaction.ts";
 import { isRarp } from "./spoof-rules.ts";
+import { readSysctl, writeSysctls } from "./sysctl.ts";
 
 const table: Table = { family: "bridge", name: "weave_migration" };
+/**
+ * If the guest ran here before, this host still tracks its connections at old sequence numbers. Without this setting their
+ * packets count as invalid, and policies drop them. Deleting the entries would end connections that this host translates.
+ */
+const liberalTracking = "net/netfilter/nf_conntrack_tcp_be_liberal";
 const sets = {
   targets: { name: "targets", key: "ifname" },
   arrived: { name: "arrived", key: "ifname", size: 65_535, flags: ["dynamic"] },
@@ -39,6 +45,8 @@ export async function listMigrationPorts(which: keyof typeof sets): Promise<Read
 
 /** Make a port a target before it exists. @throws HOST_NFTABLES_REFUSED */
 export async function setMigrationState(port: string, state: MigrationState, gateway: MigrationGateway): Promise<void> {
+  if (state === "target" && (await readSysctl(liberalTracking)) !== undefined)
+    await writeSysctls({ [liberalTracking]: "1" });
   const to = ensuredTable(gateway);
   const members = { targets: state === "target", arrived: state === "arrived" };
   for (const one of Object.values(sets)) {

@@ -222,8 +222,12 @@ const portRules: readonly Rule[] = [
   [toLinkLocal, goto("dns")],
 ];
 const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
+const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
+/** A third of what the server can answer. All clients share its socket, whose queue one flood would fill. */
+const dnsClientLimit = limitPerSecond({ packets: 12_000, burst: 128, isOver: true });
 const dnsRules: readonly Rule[] = [
   [match("iifname", "==", "lo"), accept],
+  [match("meta l4proto", "==", "udp"), update(dnsClients.name, "ip saddr", dnsClientLimit), drop],
   // Not from the underlay: the server forwards questions, and tells the mesh's names.
   ...[overlayBridge, `${separateBridgePrefix}*`, "docker*", "podman*"].map((name) => [
     match("iifname", "==", name),
@@ -253,6 +257,7 @@ export function newSpoofTable(): Transaction {
 export function newPortTable(): Transaction {
   const to = new Transaction(portTable.family, portTable.name);
   to.replaceTable();
+  to.addSet(dnsClients);
   to.addChain("ports", arriving);
   to.addChain("dns");
   to.replaceRules("dns", dnsRules);

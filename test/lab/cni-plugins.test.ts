@@ -140,6 +140,15 @@ describe("other plugins", () => {
     expect((await pod.run("ping", "-c1", "-W5", output?.ips?.[0]?.gateway ?? "")).status).toBe(0);
     expect((await call({ command: "CHECK", ...of, config: { ...config, prevResult: output } })).status).toBe(0);
     expect(await ids()).toContain("cni:local/bridged");
+    // Its address is of the mesh's range, and enters only with the user's permission.
+    await pod.run("ip", "route", "add", "default", "via", output?.ips?.[0]?.gateway ?? "");
+    const reaches = async () => (await pod.run("ping", "-c1", "-W2", lab.address("h1c1"))).status === 0;
+    const exposed = (await lab.ok("h1", "weave", "expose")).trim();
+    await lab.ok("h1c1", "ip", "route", "add", "10.41.0.0/16", "via", exposed);
+    expect(await reaches()).toBe(false);
+    await lab.ok("h1", "weave", "expose", "--from", "br9");
+    expect(await reaches()).toBe(true);
+    await lab.ok("h1", "weave", "hide");
     expect((await call({ command: "DEL", ...of, config })).status).toBe(0);
     expect(await ids()).not.toContain("cni:local/bridged");
   });
@@ -158,6 +167,15 @@ describe("other plugins", () => {
     expect((await pods[0]?.run("ping", "-c1", "-W5", address))?.status).toBe(0);
     for (const of of calls) expect((await call({ command: "DEL", ...of })).status).toBe(0);
     expect(await ids()).toEqual([]);
+  });
+
+  test("a container whose rate the runtime limits cannot leave its checksums to the kernel", async () => {
+    const pod = await newPod();
+    const config = network({ runtimeConfig: { bandwidth: { egressRate: 1_000_000, egressBurst: 100_000 } } });
+    const of = { container: "shaped", netns: pod.path, config };
+    expect((await call({ command: "ADD", ...of })).status).toBe(0);
+    expect((await pod.run("ethtool", "--show-offload", "eth0")).stdout).toContain("tx-checksumming: off");
+    expect((await call({ command: "DEL", ...of })).status).toBe(0);
   });
 
   test("bandwidth behind ours holds a container to its rate, both ways", async () => {

@@ -93,11 +93,17 @@ describe.each<DataSuite>(["none", "nacl", "aes-256-gcm"])("the datapath between 
     });
     expect(summary).toContain(" 0% packet loss");
     const state = await until("the state", () => h1.messages.find((message) => message.kind === "state"));
-    expect(state).toMatchObject({ protocol: 2, shortId: 1, tap: "weave-tap", port: 6783 });
+    expect(state).toMatchObject({ protocol: 3, shortId: 1, tap: "weave-tap", port: 6783 });
     if (state.kind !== "state") throw new Error("unreachable");
     expect(state.sessions).toMatchObject([{ peer: 2, sending: true }]);
     expect(state.peers).toEqual([
-      { shortId: 2, name: "02:00:00:00:00:02", endpoint: { host: "10.99.0.2", port: 6783 }, hops: [2] },
+      {
+        shortId: 2,
+        name: "02:00:00:00:01:02",
+        key: "2".padStart(64, "0"),
+        endpoint: { host: "10.99.0.2", port: 6783 },
+        hops: [2],
+      },
     ]);
     expect(state.floods).toEqual([{ source: 1, hops: [2] }]);
   });

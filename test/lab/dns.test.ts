@@ -84,6 +84,22 @@ for at in itertools.count():
     if at % 20 == 0: time.sleep(0.005)
     if at == 5000: print("asking")`;
 
+/** A broadcast from 0.0.0.0, as a DHCP client sends it. */
+const fromNoAddress = `
+import socket, struct
+port = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
+header = struct.pack("!BBHIBBH", 0x45, 0, 36, 0, 64, 17, 0) + bytes(4) + b"\\xff" * 4
+checksum = struct.pack("!H", -sum(struct.unpack("!10H", header)) % 0xffff)
+packet = header[:10] + checksum + header[12:] + struct.pack("!4H", 68, 5300, 16, 0) + b"intruder"
+port.sendto(packet, ("ethwe", 0x0800, 0, 0, b"\\xff" * 6))`;
+
+const floodingClient = `
+import itertools, socket, sys
+asking = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); asking.connect((sys.argv[1], 53))
+for at in itertools.count():
+    asking.send(b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\4h2c1\\0\\0\\1\\0\\1")
+    if at == 20000: print("asking")`;
+
 /** A question for `h2c1.weave.local` whose UDP header has the source port 0, which no ordinary socket sends. */
 const fromPortZero = `
 import socket, struct, sys
@@ -125,6 +141,7 @@ test("a container reaches the DNS server of a host that is not exposed, and noth
   const send = (from: string, to: string, text: string) =>
     lab.ok(from, "bash", "-c", `echo ${text} >/dev/udp/${to}/5300`);
   for (const address of [server, "10.99.0.2"]) await send("h2c1", address, "intruder");
+  await lab.ok("h2c1", "python3", "-c", fromNoAddress);
   await send("h2", server, "last");
   await service.printed("last");
   expect(service.stdout()).not.toContain("intruder");
@@ -309,6 +326,18 @@ describe("with two servers in resolv.conf, of which the first refuses everything
     await servers.stop();
     expect([await status("example.org"), await status("printer")]).toEqual(["SERVFAIL", "NXDOMAIN"]);
   });
+});
+
+test("a container that floods the server with datagrams leaves its neighbour an answer", async () => {
+  await using neighbour = await scratchNamespace("dns-neighbour");
+  await lab.ok("h1", "weave", "attach", neighbour.path);
+  const flood = lab.start("h1c1", "python3", "-uc", floodingClient, server);
+  onTestFinished(() => flood.stop());
+  await flood.printed("asking");
+  const questions = Array.from({ length: 40 }, () => "h2c1.weave.local");
+  const { stdout } = await neighbour.run("dig", "+short", "+tries=1", "+time=1", `@${server}`, ...questions);
+  // On a busy machine the server may fall behind for a moment. Without the limit half of the questions are lost.
+  expect(stdout.split(lab.address("h2c1")).length - 1).toBeGreaterThan(32);
 });
 
 test("a datagram from port 0 is dropped, and the name server goes on", async () => {

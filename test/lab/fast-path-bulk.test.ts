@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
+import { macOf } from "./tap-capture.ts";
 import { hashTransferred } from "./transfer.ts";
 
 const lab = meshLab({ hosts: 2, words: ["--flag=--fast-path=auto"] });
@@ -40,6 +41,12 @@ afterAll(() => rm(file, { force: true }));
 
 test("arrives unchanged, and by the kernel, on an underlay that loses, reorders and repeats", async () => {
   await pathBecomes("fast");
+  // The first frames to a container take the sleeve, until the kernel knows its MAC.
+  const isSteered = async () => {
+    await lab.exec("h1c1", "ping", "-c1", "-W1", lab.address("h2c1"));
+    return (await lab.ok("h1", "bridge", "fdb", "show", "dev", "weave-vxlan")).includes(await macOf(lab, "h2c1"));
+  };
+  await until(isSteered, { what: "h1's kernel to know the MAC of h2c1" });
   for (const [fault, share] of Object.entries({ loss: "0.5%", reorder: "1%", duplicate: "0.5%" })) {
     await lab.lab(fault, "h1", "h2", share);
   }

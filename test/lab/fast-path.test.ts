@@ -4,9 +4,10 @@
  * datagrams tell that nothing arrives twice or comes back, and how long nothing arrived.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import {
   addressOf,
   awaitCarried,
@@ -16,12 +17,11 @@ import {
   expectClean,
   netnsOf,
   peerOf,
-  sentTo,
   sleevePort,
   vxlanPort,
   vxlanSender,
 } from "./fast-path-lab.ts";
-import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
+import { meshLab, until } from "./mesh-lab.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
 
 type Pair = readonly [from: string, to: string];
@@ -156,34 +156,18 @@ describe("a mesh without encryption", () => {
     });
   });
 
-  test("follows a MAC that moves to another host", async () => {
-    const stream = await carried(["h3", "h1"]);
-    const [{ address: mac }] = JSON.parse(await lab.ok("h1c1", "ip", "-j", "link", "show", "ethwe")) as [
-      { address: string },
-    ];
-    await lab.ok("h1c1", "ip", "link", "set", "ethwe", "down");
-    // The same MAC behind another host's bridge. With an address that is not in use: others' claims to one are dropped.
-    await lab.ok("h2", "ip", "netns", "add", movedName(lab));
-    try {
-      const moved = (...words: readonly string[]) => lab.ok("h2", "ip", ...words);
-      const peer = ["type", "veth", "peer", "name", "ethwe", "address", mac, "netns", movedName(lab)];
-      await moved("link", "add", "moved", ...peer);
-      await moved("link", "set", "moved", "master", "weave", "up");
-      await moved("-n", movedName(lab), "addr", "add", "10.47.250.9/12", "dev", "ethwe");
-      await moved("-n", movedName(lab), "link", "set", "ethwe", "up");
-      const before = await sentTo(lab, "h3", addressOf(lab, "h2"));
-      const movedAt = performance.now();
-      // ARP succeeds at once by the sleeve. Replies still go to h1 until h3's router has changed its kernel's map.
-      await moved("netns", "exec", movedName(lab), "ping", "-n", "-c1", "-i0.05", "-w5", lab.address("h3c1"));
-      await awaitCarried(lab, ["h3", "h2"], true);
-      expect(performance.now() - movedAt).toBeLessThan(backMsMax);
-      expect(await sentTo(lab, "h3", addressOf(lab, "h2"))).toBeGreaterThan(before);
-      expect(await awaitCarried(lab, ["h3", "h1"], false)).toBeLessThan(backMsMax);
-    } finally {
-      await lab.exec("h2", "ip", "netns", "del", movedName(lab));
-      await lab.ok("h1c1", "ip", "link", "set", "ethwe", "up");
-      await stream.stop();
-    }
+  test("follows an address, and with it its MAC, to another host", async () => {
+    const address = "10.47.250.9";
+    await using container = await scratchNamespace("moving");
+    const pings = lab.start("h3c1", "ping", "-i0.02", address);
+    onTestFinished(() => pings.stop());
+    await lab.ok("h1", "weave", "attach", `${address}/12`, container.path);
+    await awaitCarried(lab, ["h3", "h1"], true);
+    await lab.ok("h1", "weave", "detach", container.path);
+    await lab.ok("h2", "weave", "attach", `${address}/12`, container.path);
+    expect(await awaitCarried(lab, ["h3", "h2"], true)).toBeLessThan(backMsMax);
+    expect(await awaitCarried(lab, ["h3", "h1"], false)).toBeLessThan(backMsMax);
+    await lab.ok("h2", "weave", "detach", container.path);
   });
 
   test("takes no VXLAN from strangers", async () => {
@@ -245,7 +229,3 @@ describe("a mesh without encryption", () => {
     expect(await lab.ok("h3", "nft", "list", "tables")).not.toContain("weave_fast_path");
   });
 });
-
-function movedName(lab: MeshLab): string {
-  return `${lab.name}-moved`;
-}

@@ -90,9 +90,10 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
   const address = lab.address("h2c1");
   const mac = (await lab.ok("h2c1", "ip", "-br", "link", "show", "ethwe")).match(/(\w\w:){5}\w\w/)?.[0] ?? "";
   const seen = await far.frames("record", "0003");
-  // An ARP request of the container reaches the LAN.
+  // An ARP request of the container reaches the LAN, unless it is for an address of the mesh.
   const asked = await near.frames("record", "0806");
-  await lab.ok("h2c1", "bash", "-c", "echo >/dev/udp/10.47.255.250/9");
+  await lab.ok("h2c1", "ip", "route", "add", "192.0.2.1", "dev", "ethwe");
+  await lab.ok("h2c1", "bash", "-c", "echo >/dev/udp/192.0.2.1/9");
   await asked.printed(hex(mac));
 
   const from = (source: string, rest: string, to = "ffffffffffff") => `${to}${hex(source)}${rest}`.padEnd(120, "0");
@@ -100,7 +101,6 @@ test("a device cannot send as a container, with a VLAN tag, or to the spanning t
   const forbidden = [
     from(mac, "88b7"),
     from(near.mac, arp(address)),
-    // The datapath refuses only addresses that are in use.
     from(near.mac, arp("10.47.255.251")),
     from(near.mac, arp("169.254.67.83")),
     from(near.mac, "8100000088b7"),

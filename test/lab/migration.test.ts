@@ -65,7 +65,7 @@ describe.each([
     const object = { namespace, name: `launcher-${podsMade}`, uid, labels: {}, addresses: [], ports: [], machine };
     const { path: netns } = made.use(await scratchNamespace("launcher"));
     const environment = { CNI_ARGS: `IgnoreUnknown=1;K8S_POD_UID=${uid}` };
-    const config = network({ isDefaultGateway: true });
+    const config = network({ isDefaultGateway: true, ipMasq: true });
     const call = (command: string) =>
       cniCaller(() => lab.name, host, folder)({ command, container: uid, netns, environment, config });
     pods.set(uid, object);
@@ -125,6 +125,8 @@ describe.each([
     );
     await heldBy(host);
     for (const other of hosts) await expectFoundAgain(other);
+    // The guest's gateway is still its first node.
+    expect((await guest.namespace.run("ping", "-c1", "-w10", "10.99.0.3")).status).toBe(0);
     await current.end();
     current = target;
     await answered(connections, ".", 3);
@@ -149,10 +151,9 @@ describe.each([
   afterAll(() => made.disposeAsync());
 
   test.runIf(encrypt)("RARP moves a MAC at once, also away from a host on which it has just sent", async () => {
-    const mac = (await lab.client("h2").call("GET /v1/containers")).find(({ id }) => id.endsWith("h2c1"))?.mac ?? "";
-    const frame = toHex(announcementOf(mac));
+    const frame = toHex(announcementOf("02:00:5e:10:00:03"));
     const send = `import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW).sendto(bytes.fromhex("${frame}"), ("weave", 0))`;
-    await lab.ok("h3", "python3", "-c", send);
+    for (const host of ["h2", "h3"]) await lab.ok(host, "python3", "-c", send);
     const counted = async () => {
       const { macsMoved = 0, macsRefused = 0 } = (await lab.client("h2").call("GET /v1/status")).datapath.totals;
       return macsMoved + macsRefused > 0 && { macsRefused };

@@ -51,11 +51,9 @@ beforeAll(async () => {
   await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
 });
 
-test("takes VXLAN in both directions, also on a host that missed a container's first broadcasts", async () => {
+test("takes VXLAN in both directions", async () => {
   await join("h1");
   await join("h2");
-  const steersToH2 = async () => (await lab.ok("h1", "bridge", "fdb", "show", "dev", vxlan)).includes(" dst ");
-  await until(steersToH2, { what: "h1 to learn the MAC of h2c2" });
   await kernelCarries();
   expect(await devicesOn("h3")).toEqual([]);
 });

@@ -153,22 +153,30 @@ test("no kind of frame reaches another network, on the same host or on another",
 });
 
 test("a MAC that two networks use stays in each", async () => {
+  const mac = "02:00:5e:10:00:02";
+  const chosen = async (host: string, network: string) => {
+    const member = await attach(host, ["--network", network, "--allow-address", mac]);
+    await inside(member, `ip link set ${member.device} address ${mac}`);
+    return member;
+  };
+  const first = await chosen("h1", "db");
+  await reaches(db2, first.address);
   // On the host of the MAC's first owner, and on the other one.
   for (const [host, neighbour] of [
     ["h1", web2],
     ["h2", web1],
   ] as const) {
-    const twin = await attach(host, ["--network", "web", "--allow-address", db1.mac]);
-    await inside(twin, `ip link set ${twin.device} address ${db1.mac}`);
+    const twin = await chosen(host, "web");
     const dump = await capture(twin);
     await reaches(twin, neighbour.address);
-    expect(await pings(db2, db1.address)).toBe(true);
+    expect(await pings(db2, first.address)).toBe(true);
     await inside(neighbour, `ping -c1 -W1 -s 99 ${twin.address}`);
     await dump.printed("length 107");
     expect(dump.stdout()).not.toContain(db2.mac);
     await dump.stop();
     await lab.ok(host, "weave", "detach", twin.namespace.path);
   }
+  await lab.ok("h1", "weave", "detach", first.namespace.path);
 });
 
 test("a container on two networks reaches both, and leaves one", async () => {
