@@ -13,8 +13,8 @@ const labFiles = (names: string) =>
     .map((name) => `test/lab/${name}.test.ts`);
 /** What `./test/run` plays: every module with real packets, and every real client. */
 const labs = labFiles(`
-  clients cni cni-plugins commands datapath dns docker fast-path-bulk hosts ipam kubernetes lan map-page members multicast
-  nat-mesh netavark networks policy-mesh routes runtimes services tutorial
+  clients cni cni-plugins commands datapath dns docker entrances fast-path-bulk hosts ipam kubernetes lan map-page members multicast
+  nat-mesh netavark networks ownership policy-mesh routes runtimes services tutorial
 `);
 /** These count every packet or byte of memory, or keep all processors busy. */
 const labsAlone = labFiles("faults join map-large reach restart strangers");
