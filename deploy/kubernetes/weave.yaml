@@ -424,4 +424,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 121a36a822ea549611c1b26192369e876598f635a8d911b9b17ea1d131a6f3bd
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 17dc2146014e5caa8ee65715ec9928fe11c81e57503574f8bae64ca6ce246d86

@@ -213,6 +213,7 @@ describe.each([
   test("the address is free after the last pod", async () => {
     await current.end();
     await heldBy("");
-    for (const host of hosts) expect(await lab.ok(host, "nft", "list", "tables")).not.toContain("weave_migration");
+    const isClean = async (host: string) => !(await lab.ok(host, "nft", "list", "tables")).includes("weave_migration");
+    for (const host of hosts) await until(() => isClean(host), { what: `${host} to remove its table` });
   });
 });
