@@ -87,6 +87,11 @@ export const ExposeRequest = v.object({
 
 export type ExposedView = Json<typeof ExposedView>;
 export const ExposedView = v.object({ addresses: v.array(v.string()) });
+export type ExposureView = Json<typeof ExposureView>;
+export const ExposureView = v.object({
+  ...ExposedView.entries,
+  from: about(v.array(v.string()), "The interfaces and networks that may connect to containers through this host."),
+});
 
 /** What holds addresses: an interface of a container. */
 const owner = { container: word, interface: word };

@@ -31,7 +31,7 @@ export type MemberView = Json<typeof MemberView>;
 export const InvitationView = v.object({
   id: v.string(),
   by: about(v.string(), "The admin that made it."),
-  uses: about(integer, "How many hosts may be members by it."),
+  uses: about(integer, "The number of hosts that it admits."),
   used: integer,
   expires: time,
   ...terms,
@@ -43,7 +43,10 @@ export const MembersView = v.object({
     v.picklist(["closed", "password", "open"]),
     "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member.",
   ),
-  fingerprint: about(v.nullable(v.string()), "The public half of the recovery key."),
+  fingerprint: about(
+    v.nullable(v.string()),
+    "The public half of the recovery key. With it a stranger learns the names of hosts.",
+  ),
   admin: about(v.boolean(), "Whether this host is an admin."),
   adminHeardMs: about(
     v.nullable(integer),
@@ -60,7 +63,7 @@ const yearSeconds = 31_622_400;
 export const usesMax = 4_096;
 
 export const InviteRequest = v.object({
-  uses: v.optional(about(wholeNumber(1, usesMax), "How many hosts may be members by it."), 1),
+  uses: v.optional(about(wholeNumber(1, usesMax), "The number of hosts that it admits."), 1),
   networks: v.optional(about(listOf(word), "Confines its hosts to these networks; empty: they may use all."), []),
   ephemeralSeconds: v.optional(
     about(wholeNumber(60, yearSeconds), "Its hosts are ejected after they have been gone for so long. Absent: never."),
@@ -92,7 +95,10 @@ export const EjectRequest = v.object({
     86_400,
   ),
   keepToken: v.optional(
-    about(v.boolean(), "Keep its invitation valid. The token then admits a host in its place."),
+    about(
+      v.boolean(),
+      "Keep its invitation valid, if that is for several hosts. The token then admits a host in its place.",
+    ),
     false,
   ),
 });

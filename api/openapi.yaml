@@ -127,7 +127,9 @@ paths:
                     enum: [closed, password, open]
                     type: string
                     description: "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member."
-                  fingerprint: {anyOf: [{type: string}, {type: "null"}], description: The public half of the recovery key.}
+                  fingerprint:
+                    anyOf: [{type: string}, {type: "null"}]
+                    description: The public half of the recovery key. With it a stranger learns the names of hosts.
                   admin: {type: boolean, description: Whether this host is an admin.}
                   adminHeardMs:
                     anyOf: [{type: integer}, {type: "null"}]
@@ -171,7 +173,7 @@ paths:
                       properties:
                         id: {type: string}
                         by: {type: string, description: The admin that made it.}
-                        uses: {type: integer, description: How many hosts may be members by it.}
+                        uses: {type: integer, description: The number of hosts that it admits.}
                         used: {type: integer}
                         expires: {type: integer, description: Seconds since 1970.}
                         networks:
@@ -207,7 +209,7 @@ paths:
                   type: integer
                   minimum: 1
                   maximum: 4096
-                  description: How many hosts may be members by it.
+                  description: The number of hosts that it admits.
                   default: 1
                 networks:
                   type: array
@@ -255,7 +257,7 @@ paths:
                     description: "A host is ejected after it has been gone for so long. Null: never."
                 required: [token, id, expires, networks, ephemeralSeconds]
         default:
-          description: Failure, NOT_AN_ADMIN, MESH_WITHOUT_ADMINS, ADMIN_FULL
+          description: Failure, NOT_AN_ADMIN, MESH_WITHOUT_ADMINS, ADMIN_FULL, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/invitations/{id}:
     delete:
@@ -309,7 +311,7 @@ paths:
                   default: 86400
                 keepToken:
                   type: boolean
-                  description: Keep its invitation valid. The token then admits a host in its place.
+                  description: Keep its invitation valid, if that is for several hosts. The token then admits a host in its place.
                   default: false
               required: [peer]
       responses:
@@ -677,7 +679,7 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/ExposedView"}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/ExposureView"}}}
         default:
           description: Failure, ADDRESS_INVALID, EXPOSE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -1833,6 +1835,15 @@ components:
       type: object
       properties: {addresses: {type: array, items: {type: string}}}
       required: [addresses]
+    ExposureView:
+      type: object
+      properties:
+        addresses: {type: array, items: {type: string}}
+        from:
+          type: array
+          items: {type: string}
+          description: The interfaces and networks that may connect to containers through this host.
+      required: [addresses, from]
     FastTrafficView:
       type: object
       properties:

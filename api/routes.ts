@@ -17,6 +17,7 @@ import {
   DetachRequest,
   ExposedView,
   ExposeRequest,
+  ExposureView,
   HideRequest,
   NetavarkRequest,
   OwnerRequest,
@@ -153,7 +154,7 @@ export const routes = {
     summary: "Invite a host",
     request: InviteRequest,
     answer: InvitedView,
-    errors: ["NOT_AN_ADMIN", "MESH_WITHOUT_ADMINS", "ADMIN_FULL"],
+    errors: ["NOT_AN_ADMIN", "MESH_WITHOUT_ADMINS", "ADMIN_FULL", "NETWORK_UNKNOWN"],
   },
   "DELETE /v1/members/invitations/{id}": {
     summary: "Cancel an invitation",
@@ -266,7 +267,7 @@ export const routes = {
   "POST /v1/expose": {
     summary: "Give the host itself addresses on the mesh",
     request: ExposeRequest,
-    answer: ExposedView,
+    answer: ExposureView,
     errors: ["ADDRESS_INVALID", "EXPOSE_REFUSED"],
   },
   "POST /v1/hide": {

@@ -84,6 +84,11 @@ export class Entrances {
     await protecting(protection, () => guardEntrances(guard));
   });
 
+  warnings(): readonly string[] {
+    if (this.#options.origins.length === 0 || this.#ports.ipam().mode !== "routed") return [];
+    return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
+  }
+
   /** The interfaces and networks that may connect to the containers of a bridge. */
   originsOf(bridge: string): readonly string[] {
     const stored = jsonIn(this.#ports.store.get(keyPrefix + bridge));

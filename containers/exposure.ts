@@ -45,7 +45,7 @@ import { assertOutsideOthers, requestIn } from "./placement.ts";
 export interface ExposurePorts {
   readonly request: RequestIpam;
   readonly networks: Networks;
-  readonly entrances: Pick<Entrances, "apply" | "setOrigins">;
+  readonly entrances: Pick<Entrances, "apply" | "originsOf" | "setOrigins">;
   ipam(): IpamStatus;
   event(event: EventOutput): void;
   /** The bridge lost addresses, and with the last one all its routes. */
@@ -68,7 +68,10 @@ export interface Exposure {
    * Gives the host addresses as users write them (`net:default` when none); repeats give the same. `from` replaces the
    * interfaces and networks that may connect to containers through this host; absent: no change.
    */
-  expose(request: Parsed<typeof ExposeRequest>, signal?: AbortSignal): Promise<readonly Cidr[]>;
+  expose(
+    request: Parsed<typeof ExposeRequest>,
+    signal?: AbortSignal,
+  ): Promise<{ readonly addresses: readonly Cidr[]; readonly from: readonly string[] }>;
   /** Takes them away again: those given, or all; without `network` in all networks. */
   hide(texts: readonly string[], network?: string): Promise<readonly Cidr[]>;
   /** The host's address for containers; `masquerade`: what they send beyond the mesh bears the host's address. */
@@ -277,7 +280,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       }
       if (from !== undefined) ports.entrances.setOrigins(bridgeOf(network.number), from);
       await inTurn(apply);
-      return taken;
+      return { addresses: taken, from: ports.entrances.originsOf(bridgeOf(network.number)) };
     },
 
     async hide(texts, name) {

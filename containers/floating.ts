@@ -5,7 +5,7 @@
  */
 
 import { apiError } from "../api/error.ts";
-import { cidrSize, formatIpv4, type Ipv4, networkHas, parseIpv4 } from "../base/address.ts";
+import { formatIpv4, type Ipv4, networkHas, parseIpv4 } from "../base/address.ts";
 import { formatIpv6Prefix, ipv6Groups } from "../base/ipv6.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { parseAllowedAddress } from "../host/allowed-address.ts";
@@ -30,8 +30,6 @@ export interface FloatingPorts {
 type Interface = Pick<Attachment, "containerId" | "interface">;
 type Container = Interface & Pick<Attachment, "allowed" | "addresses">;
 
-/** Each address may cost the ring a record. A container that may use a larger network routes for it. */
-const poolMax = cidrSize(24);
 /** The other loans of a usage record are for virtual machines. */
 const floatingMax = loansMax / 2;
 const claimsAtOnce = 16;
@@ -162,15 +160,14 @@ function allowedRanges(
 
 function floatingIn(container: Container, ipam: IpamStatus): readonly Ipv4[] {
   return allowedRanges(container, ipam)
-    .filter(({ start, end }) => end - start <= poolMax)
-    .flatMap(({ start, end }) => Array.from({ length: end - start }, (_, at) => start + at))
+    .flatMap(({ start, end }) => (end - start === 1 ? start : []))
     .filter((address) => !container.addresses.some((own) => own.address === address));
 }
 
-/** For a container that may send from a network of the range that is too large to float. */
+/** For a container that may send from a network of the range: only single addresses float. */
 export function routingWarnings(container: Pick<Container, "allowed">, ipam: IpamStatus): readonly string[] {
   return allowedRanges(container, ipam)
-    .filter(({ start, end }) => end - start > poolMax)
+    .filter(({ start, end }) => end - start > 1)
     .map(
       ({ start, end }) =>
         `other hosts accept this container's packets from ${formatIpv4(start)} to ${formatIpv4(end - 1)} only after an admin has run weave route approve SUBNET HOST`,

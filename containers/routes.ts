@@ -6,6 +6,7 @@ import type {
   AttachRequest,
   ExposedView,
   ExposeRequest,
+  ExposureView,
   HideRequest,
   OwnerRequest,
 } from "../api/containers.ts";
@@ -76,9 +77,9 @@ async function expose(
   { exposure }: ContainersOperations,
   request: Parsed<typeof ExposeRequest>,
   signal: AbortSignal,
-): Promise<ExposedView> {
-  const exposed = await exposure.expose(request, signal);
-  return { addresses: exposed.map(formatCidr) };
+): Promise<ExposureView> {
+  const { addresses, from } = await exposure.expose(request, signal);
+  return { addresses: addresses.map(formatCidr), from };
 }
 
 async function hide(

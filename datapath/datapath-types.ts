@@ -184,9 +184,9 @@ export interface DatapathPeerStatus {
   readonly probesLost: number;
   /** Of the kernel's own path; undefined unless it is agreed and the process probes it. */
   readonly fast: FastPathProbes | undefined;
-  /** By reason, as in `DatapathStatus.totals`; only where the peer is known. */
   /** An address of another host that it used in the last two minutes. */
   readonly forgedAddress: Ipv4 | undefined;
+  /** By reason, as in `DatapathStatus.totals`; only where the peer is known. */
   readonly drops: Readonly<Record<string, number>>;
 }
 

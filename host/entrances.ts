@@ -50,7 +50,7 @@ const protocolOf = (address: string) => (familyOf(address) === "IPv4" ? "ip" : "
 const isFrom = (network: string) => match(`${protocolOf(network)} saddr`, "==", network);
 const isTo = (network: string) => match(`${protocolOf(network)} daddr`, "==", network);
 
-/** Before connection tracking, so that a forged packet changes no connection. */
+/** Checks of the reverse path, and of packets for the host itself. `forwardedRules` drop the other forged sources. */
 function arrivingRules(guard: EntranceGuard): readonly Rule[] {
   const named = Object.values(guard.origins).flat().filter(isNetwork);
   const toLocal = match("fib daddr type", "==", "local");

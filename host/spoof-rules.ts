@@ -227,7 +227,13 @@ const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs:
 const dnsClientLimit = limitPerSecond({ packets: 12_000, burst: 128, isOver: true });
 const dnsRules: readonly Rule[] = [
   [match("iifname", "==", "lo"), accept],
-  [match("meta l4proto", "==", "udp"), update(dnsClients.name, "ip saddr", dnsClientLimit), drop],
+  // Only the mesh's bridges check source addresses. From elsewhere a forger could use up a container's share.
+  [
+    match("iifname", "==", anyBridge),
+    match("meta l4proto", "==", "udp"),
+    update(dnsClients.name, "ip saddr", dnsClientLimit),
+    drop,
+  ],
   // Not from the underlay: the server forwards questions, and tells the mesh's names.
   ...[overlayBridge, `${separateBridgePrefix}*`, "docker*", "podman*"].map((name) => [
     match("iifname", "==", name),

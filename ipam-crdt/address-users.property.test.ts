@@ -5,7 +5,7 @@ import type { PeerKey } from "../base/peer-name.ts";
 import { addressUsersOf } from "./address-users.ts";
 import type { Claim } from "./ownership.ts";
 import { contains } from "./range.ts";
-import type { Usage } from "./record.ts";
+import { loansMax, type Usage } from "./record.ts";
 
 const size = 16;
 const host = fc.constantFrom(...(["a", "b", "c", "d"] as PeerKey[]));
@@ -40,4 +40,23 @@ it("an address is used by its owners and by the hosts that an owner lends it to,
       }
     }),
   );
+});
+
+it("hosts with many loans displace no other host's", () => {
+  const [owner, borrower] = ["y", "z"] as [PeerKey, PeerKey];
+  const greedy = Array.from({ length: 100 }, (_, at) => `greedy ${at}` as PeerKey);
+  const none = { kind: "usage", blocks: [], loans: [], borrowed: [] } as const;
+  const loans = Array.from({ length: loansMax }, (_, at) => ({ address: 1 + at, to: owner }));
+  const usages = new Map<PeerKey, Usage>([
+    ...greedy.map((key) => [key, { ...none, loans }] as const),
+    [owner, { ...none, loans: [{ address: 0, to: undefined }] }],
+    [borrower, { ...none, borrowed: [0] }],
+  ]);
+  const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
+  const owned = [
+    { start: 0, end: 1, owners: [owner], ...unmoved },
+    { start: 1, end: 4_096, owners: greedy, ...unmoved },
+  ];
+  const mesh = { cidr: { address: 0, prefixLength: 20 }, ipv6Prefix: new Uint8Array(12) };
+  expect(addressUsersOf(mesh, owned, usages).blocks[0]?.hosts).toEqual([owner, borrower]);
 });

@@ -32,25 +32,29 @@ export function addressUsersOf(
   claims: readonly Claim[],
   usages: ReadonlyMap<PeerKey, Usage>,
 ): AddressUsers {
-  const lent = new Map<Ipv4, PeerKey[]>();
+  const lent = new Map<Ipv4, Set<PeerKey>>();
   const floating = new Map<Ipv4, PeerKey[]>();
-  const byAuthor = [...usages].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  let room = lentMax;
-  const lend = (address: Ipv4, to: PeerKey) => room-- > 0 && lent.set(address, [...(lent.get(address) ?? []), to]);
-  for (const [author, { loans }] of byAuthor)
-    for (const { address, to } of loans) {
+  const authors = [...usages]
+    .filter(([, { loans, borrowed }]) => loans.length + borrowed.length > 0)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1));
+  // Equal shares, so that no author displaces another one's loans.
+  const share = Math.floor(lentMax / 2 / authors.length);
+  const lend = (address: Ipv4, to: PeerKey) => lent.set(address, (lent.get(address) ?? new Set<PeerKey>()).add(to));
+  for (const [author, { loans }] of authors)
+    for (const { address, to } of loans.slice(0, share)) {
       const claim = claims[firstEndingAfter(claims, address)];
       if (claim === undefined || !contains(claim, address) || !claim.owners.includes(author)) continue;
       if (to === undefined) floating.set(address, []);
       else lend(address, to);
     }
-  for (const [author, { borrowed }] of byAuthor)
-    for (const address of borrowed) if (floating.get(address)?.push(author)) lend(address, author);
+  for (const [author, { borrowed }] of authors)
+    for (const address of new Set(borrowed.slice(0, share)))
+      if (floating.get(address)?.push(author)) lend(address, author);
   return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, lent), floating };
 }
 
 /** Cuts the lent addresses out of their claims, and joins neighbours with the same hosts. */
-function blocksOf(claims: readonly Claim[], lent: ReadonlyMap<Ipv4, readonly PeerKey[]>): readonly UsedBlock[] {
+function blocksOf(claims: readonly Claim[], lent: ReadonlyMap<Ipv4, ReadonlySet<PeerKey>>): readonly UsedBlock[] {
   const blocks: UsedBlock[] = [];
   const append = (start: Ipv4, end: Ipv4, hosts: readonly PeerKey[]) => {
     const last = blocks.at(-1);

@@ -89,6 +89,7 @@ class Core implements RouterCore {
   /** As the datapath has them. Undefined approvals: they changed. */
   #users: AddressUsers | undefined;
   #approvals: readonly Approval[] | undefined;
+  /** They may have changed. */
   #ownershipDue = false;
   readonly #ownershipPacing = new Pacing(ownershipPacing);
   /** A twin of ours was seen: no address is given any more. */
@@ -266,6 +267,7 @@ class Core implements RouterCore {
     if (stepped.has("mesh")) this.#wakeAts.mesh = mesh.wakeAt();
     if (stepped.has("gossip")) this.#wakeAts.gossip = gossip.wakeAt();
     if (stepped.has("ipam")) this.#wakeAts.ipam = ipam.wakeAt();
+    this.#ownershipDue ||= stepped.has("ipam") || stepped.has("values");
     if (stepped.has("survey")) this.#wakeAts.survey = survey.wakeAt();
     if (stepped.has("datapath")) this.#wakeAts.datapath = datapath.wakeAt();
     this.#innerMost = Math.max(this.#innerMost, this.#inner.length);
@@ -433,10 +435,10 @@ class Core implements RouterCore {
   }
 
   #refreshOwnership(now: Millis): void {
-    const users = this.addressUsers();
-    this.#ownershipDue = users !== undefined && (users !== this.#users || this.#approvals === undefined);
-    if (users === undefined || !this.#ownershipDue || now < this.#ownershipPacing.notBefore) return;
+    if (!this.#ownershipDue || now < this.#ownershipPacing.notBefore) return;
     this.#ownershipDue = false;
+    const users = this.addressUsers();
+    if (users === undefined || (users === this.#users && this.#approvals !== undefined)) return;
     this.#ownershipPacing.took(now);
     this.#users = users;
     this.#approvals ??= approvalsIn(this.values);

@@ -17,9 +17,9 @@ export const approval = utf8Encode("{}");
 export const approvalName = (host: PeerKey, network: Cidr): string => `route/${host}/${formatCidr(network)}`;
 export const isApprovalName = (name: string): boolean => name.startsWith("route/");
 
-/** Sorted by name. O(values). */
+/** Sorted by name, without revoked ones. O(values). */
 export function approvalsIn(values: SharedValuesView): readonly Approval[] {
-  const names = Array.from(values.all(), ([name]) => name).filter(isApprovalName);
+  const names = [...values.all()].flatMap(([name, value]) => (isApprovalName(name) && value !== undefined ? name : []));
   return names.toSorted().flatMap((name) => {
     const [, host, text = ""] = /^route\/([0-9a-f]{64})\/(.+)$/.exec(name) ?? [];
     const network = parseCidr(text);

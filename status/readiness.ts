@@ -41,7 +41,7 @@ export function readiness(status: RouterStatus, now: Millis, { bridge, protectio
     bridgeCheck(bridge),
     addressesCheck(status),
     peersCheck(status),
-    { name: "protection", ok: protection === undefined, detail: protection ?? "the kernel refuses no protection" },
+    { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
     { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
   ];
   return { ready: checks.every(({ ok }) => ok), checks };

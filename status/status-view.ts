@@ -86,13 +86,13 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
   warnings.push(...quarantineTexts(status));
   if (status.members.otherKeySeen)
     warnings.push(
-      "a connected host has another recovery key, so ejections do not reach all hosts. weave status members shows each host's fingerprint; weave recover --accept FINGERPRINT changes it",
+      "a connected host has another recovery key, so ejections do not reach all hosts. weave status members --json shows each host's fingerprint; weave recover --accept FINGERPRINT changes it",
     );
   if (ipam.refused > 0)
     warnings.push(`${ipam.refused} address records were refused because a limit was reached; see weave status gossip`);
   if (status.values.crowding !== undefined)
     warnings.push(
-      `the mesh's store of names and labels is full. ${nameOf(namesIn(status)(status.values.crowding as PeerKey))} has the most, and loses some first. Remove names there, or eject it if you do not know it`,
+      `the mesh's store of names and labels is full. ${nameOf(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
     );
   const [disputed] = ipam.disputed;
   if (disputed)
@@ -169,7 +169,7 @@ function forgeryTexts(status: RouterStatus): readonly string[] {
     .slice(0, forgersShownMax)
     .map(
       ({ key, address }) =>
-        `this host drops packets that ${shown(named(key))} sends from ${address}, because that host does not own the address (weave ipam ${address}). If a container there routes for others, an admin can allow it with weave route approve SUBNET HOST`,
+        `this host drops packets that ${shown(named(key))} sends from ${address}, because that host does not own the address (weave ipam ${address}). If this continues, eject that host. Only if a container there must route for others, run weave route approve SUBNET HOST`,
     );
 }
 

@@ -3,7 +3,7 @@
 import { WeaveClient } from "../api/client.ts";
 import type { ExposedView } from "../api/containers.ts";
 import { explainingWait } from "./address-wait.ts";
-import { print } from "./output.ts";
+import { note, print } from "./output.ts";
 
 interface Options {
   readonly json?: boolean;
@@ -20,6 +20,8 @@ export async function expose(
   const exposed = await explainingWait(client.call("POST /v1/expose", request), json);
   if (name !== undefined)
     await client.call("POST /v1/names", { container: "weave:expose", name, addresses: exposed.addresses });
+  if (!json && exposed.from.length > 0)
+    note(`weave: machines of ${exposed.from.join(", ")} can connect to containers through this host`);
   print({ json }, exposed, addressesText);
 }
 

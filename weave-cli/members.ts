@@ -91,7 +91,9 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
       note(reviewAdvice);
     });
   }
-  for (const text of tokenNotes(before, await client.call("GET /v1/members"))) note(text);
+  const notes = tokenNotes(before, await client.call("GET /v1/members"));
+  for (const text of notes) note(text);
+  if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
   print({ json }, { peers }, () =>
     now
       ? `ejected ${hosts}. The addresses return to the mesh now`
@@ -197,7 +199,8 @@ export function membersText({ mesh, fingerprint, members, invitations, admin, ad
     parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
   }
   parts.push(
-    `fingerprint of the recovery key: ${fingerprint}\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
+    // Users paste this output into reports, and the whole fingerprint opens a handshake.
+    `fingerprint of the recovery key: ${fingerprint?.slice(0, 8)}... (--json shows all of it)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
   );
   return parts.join("\n\n");
 }

@@ -35,6 +35,7 @@ void Assembler::addFlooded(Peer &source, uint32_t floodedBy, uint16_t network, c
   if (fragment.count == 1) {
     return delivery_.deliver(source, floodedBy, network, const_cast<uint8_t *>(fragment.bytes), fragment.length, true);
   }
+  fragment.floodedBy = floodedBy;
   Body body;
   if (!source.floodReassembly.add(fragment, now_, counters_, &body)) return;
   delivery_.deliver(source, floodedBy, body.network, body.bytes.get(), body.length, false);

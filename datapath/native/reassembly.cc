@@ -62,6 +62,7 @@ bool Reassembly::add(const Fragment &fragment, Micros now, Counters &counters, B
     }
     body = bodies_.emplace(bodies_.end());
     body->network = fragment.network;
+    body->floodedBy = fragment.floodedBy;
     body->frame = fragment.frame;
     body->count = fragment.count;
     body->stride = fragment.stride;

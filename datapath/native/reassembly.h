@@ -20,6 +20,7 @@ constexpr size_t unfinishedBytesMax = 32 << 20;
 
 struct Fragment {
   uint16_t network = defaultNetwork;  // From the hop record.
+  uint32_t floodedBy = 0;             // The neighbour that sent this fragment of a flood.
   uint32_t frame;
   unsigned index;
   unsigned count;
@@ -33,6 +34,7 @@ bool decodeFragment(const uint8_t *bytes, size_t length, Fragment *fragment);
 
 struct Body {
   uint16_t network = defaultNetwork;
+  uint32_t floodedBy = 0;
   uint32_t frame = 0;
   unsigned count = 0;
   unsigned present = 0;
@@ -47,9 +49,10 @@ struct Body {
   std::bitset<fragmentsMax> seen;
   std::unique_ptr<uint8_t[]> bytes;
 
-  // Whether a fragment with this frame's id agrees with the earlier ones.
+  // Whether a fragment with this frame's id agrees with the earlier ones. A flood is checked by the neighbour that sent it,
+  // so another neighbour must not add to it.
   bool matches(const Fragment &fragment) const {
-    return fragment.network == network && fragment.count == count && fragment.stride == stride;
+    return fragment.network == network && fragment.floodedBy == floodedBy && fragment.count == count && fragment.stride == stride;
   }
   // Its size in memory.
   size_t room() const { return isRecovered ? stride : count * stride; }

@@ -21,6 +21,7 @@ const kernel: KernelFacts = {
   tunDevice: "ok",
   bridge: true,
   vxlan: true,
+  btf: true,
   refusedRules: [],
   missingPrograms: [],
   root: true,

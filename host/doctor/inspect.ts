@@ -121,6 +121,7 @@ async function kernelFacts(port: number): Promise<KernelFacts> {
   return {
     tunDevice: tun?.met ? "ok" : existsSync("/dev/net/tun") ? "denied" : "missing",
     bridge: await made("ip", "link", "add", "wd0", "type", "bridge"),
+    btf: existsSync("/sys/kernel/btf/vmlinux"),
     refusedRules: root ? await refusedRules(port) : [],
     vxlan: await made("ip", "link", "add", "wd0", "type", "vxlan", "id", "1", "dstport", "4789"),
     missingPrograms: programs.map(({ name, remedy }) => ({ name, remedy })),

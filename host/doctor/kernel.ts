@@ -7,6 +7,8 @@ export interface KernelFacts {
   /** Whether an interface of the kind could be made in a namespace that is thrown away; undefined: not tried. */
   readonly bridge: boolean | undefined;
   readonly vxlan: boolean | undefined;
+  /** Whether the kernel describes its types (BTF). Without, containers cannot offload checksums (decision 0063). */
+  readonly btf: boolean;
   /** Why the kernel refuses nftables tables that every router needs. */
   readonly refusedRules: readonly string[];
   /** Programs that are not installed, with Debian's package. */
@@ -59,7 +61,7 @@ function settings({ settingsRemedy }: KernelFacts): Finding {
   );
 }
 
-function devices({ bridge, refusedRules, vxlan }: KernelFacts): readonly Finding[] {
+function devices({ bridge, btf, refusedRules, vxlan }: KernelFacts): readonly Finding[] {
   if (bridge === undefined) return [];
   const missing = [
     ...(bridge
@@ -77,5 +79,6 @@ function devices({ bridge, refusedRules, vxlan }: KernelFacts): readonly Finding
   if (missing.length > 0) return missing;
   // Speed alone, and no trouble.
   const slower = vxlan ? "" : "; no VXLAN (modprobe vxlan), so user space carries everything";
-  return [ok("kernel", `the kernel makes bridges and takes their rules${slower}`)];
+  const withoutOffload = btf ? "" : "; no CONFIG_DEBUG_INFO_BTF, so containers send without offload, which is slower";
+  return [ok("kernel", `the kernel makes bridges and takes their rules${slower}${withoutOffload}`)];
 }

@@ -193,7 +193,7 @@ void configureOutside(Netlink& host, const Words& words, unsigned outside, unsig
 
 /** False if the kernel cannot run the guard, or if the guard would take the place that the plugin `bandwidth` needs. */
 bool guardChecksums(Netlink& host, const Words& words, unsigned outside, const ChecksumGuard& guard) {
-  if (words.count("shaped") > 0) return false;
+  if (words.count("shaped") > 0) return guard.attachByTcx(outside);
   return (words.count("chained") > 0 && guard.attachByTcx(outside)) || guard.attachByFilter(host, outside);
 }
 

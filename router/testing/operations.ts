@@ -265,7 +265,7 @@ export const operations: Operations = {
     list: async () => [container],
   },
   exposure: {
-    expose: async () => [address],
+    expose: async () => ({ addresses: [address], from: [] }),
     hide: async () => [address],
     addresses: async () => [],
   },

@@ -169,21 +169,13 @@ describe("other plugins", () => {
     expect(await ids()).toEqual([]);
   });
 
-  test("a container whose rate the runtime limits cannot leave its checksums to the kernel", async () => {
-    const pod = await newPod();
-    const config = network({ runtimeConfig: { bandwidth: { egressRate: 1_000_000, egressBurst: 100_000 } } });
-    const of = { container: "shaped", netns: pod.path, config };
-    expect((await call({ command: "ADD", ...of })).status).toBe(0);
-    expect((await pod.run("ethtool", "--show-offload", "eth0")).stdout).toContain("tx-checksumming: off");
-    expect((await call({ command: "DEL", ...of })).status).toBe(0);
-  });
-
   test("bandwidth behind ours holds a container to its rate, both ways", async () => {
     const pod = await newPod();
     const of = { container: "slow", netns: pod.path };
-    const { output: prevResult } = await call({ command: "ADD", ...of, config: network({ cniVersion: "1.0.0" }) });
     const [rate, burst] = [20_000_000, 1_000_000];
     const bandwidth = { ingressRate: rate, ingressBurst: burst, egressRate: rate, egressBurst: burst };
+    const config = network({ cniVersion: "1.0.0", runtimeConfig: { bandwidth } });
+    const { output: prevResult } = await call({ command: "ADD", ...of, config });
     const limiting = {
       cniVersion: "1.0.0",
       name: "weave",

@@ -85,6 +85,25 @@ test("a flood in the name of a linked neighbour must come from that neighbour", 
   await dropped("dropForged", 1, () => send(broadcast, "255.255.255.255", asFloodOf(linked)));
 });
 
+test("a neighbour cannot put a fragment into another host's flood", async () => {
+  const own = sessionPair("nacl");
+  h1.send({ kind: "sessions", set: [sessionEntry(own, 0, linked)], remove: [] });
+  await giveSourceTo(linked);
+  const honest = new StrangePeer(neighbour.socket, own, h1.underlay);
+  const frame = udpFrame("02:00:00:00:09:ff", "02:00:00:00:00:01", h1.overlay, port, Buffer.alloc(1_500));
+  const [first, last] = directPieces(frame, 98, 1_000) as [Buffer, Buffer];
+  await dropped("dropMalformed", 1, () => {
+    for (const [sender, piece] of [
+      [neighbour, first],
+      [honest, last],
+    ] as const) {
+      frames++;
+      sender.send(sender.record(typeData, asFloodOf(linked)(piece)));
+    }
+  });
+  expect(h1.messages.filter((one) => one.kind === "mac" && one.mac === "02:00:00:00:09:ff")).toEqual([]);
+});
+
 test("a super-frame with a missing fragment is checked too", async () => {
   await giveSourceTo(linked);
   const pieces = directPieces(

@@ -154,7 +154,7 @@ test("a floating address is reserved, follows the container that takes it, and i
 });
 
 test("a container routes between subnets of the range after an admin has allowed it", async () => {
-  const [left, right] = ["10.41.0.0/16", "10.42.0.0/16"];
+  const [left, right] = ["10.41.0.0/24", "10.42.0.0/16"];
   const router = await attach("h2", { addresses: [`net:${left}`, `net:${right}`], allowedAddresses: [left, right] });
   expect(router.view.warnings.join()).toContain("weave route approve");
   await router.run("sysctl", "-w", "net.ipv4.ip_forward=1", "net.ipv4.conf.all.send_redirects=0");
@@ -178,7 +178,9 @@ test("a container routes between subnets of the range after an admin has allowed
   await until(isReported, { what: "h3 to report the packets that it drops" });
   await approve(left);
   await until(() => client.pings(server.address), { what: "the server's answer" });
-  expect(await lab.ok("h3", "weave", "route", "ls")).toMatch(/10\.41\.0\.0\/16 +\S+\(h2\) +active/);
+  expect(await lab.ok("h3", "weave", "route", "ls")).toMatch(/10\.41\.0\.0\/24 +\S+\(h2\) +active/);
+  await lab.ok("h1", "weave", "route", "revoke", left, "h2");
+  await until(async () => !(await client.pings(server.address)), { what: "the revocation to take effect" });
 });
 
 test("a new contact is answered after the direct path was cut silently", async () => {

@@ -46,7 +46,7 @@ export function addMeshCommands(program: Command): void {
       ["invite --cancel 3f2a9c0b11de", "weave status members shows the ID"],
     ],
   })
-    .option("--uses <COUNT>", "how many hosts can be members by this token", "1")
+    .option("--uses <COUNT>", "number of hosts that the token admits", "1")
     .option("--network <NAME>", "confine the hosts to this network; weave is the default network; repeatable", repeated)
     .addOption(
       new Option("--ephemeral [TIME]", "eject a host that is gone for TIME; the token then admits another one").preset(
@@ -78,7 +78,7 @@ export function addMeshCommands(program: Command): void {
       "--now",
       "return the addresses to the mesh now. If the host is alive, two containers may get the same address",
     )
-    .option("--keep-token", "keep the token valid. Anyone who has it can join, also the ejected host")
+    .option("--keep-token", "keep a token for several hosts valid. Anyone who has it can join, also the ejected host")
     .addOption(
       new Option("--undo", "admit the hosts again; run it on the admin that ejected them").conflicts([
         "now",

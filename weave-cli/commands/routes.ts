@@ -56,7 +56,8 @@ export function addRouteCommands(program: Command): void {
   command(route, {
     usage: "approve <network> <host>",
     summary: "Allow a member to be the gateway to a network",
-    details: "Run it on an admin. The host can read and change all traffic to the network that is not encrypted.",
+    details:
+      "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.",
     examples: [["route approve 192.168.5.0/24 office", ""]],
   }).action(async (network: string, host: string, options: Json) =>
     (await import("../route.ts")).approve(network, host, options),
