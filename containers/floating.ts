@@ -66,7 +66,10 @@ export class FloatingAddresses {
       }
       await this.#reserve(own, signal);
       this.#note(container);
-      await this.#borrow();
+      await this.#borrow().catch((error) => {
+        this.dismiss(container);
+        throw error;
+      });
     });
   }
 

@@ -53,7 +53,7 @@ function textOf(
   if (!isOwn(attachment, address))
     return `sends from ${address}, which is not assigned to it, so this host drops these packets${remedy(attachment, address)}`;
   const everything = address.includes(":") ? "::/0" : "0.0.0.0/0";
-  return `sends router advertisements or DHCP answers, which this host drops${remedy(attachment, everything)}`;
+  return `sends packets that only a router or a DHCP server may send, and this host drops them${remedy(attachment, everything)}`;
 }
 
 function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {

@@ -113,6 +113,7 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again;
   for (const rule of others) await host.run("iptables", ...rule.split(" "));
   const gateway = [
     "-A DOCKER-USER -i weave -o docker0 -j RETURN",
+    "-A DOCKER-USER -i weave -o docker_gwbridge -j RETURN",
     "-A DOCKER-USER -i weave -o br-+ -j RETURN",
     "-A DOCKER-USER -i weave -j ACCEPT",
     "-A DOCKER-USER -o weave -j ACCEPT",

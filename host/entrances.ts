@@ -11,7 +11,7 @@ import { interfaceNamePattern } from "./link.ts";
 import { anyBridge } from "./network-devices.ts";
 import { commit } from "./nftables/kernel.ts";
 import { listRules } from "./nftables/listing.ts";
-import { accept, addToMark, counter, drop, type Interval, match, type Rule } from "./nftables/rules.ts";
+import { accept, addToMark, counter, drop, type Interval, match, notrack, type Rule } from "./nftables/rules.ts";
 import { type Hook, type Table, Transaction } from "./nftables/transaction.ts";
 
 export const entrancesTable: Table = { family: "inet", name: "weave_entrances" };
@@ -40,6 +40,7 @@ function isNetwork(text: string): boolean {
 }
 
 const fromMesh = match("iifname", "==", anyBridge);
+const isOutside = match("iifname", "!=", anyBridge);
 const isReply = match("ct state", "==", ["established", "related"]);
 const isTranslated = match("ct status", "==", "dnat");
 /** RFC 3704. Before Linux 5.19 only the hook `prerouting` can check the reverse path. */
@@ -49,16 +50,24 @@ const refuse = [counter, drop];
 const protocolOf = (address: string) => (familyOf(address) === "IPv4" ? "ip" : "ip6");
 const isFrom = (network: string) => match(`${protocolOf(network)} saddr`, "==", network);
 const isTo = (network: string) => match(`${protocolOf(network)} daddr`, "==", network);
+const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin));
 
-/** Checks of the reverse path, and of packets for the host itself. `forwardedRules` drop the other forged sources. */
+/** Before connection tracking: the answer to a forged packet would count as that of a connection, and enter the mesh. */
 function arrivingRules(guard: EntranceGuard): readonly Rule[] {
   const named = Object.values(guard.origins).flat().filter(isNetwork);
   const toLocal = match("fib daddr type", "==", "local");
   return [
     [fromMesh, accept],
     [match("iifname", "==", "lo"), accept],
-    // Not every such packet: with br_netfilter, the frames of other plugins' bridges pass here too.
-    ...guard.ranges.map((range) => [isFrom(range), toLocal, hasNoWayBack, ...refuse]),
+    ...guard.ranges.flatMap((range) =>
+      guard.delegated.length === 0
+        ? [[isFrom(range), hasNoWayBack, ...refuse]]
+        : // With br_netfilter, the frames of other plugins' bridges pass here too, and need no route.
+          [
+            [isFrom(range), toLocal, hasNoWayBack, ...refuse],
+            [isFrom(range), hasNoWayBack, notrack],
+          ],
+    ),
     // The mark tells the next chain that the packet came by its plugin's interface.
     ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
       match(`${protocol} saddr`, "==", addresses),
@@ -92,11 +101,7 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
     [isReply, accept],
     [isTranslated, accept],
     ...Object.entries(guard.origins).flatMap(([bridge, origins]) =>
-      origins.map((origin) => [
-        match("oifname", "==", bridge),
-        isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin),
-        accept,
-      ]),
+      origins.map((origin) => [match("oifname", "==", bridge), isFromOrigin(origin), accept]),
     ),
     // route-guard.ts has checked their reverse path.
     ...guard.twoWay.map((network) => [match("oifname", "==", overlayBridge), match("ip saddr", "==", network), accept]),
@@ -107,13 +112,18 @@ function forwardedRules(guard: EntranceGuard): readonly Rule[] {
 /** Linux accepts a packet for any of its addresses on any interface (RFC 1122, 3.3.4.2). */
 function deliveredRules(guard: EntranceGuard): readonly Rule[] {
   return [
-    [match("iifname", "!=", anyBridge), accept],
     [isReply, accept],
     [isTranslated, accept],
+    [match("iifname", "==", "lo"), accept],
     // spoof-rules.ts has dropped all but DNS.
     [isTo(linkLocalAddress), accept],
     [match("fib daddr . iif type", "==", ["local", "broadcast", "multicast"]), accept],
+    ...Object.values(guard.origins)
+      .flat()
+      .map((origin) => [isOutside, isFromOrigin(origin), accept]),
+    ...guard.twoWay.map((network) => [isOutside, match("ip saddr", "==", network), accept]),
     ...guard.ranges.map((range) => [isTo(range), ...refuse]),
+    [isOutside, accept],
     ...guard.gateways.map((bridge) => [match("iifname", "==", bridge), accept]),
     ...guard.announced.map((network) => [
       match("iifname", "==", overlayBridge),

@@ -83,6 +83,7 @@ function ruleFor(bridge: string): readonly string[] {
 function gatewayRulesFor(bridge: string): readonly (readonly string[])[] {
   return [
     ["-i", bridge, "-o", "docker0", "-j", "RETURN"],
+    ["-i", bridge, "-o", "docker_gwbridge", "-j", "RETURN"],
     ["-i", bridge, "-o", "br-+", "-j", "RETURN"],
     ...routedRulesFor(bridge),
   ];

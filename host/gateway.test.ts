@@ -43,7 +43,7 @@ test("translations are written when they are missing, changed or flushed, and on
   const more = { ...wanted, entering: [subnet("10.33.0.0/16")] };
   expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
   const { stdout } = await host.run("nft", "list", "table", "inet", "weave_nat");
-  expect(stdout.match(/masquerade/g)).toHaveLength(2);
+  expect(stdout.match(/masquerade/g)).toHaveLength(3);
   await host.run("nft", "flush", "table", "inet", "weave_nat");
   expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
   await host.run("nft", "flush", "ruleset");

@@ -108,6 +108,8 @@ export function removeTranslation(netns?: string): Promise<boolean> {
   return removeTable(table, netns);
 }
 
+const noUser = 0xffff_ffff;
+
 function rulesOf(bridge: string, { range, leaving, entering }: Translation): readonly Rule[] {
   const translate = masquerade({ isRandom: true });
   const rules: Rule[] = [];
@@ -130,10 +132,14 @@ function rulesOf(bridge: string, { range, leaving, entering }: Translation): rea
   }
   for (const { ipv4, ipv6 } of entering) {
     // Not from the mesh: there any member can choose a source outside the range, and would get this host's address.
-    const entering = [match("iifname", "!=", bridge), match("oifname", "==", bridge), translate];
-    rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), ...entering]);
-    if (ipv6 !== undefined && range.ipv6 !== undefined)
-      rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), ...entering]);
+    // A bridged frame has neither an incoming interface here, nor a socket.
+    const isRouted = [match("meta iif", "!=", 0), match("iifname", "!=", bridge)];
+    for (const origin of [isRouted, [match("meta skuid", "!=", noUser)]]) {
+      const entering = [...origin, match("oifname", "==", bridge), translate];
+      rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), ...entering]);
+      if (ipv6 !== undefined && range.ipv6 !== undefined)
+        rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), ...entering]);
+    }
   }
   return rules;
 }

@@ -38,6 +38,8 @@ export const identitySets = {
   addresses6: { name: "addresses6", key: ["ifname", "ipv6_addr"] },
   networks4: { name: "networks4", key: ["ifname", "ipv4_addr"], flags: ["interval"] },
   networks6: { name: "networks6", key: ["ifname", "ipv6_addr"], flags: ["interval"] },
+  /** The routers whose advertisements the port gets. */
+  routers6: { name: "routers6", key: ["ifname", "ipv6_addr"], flags: ["interval"] },
 } as const satisfies Record<string, NamedSet>;
 
 const filledByPackets = { size: 65_535, flags: ["dynamic", "timeout"] } as const;
@@ -60,7 +62,7 @@ export const refusedMaps = {
   },
 } as const satisfies Record<string, NamedSet>;
 
-const { macs, addresses4, addresses6, networks4, networks6 } = identitySets;
+const { macs, addresses4, addresses6, networks4, networks6, routers6 } = identitySets;
 /** The port that the frame came from has this in the set. */
 const mayUse = (field: Selector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
 const overlayPorts = "weave-*";
@@ -190,6 +192,13 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
     [counterNamed("spoofed"), drop],
   ],
   returning: [
+    // Docker's containers accept them, and any member could become their router.
+    [
+      match("icmpv6 type", "==", "nd-router-advert"),
+      match("oifname", "==", `${namePrefix}*`),
+      match(["oifname", "ip6 saddr"], "!=", set(routers6.name)),
+      drop,
+    ],
     [fromOverlay, accept],
     [match("oifname", "==", overlayPorts), accept],
     [

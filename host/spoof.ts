@@ -170,6 +170,8 @@ function textOfListed({ key: [port, value], last }: ListedElement): string {
   return last === undefined ? `${port} ${value}` : `${port} ${value} ${last[1]}`;
 }
 
+const linkLocal6 = { from: "fe80::", to: "febf:ffff:ffff:ffff:ffff:ffff:ffff:ffff" };
+
 function elementsOf({ mac, addresses, ipv6, allowed }: PortIdentity): PortElements {
   // A record on an interface may be damaged.
   const valid = [mac, ...allowed].filter((text) => parseAllowedAddress(text) !== undefined);
@@ -188,6 +190,8 @@ function elementsOf({ mac, addresses, ipv6, allowed }: PortIdentity): PortElemen
     addresses6: once(addresses6),
     networks4: networks("ipv4"),
     networks6: networks("ipv6"),
+    // Other containers could not use the addresses that a router offers.
+    routers6: networks("ipv6").length > 0 ? [linkLocal6] : [],
   };
 }
 

@@ -37,6 +37,7 @@ export class AddressOwners {
     const isOfMesh = ipv6Prefix.every(
       (byte, at) => (((groups[at >> 1] ?? 0) >> (at % 2 === 0 ? 8 : 0)) & 255) === byte,
     );
-    return isOfMesh && groups.length === 8 ? (groups[6] as number) * 65_536 + (groups[7] as number) : undefined;
+    const embedded = (groups[6] as number) * 65_536 + (groups[7] as number);
+    return isOfMesh && groups.length === 8 && contains(range, embedded) ? embedded : undefined;
   }
 }

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import type { PeerKey } from "../base/peer-name.ts";
-import { addressUsersOf } from "./address-users.ts";
+import { addressUsersOf, withinTerms } from "./address-users.ts";
 import type { Claim } from "./ownership.ts";
 import { contains } from "./range.ts";
 import { loansMax, type Usage } from "./record.ts";
@@ -59,4 +59,15 @@ it("hosts with many loans displace no other host's", () => {
   ];
   const mesh = { cidr: { address: 0, prefixLength: 20 }, ipv6Prefix: new Uint8Array(12) };
   expect(addressUsersOf(mesh, owned, usages).blocks[0]?.hosts).toEqual([owner, borrower]);
+});
+
+it("a confined host uses only addresses of its subnets", () => {
+  const [free, confined] = ["free", "confined"] as [PeerKey, PeerKey];
+  const networks = [{ name: "robots", subnet: { address: 16, prefixLength: 28 } }];
+  const termsOf = (key: PeerKey) => ({
+    networks: key === confined ? networks : undefined,
+    ephemeralSeconds: undefined,
+  });
+  const blocks = [15, 16].map((start) => ({ start, end: start + 1, hosts: [free, confined] }));
+  expect(withinTerms(blocks, termsOf).map(({ hosts }) => hosts)).toEqual([[free], [free, confined]]);
 });

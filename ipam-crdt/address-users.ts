@@ -6,8 +6,9 @@ import type { Cidr, Ipv4 } from "../base/address.ts";
 import { areSameItems } from "../base/lists.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Genesis } from "./genesis.ts";
+import type { HostTerms } from "./ipam-types.ts";
 import type { Claim } from "./ownership.ts";
-import { contains, firstEndingAfter, type Range } from "./range.ts";
+import { contains, firstEndingAfter, type Range, rangeOf, within } from "./range.ts";
 import type { Usage } from "./record.ts";
 
 export interface UsedBlock extends Range {
@@ -51,6 +52,16 @@ export function addressUsersOf(
     for (const address of new Set(borrowed.slice(0, share)))
       if (floating.get(address)?.push(author)) lend(address, author);
   return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, lent), floating };
+}
+
+/** Without the confined hosts in blocks outside their subnets: they can borrow any floating address in their own records. */
+export function withinTerms(blocks: readonly UsedBlock[], termsOf: (host: PeerKey) => HostTerms): readonly UsedBlock[] {
+  return blocks.flatMap((block) => {
+    const mayUse = (host: PeerKey) =>
+      termsOf(host).networks?.some(({ subnet }) => within([block], rangeOf(subnet)).length > 0) ?? true;
+    const hosts = block.hosts.filter(mayUse);
+    return hosts.length === 0 ? [] : { ...block, hosts };
+  });
 }
 
 /** Cuts the lent addresses out of their claims, and joins neighbours with the same hosts. */

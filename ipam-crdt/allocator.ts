@@ -136,9 +136,12 @@ export class Allocator {
       case "offer":
         this.#assigned.offer(body.offers);
         return { ok: true, done: true };
-      case "borrow":
+      case "borrow": {
+        const outside = body.addresses.map((address) => outsideNetworks(this.#terms, { address, prefixLength: 32 }));
+        if (outside.some(Boolean)) return outside.find(Boolean);
         this.#assigned.borrow(body.addresses);
         return { ok: true, done: true };
+      }
       case "prime":
         return this.#replica.ring ? { ok: true, done: true } : undefined;
       case "allocate":

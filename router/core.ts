@@ -18,7 +18,7 @@ import type { DatapathOutput } from "../datapath/datapath-types.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesOutput, SharedValuesView } from "../gossip/shared-values.ts";
 import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
-import type { AddressUsers } from "../ipam-crdt/address-users.ts";
+import { type AddressUsers, withinTerms } from "../ipam-crdt/address-users.ts";
 import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOutput } from "../members/members-types.ts";
 import type { GrantedNetwork } from "../members/terms.ts";
@@ -286,7 +286,9 @@ class Core implements RouterCore {
         this.#post({ to: "values", input: output });
         return;
       case "members-changed":
+        // Both depend on the hosts' confinements.
         this.#overlayDue ||= this.#view !== undefined;
+        this.#users = undefined;
         this.#post({ to: "mesh", input: output });
         this.#inner.push(...afterMembersChanged(this.#machines));
         this.#inner.push({ to: "ipam", input: output }, ...takeOvers(this.#machines));
@@ -442,7 +444,8 @@ class Core implements RouterCore {
     this.#ownershipPacing.took(now);
     this.#users = users;
     this.#approvals ??= approvalsIn(this.values);
-    this.#post({ to: "datapath", input: { kind: "ownership", ...users, approvals: this.#approvals } });
+    const blocks = withinTerms(users.blocks, (host) => this.#machines.members.termsOf(host));
+    this.#post({ to: "datapath", input: { kind: "ownership", ...users, blocks, approvals: this.#approvals } });
   }
 
   /** Once a step at most, when everything else has been worked off: who is there, and the datapath's tables. */

@@ -1,9 +1,11 @@
 /** Connects the module for `weave route` to the router. */
+
 import { fromHex } from "../base/bytes.ts";
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { peerNameOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
+import { defaultNetwork } from "../host/network-devices.ts";
 import { MeshRoutes } from "../routes/mesh-routes.ts";
 import { type RoutesHandlers, routesHandlers } from "../routes/routes.ts";
 import { peerKeyOf } from "../status/peer-lookup.ts";
@@ -42,6 +44,7 @@ export function routesModule(parts: RoutesModuleParts): { routes: MeshRoutes; ha
     underlayPeers: () => underlayPeers(core.status()),
     hearsPeers: () =>
       core.status().datapath.peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs),
+    mayUseDefaultNetwork: () => core.confinementOf(key)?.some(({ number }) => number === defaultNetwork) ?? true,
     // The fast path and the tunnels of a routed mesh use the next two.
     hostPorts: [port, port + 1, port + 2].filter((one) => one <= 65_535),
     guardEntrances: parts.guardEntrances,

@@ -35,6 +35,8 @@ export interface MeshRoutesPorts extends AnnouncementsPorts {
   underlayPeers(): readonly string[];
   /** Whether a datagram of any other host arrived in the last seconds. */
   hearsPeers(): boolean;
+  /** False on a host that is confined to other networks. */
+  mayUseDefaultNetwork(): boolean;
   /** The control and VXLAN ports, which containers must not reach. */
   readonly hostPorts: readonly number[];
   /** Updates the guard that reads `destinations`. */
@@ -45,7 +47,7 @@ export interface MeshRoutesPorts extends AnnouncementsPorts {
 }
 
 type Container = Pick<Attachment, "containerId" | "interface">;
-type RoutedContainer = Container & Pick<Attachment, "addresses" | "usesRoutes">;
+type RoutedContainer = Container & Pick<Attachment, "addresses" | "allowed" | "usesRoutes">;
 
 const owner: AddressOwner = { container: `${hostsPrefix}routes`, interface: overlayBridge };
 const sweepEveryMs = 5_000;
@@ -171,16 +173,15 @@ export class MeshRoutes {
   /** True if the kernel needs a change. */
   #note(container: RoutedContainer): boolean {
     if (container.usesRoutes !== true) return this.#containers.delete(keyOf(container));
-    this.#containers.set(
-      keyOf(container),
-      container.addresses.map(({ address }) => address),
-    );
+    const floating = (container.allowed ?? []).flatMap((text) => parseIpv4(text.replace(/\/32$/, "")) ?? []);
+    this.#containers.set(keyOf(container), [...container.addresses.map(({ address }) => address), ...floating]);
     return true;
   }
 
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
-    if (own.routes.length + this.elections().length + this.#containers.size === 0) return this.#removeBridged();
+    const isNeeded = own.routes.length + this.elections().length + this.#containers.size > 0;
+    if (!isNeeded || !this.#ports.mayUseDefaultNetwork()) return this.#removeBridged();
     this.#isUsed = true;
     const address = this.#heldAddress() ?? (await this.#allocate());
     const surroundings = await this.#surroundings();

@@ -239,7 +239,11 @@ function secondsOf(text: string, field: string): number {
   const [, count, unit = ""] = /^(\d{1,5})([mhd])$/.exec(text) ?? [];
   const seconds = Number(count) * (units[unit] ?? 0);
   if (seconds >= 60 && seconds <= 366 * 86_400) return seconds;
-  throw new WeaveError("API_REQUEST_INVALID", `--${field} ${text} is not valid. Use 30m, 12h or 7d, at most 366d`, {
-    field,
-  });
+  throw new WeaveError(
+    "API_REQUEST_INVALID",
+    `--${field} ${text} is not valid. Use 1m to 366d, for example 30m or 12h`,
+    {
+      field,
+    },
+  );
 }

@@ -113,10 +113,12 @@ export async function step(
       return decided([{ verdict: { code: verdicts.accept }, match: "yes" }]);
     case "target":
       return target(expression.extension ?? "", packet);
+    case "notrack":
+      packet.mayGoUntracked();
+      return goesOn;
     case "other":
       registers.load(undefined, undefined);
-      if (expression.kernel === "notrack") packet.mayGoUntracked();
-      if (expression.kernel === "notrack" || expression.kernel === "last") return goesOn;
+      if (expression.kernel === "last") return goesOn;
       if (comparing.includes(expression.kernel)) return mayStop;
       packet.mayChange();
       return unknown;

@@ -276,6 +276,7 @@ export function plain(statement: Statement, fullName: (name: string) => string):
     const { packets, burst, isOver = false } = statement.limitPerSecond;
     return { name: "limit", rate: packets, unit: 1, burst, type: 0, flags: isOver ? 1 : 0 };
   }
+  if ("notrack" in statement) return { name: "notrack" };
   if ("extension" in statement) return { name: "match", revision: 0, ...statement };
   if ("log" in statement) return { name: "log", ...statement.log };
   throw new TypeError(`an element cannot have ${JSON.stringify(statement)}`);

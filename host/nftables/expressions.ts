@@ -72,6 +72,7 @@ const formats = {
   match: { extension: [1, "text"], revision: [2, "u32"], info: [3, "bytes"] },
   meta: { dreg: [1, "u32"], key: [2, "u32"], sreg: [3, "u32"] },
   nat: { type: [1, "u32"], family: [2, "u32"], addrMin: [3, "u32"], addrMax: [4, "u32"] },
+  notrack: {},
   numgen: { dreg: [1, "u32"], modulus: [2, "u32"], type: [3, "u32"], offset: [4, "u32"] },
   objref: { type: [1, "u32"], object: [2, "text"] },
   payload: { dreg: [1, "u32"], base: [2, "u32"], offset: [3, "u32"], len: [4, "u32"], sreg: [5, "u32"] },

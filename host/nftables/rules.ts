@@ -76,6 +76,7 @@ export type Statement =
   | { readonly masquerade: { readonly isRandom?: boolean; readonly port?: Source } }
   | { readonly translateTo: string }
   | { readonly forwardTo: number }
+  | { readonly notrack: true }
   | { readonly reject: "tcp reset" };
 
 /** A set or a map that has a name. */
@@ -105,6 +106,8 @@ export interface Element {
 
 export const accept: VerdictStatement = { verdict: "accept" };
 export const drop: VerdictStatement = { verdict: "drop" };
+/** Hides a packet from connection tracking, in a chain that comes before it. */
+export const notrack: Statement = { notrack: true };
 /** Drops a TCP segment and answers with a reset. */
 export const resetTcp: Statement = { reject: "tcp reset" };
 export const jump = (chain: string): VerdictStatement => ({ verdict: "jump", chain });

@@ -7,6 +7,7 @@
  * behind translations (`ct original saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is
  * judged by the pod behind it.
  */
+import { anyBridge } from "../../host/network-devices.ts";
 import { accept, counterNamed, drop, goto, jump, limitPerSecond, log, match, set } from "../../host/nftables/rules.ts";
 import type { Hook } from "../../host/nftables/transaction.ts";
 import { addressOf, type Family, families } from "../objects/ip.ts";
@@ -69,6 +70,7 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
       start,
       [
         ...alwaysAccepted(established),
+        [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         // A pod may always reach itself, also by a Service.
         ...families.map((family) => [
@@ -77,6 +79,16 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
         ]),
         [jump("egress")],
         [jump("ingress")],
+      ],
+    ],
+    // A pod's packets pass its bridge. A forged one elsewhere would begin a connection whose "replies" no rule checks.
+    [
+      "outside",
+      [
+        [match("ip saddr", "==", set("ingress_subjects4")), drop],
+        [match("ip6 saddr", "==", set("ingress_subjects6")), drop],
+        [match("oifname", "!=", anyBridge), match("ip daddr", "==", set("egress_subjects4")), drop],
+        [match("oifname", "!=", anyBridge), match("ip6 daddr", "==", set("egress_subjects6")), drop],
       ],
     ],
     // Of no connection: there is no telling who began what.

@@ -12,9 +12,11 @@ import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { ipBatch } from "../../host/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { addressOf, netnsOf, peerOf } from "./fast-path-lab.ts";
+import { sendDatagram } from "./forged-datagram.ts";
 import { type Device, lanLab } from "./lan-lab.ts";
 import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
 import { carrierBecomes } from "./segments.ts";
+import { capture, macOf } from "./tap-capture.ts";
 
 const frames = fileURLToPath(new URL("hostile-frames.py", import.meta.url));
 
@@ -34,10 +36,6 @@ interface Attack {
   readonly forged: string;
   /** The MAC to which it sends; absent: the victim's. */
   readonly nextHop?: string;
-}
-
-async function macOf(lab: MeshLab, member: string, device: string): Promise<string> {
-  return JSON.parse(await lab.ok(member, "ip", "-j", "link", "show", "dev", device))[0].address;
 }
 
 async function identityOf(lab: MeshLab, container: string): Promise<Identity> {
@@ -152,12 +150,37 @@ describe("a closed mesh", () => {
   test("a host with an address on the mesh lets in only the origins that its user names", async () => {
     const victim = lab.address("h1c1");
     await until(async () => (await lab.exec("h3", "ping", "-c1", "-W1", victim)).status === 0, { what: "h3's ping" });
-    expect(await docker.pings(victim)).toBe(false);
+    const exposed = (await lab.ok("h3", "weave", "expose")).trim();
+    const answers = () => Promise.all([docker.pings(victim), docker.pings(exposed)]);
+    expect(await answers()).toEqual([false, false]);
     await lab.ok("h3", "weave", "expose", "--from", "172.17.0.0/16");
-    expect(await docker.pings(victim)).toBe(true);
+    expect(await answers()).toEqual([true, true]);
     await lab.ok("h3", "weave", "expose", "--from", "");
     expect(await docker.pings(victim)).toBe(false);
     expect((await lab.exec("h3", "weave", "expose", "--from", "172.17.0.2/16")).stderr).toContain("without host bits");
+  });
+
+  test("a stranger cannot make its packet look like the answer to a container", async () => {
+    const arrived = await capture(lab, "h2c1", "udp port 5300", "ethwe");
+    const hop = { from: "h4", device: "eth0", toMac: await macOf(lab, "h2", "eth0") };
+    const [victim, stranger] = [`${lab.address("h2c1")}:5300`, `${addressOf(lab, "h4")}:4004`];
+    // Otherwise the answer goes to the port that the translation has chosen.
+    await lab.ok("h2", "nft", "add table ip t; add chain ip t t { type nat hook postrouting priority 0; }");
+    await lab.ok("h2", "nft", `add rule ip t t udp dport 4004 snat to ${lab.address("h2c1")}`);
+    await sendDatagram(lab, hop, victim, stranger);
+    await sendDatagram(lab, hop, stranger, victim);
+    await lab.ok("h2c2", "bash", "-c", `echo >/dev/udp/${lab.address("h2c1")}/5300`);
+    await arrived.printed(lab.address("h2c2"));
+    expect(arrived.stdout()).not.toContain(".4004 >");
+  });
+
+  test("a host does not give its own address to a packet that another host sends", async () => {
+    await lab.ok("h3", "sysctl", "-w", "net.bridge.bridge-nf-call-iptables=1");
+    const arrived = await capture(lab, "h3c1", "udp port 5300", "ethwe");
+    const hop = { from: "h2", device: "weave-tap", toMac: await macOf(lab, "h3c1") };
+    await sendDatagram(lab, hop, "192.0.2.9:4004", `${lab.address("h3c1")}:5300`);
+    await arrived.printed(".5300");
+    expect(arrived.stdout()).toContain("192.0.2.9.4004 >");
   });
 
   const entrances: Readonly<Record<string, () => Promise<Attack>>> = {

@@ -2,6 +2,7 @@
  * A virtual machine without a hypervisor: a network namespace that is wired to one pod at a time. The pod is set up as
  * KubeVirt's bridge binding does it, and the guest announces a move as QEMU does.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
@@ -79,6 +80,8 @@ export async function newGuest(): Promise<Guest> {
       ]);
     },
     async moveTo(pod) {
+      // The hypervisor copies the memory. Meanwhile the pod's links come up, and hosts learn that it may use the address.
+      await sleep(1_500);
       const next = wires.get(pod) ?? "";
       await run("python3", ["-c", move, wire, next], { netns: namespace.path, timeoutMs });
       wire = next;

@@ -5,6 +5,7 @@
 import { expect, test } from "vitest";
 import type { InvitationView, MembersView } from "../../api/members.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
@@ -108,6 +109,9 @@ test("a host deletes its token when it has joined, and starts again without it",
 test("a confined host has containers and names in its network, and refuses all others with the remedy", async () => {
   expect(await lab.ok("h2", "weave", "status", "members")).toMatch(/^robot .* member .* robots +1h/m);
   await using robot = await scratchNamespace("robot");
+  await using floating = await scratchNamespace("floating");
+  await lab.ok("h2", "weave", "attach", "--allow-address=10.32.9.1", floating.path);
+  await lab.ok("h1", "weave", "route", "add", "198.51.100.0/24");
   await using base = await scratchNamespace("base");
   await lab.ok("h4", "weave", "attach", "--network=robots", "--name=arm", "--label=app=arm", robot.path);
   await lab.ok("h2", "weave", "attach", "--network=robots", base.path);
@@ -119,6 +123,7 @@ test("a confined host has containers and names in its network, and refuses all o
     ["attach", robot.path],
     ["attach", "--network=db", robot.path],
     ["attach", "--network=robots", "--interface=more", "10.32.0.77/12", robot.path],
+    ["attach", "--network=robots", "--allow-address=10.32.9.1", robot.path],
     ["expose"],
     ["network", "create", "more"],
   ])
@@ -135,22 +140,21 @@ test("a confined host has containers and names in its network, and refuses all o
   ])
     expect(await refusalOn("h4", ...words)).toContain("confined");
   expect(await refusalOn("h1", "network", "rm", "robots")).toMatch(/granted to invitation \w+, robot/);
-  expect(await lab.ok("h4", "weave", "logs")).not.toMatch(/task-failed|not-shared|not-declared/);
+  expect(await lab.ok("h4", "weave", "logs")).not.toMatch(/task-failed|not-shared|not-declared|not-applied/);
 });
 
 test("a confined host can send no frame into another network, and gets none from it", async () => {
   const [received, overheard] = [await capture(lab, "h2", "udp port 5300"), await capture(lab, "h4", "udp port 5300")];
   // No host owns the source address, so only the confinement can stop these. The port tells the senders apart.
-  const program = `
-import socket, struct, sys
-s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW); s.bind(("weave-tap", 0))
-for mac, target in [("${await macOf(lab, "h2c1")}", "${lab.address("h2c1")}"), ("ff:ff:ff:ff:ff:ff", "255.255.255.255")]:
-    header = struct.pack("!BBHIBBH", 0x45, 0, 28, 0, 64, 17, 0) + socket.inet_aton("192.0.2.9") + socket.inet_aton(target)
-    s.send(bytes.fromhex(mac.replace(":", "") + "02005e100001" + "0800") + header + struct.pack("!4H", int(sys.argv[1]), 5300, 8, 0))`;
+  const targets = [
+    { toMac: await macOf(lab, "h2c1"), address: lab.address("h2c1") },
+    { toMac: "ff:ff:ff:ff:ff:ff", address: "255.255.255.255" },
+  ];
   const haveArrived = async () => {
-    await lab.ok("h4", "python3", "-c", program, "4004");
-    await lab.ok("h3", "python3", "-c", program, "3003");
-    return ["255.255.255.255", lab.address("h2c1")].every((to) => received.stdout().includes(`3003 > ${to}`));
+    for (const [from, port] of Object.entries({ h4: 4004, h3: 3003 }))
+      for (const { toMac, address } of targets)
+        await sendDatagram(lab, { from, device: "weave-tap", toMac }, `192.0.2.9:${port}`, `${address}:5300`);
+    return targets.every(({ address }) => received.stdout().includes(`3003 > ${address}`));
   };
   await until(haveArrived, { what: "the frames of a host that is not confined" });
   expect(received.stdout()).not.toContain("9.4004 >");

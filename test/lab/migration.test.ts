@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { PodObject, PolicyObject } from "../../api/policy-types.ts";
 import { toHex } from "../../base/bytes.ts";
@@ -117,8 +116,6 @@ describe.each([
     expect(await guest.prepare(target.netns)).toEqual(given);
     await meanwhile();
     const pings = await pingFromAll();
-    // The hypervisor copies the memory. Meanwhile the other hosts learn that the target may use the address.
-    await sleep(1_500);
     await guest.moveTo(target.netns);
     await continues(pings);
     const silentMs = pings.map(longestSilenceMs);

@@ -7,8 +7,10 @@ import type { PolicyStatusView } from "../../api/policy.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { labKill, labStart } from "../../lab/power.ts";
 import { blocksOf } from "../markdown.ts";
+import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
+import { macOf } from "./tap-capture.ts";
 
 const lab = meshLab({ hosts: 3, containers: 0 });
 const made = new Map<string, ScratchNamespace & { readonly address: string }>();
@@ -77,6 +79,22 @@ test("a policy applied on one host holds on all, until it is deleted on any", as
   expect(await lab.ok("h2", "weave", "policy", "delete", "shop/db")).toBe("deleted shop/db\n");
   await untilWelcome(["web", "other", "free"]);
   expect((await lab.exec("h2", "weave", "policy", "delete", "shop/db")).stderr).toContain("unknown policy shop/db");
+});
+
+test("a forged packet from outside the mesh opens no connection past a policy", async () => {
+  const [db, web, free] = [made.get("db")!, made.get("web")!, made.get("free")!];
+  await lab.ok("h1", "weave", "policy", "apply", folder);
+  await untilWelcome(["web"]);
+  await lab.ok("h1", "sh", "-ec", "sysctl -w net.ipv4.ip_forward=1; ip route add default via 10.99.0.2");
+  await db.run("nft", "add table ip t; add chain ip t t { type filter hook input priority 0; }");
+  await db.run("nft", "add rule ip t t udp dport 5300 counter");
+  const hop = { from: "h3", device: "eth0", toMac: await macOf(lab, "h1", "eth0") };
+  await sendDatagram(lab, hop, `${db.address}:5300`, `${free.address}:4004`);
+  const send = `import socket; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("", 4004)); s.sendto(b"", ("${db.address}", 5300))`;
+  for (const client of [free, web]) await client.run("python3", "-c", send);
+  await untilWelcome(["web"]);
+  expect((await db.run("nft", "list", "table", "ip", "t")).stdout).toContain("packets 1 ");
+  await lab.ok("h1", "sh", "-ec", "sysctl -w net.ipv4.ip_forward=0; ip route del default; weave policy delete shop/db");
 });
 
 test("the address of a detached interface loses the container's labels on other hosts", async () => {

@@ -48,6 +48,8 @@ function matches(rules: Whole, probe: Probe, statement: Extract<Statement, { rea
   const { match, operator, operand } = statement;
   // The packet is forwarded, so it has an outgoing interface.
   if (match === "meta oif" && operand === 0) return operator === "!=";
+  // And it comes from a bridge of the mesh.
+  if (match === "iifname") return operator === "==";
   if (operator !== "==") throw new Error(unknown(statement));
   if (match === "ct state") return [operand].flat().includes("new");
   if (match === "icmpv6 type") return false;
