@@ -6,7 +6,7 @@ import { run } from "../host/run.ts";
 
 const root = join(import.meta.dirname, "..");
 
-/** The path of a commit's `weave`. The first call installs it below `build/`, which takes about a minute. */
+/** The path of a commit's `weave`. The first call installs it below `build/`, which takes some minutes. */
 export async function installCommit(name: string): Promise<string> {
   const commit = execFileSync("git", ["rev-parse", `${name}^{commit}`], { cwd: root, encoding: "utf8" }).trim();
   const folder = join(root, "build/commits", commit);
@@ -14,7 +14,9 @@ export async function installCommit(name: string): Promise<string> {
     rmSync(join(root, "build/commits"), { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
     await run("sh", ["-c", 'git -C "$1" archive "$2" | tar -x --touch -C "$3"', "sh", root, commit, folder]);
-    await run(join(folder, "weave"), ["--install"], { timeoutMs: 900_000 });
+    // As `bench/run` installs this clone. Otherwise the commit would encrypt with a slower library.
+    const kind = existsSync(join(folder, "datapath/native/boringssl.sh")) ? ["boringssl"] : [];
+    await run(join(folder, "weave"), ["--install", ...kind], { timeoutMs: 900_000 });
   }
   return join(folder, "weave");
 }
