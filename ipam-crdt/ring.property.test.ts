@@ -69,13 +69,12 @@ function shown(ring: Ring): string {
   return toHex(ring.records.channelState.digest());
 }
 
-test("addresses outside the range have no owner, but those of the mesh's IPv6 prefix are of the mesh", () => {
+test("addresses outside the range have no owner, also within the mesh's IPv6 prefix", () => {
   const { addressOwners } = ringOf([]);
-  const [prefix] = ipv6Of(genesis.ipv6Prefix, { address: 1, prefixLength: 32 }).split("/");
+  const [outside = ""] = ipv6Of(genesis.ipv6Prefix, { address: 1, prefixLength: 32 }).split("/");
   const owns = (address: string) => keys.map((key) => addressOwners.isOwner(key, address));
-  for (const address of ["10.9.0.16", "192.0.2.1", "fe80::a09:1", "fd00::a09:1", "::1", "x", ""])
+  for (const address of ["10.9.0.16", "192.0.2.1", "fe80::a09:1", "fd00::a09:1", "::1", outside, "x", ""])
     expect(owns(address), address).toEqual(keys.map(() => undefined));
-  expect(owns(prefix as string)).toEqual(keys.map(() => false));
 });
 
 describe("the ring", () => {

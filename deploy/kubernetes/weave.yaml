@@ -424,4 +424,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 75f809ca9ef9eed02ad81c8ba3a5f794b4299ac9b8fda3f48b4880922b750f88
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 17dc2146014e5caa8ee65715ec9928fe11c81e57503574f8bae64ca6ce246d86

@@ -157,7 +157,9 @@ test("a container routes between subnets of the range after an admin has allowed
   const [left, right] = ["10.41.0.0/24", "10.42.0.0/16"];
   const router = await attach("h2", { addresses: [`net:${left}`, `net:${right}`], allowedAddresses: [left, right] });
   expect(router.view.warnings.join()).toContain("weave route approve");
-  await router.run("sysctl", "-w", "net.ipv4.ip_forward=1", "net.ipv4.conf.all.send_redirects=0");
+  // After a redirect, client and server would talk without the router.
+  const noRedirects = ["all", "ethwe"].map((name) => `net.ipv4.conf.${name}.send_redirects=0`);
+  await router.run("sysctl", "-w", "net.ipv4.ip_forward=1", ...noRedirects);
   const [client, server] = [
     await attach("h1", { addresses: [`net:${left}`] }),
     await attach("h3", { addresses: [`net:${right}`] }),

@@ -89,13 +89,14 @@ export class Workload {
   }
 
   /**
-   * A container may bear an address of which its router, restored, does not know that it is his: then the shell claims it
-   * first. Where that is refused he gets another one besides, which is more than the ledger needs to know.
+   * A restored router may not know that a container has an address. It then claims the address first, as `claimBorne` in
+   * containers/adoption.ts does. If the claim fails, the container gets a second address, which the ledger does not model.
    */
   #afterClaim(piece: ContainerWork, ask: () => void): void {
     const host = this.#world.host(piece.host);
     const address = this.#world.ledger.heldBy(piece);
-    if (piece.kind !== "attach" || address === undefined || !host.ipam?.withheld.includes(address)) {
+    const isKnown = host.ipam?.allocations.some(({ addresses }) => addresses.some((one) => one.address === address));
+    if (piece.kind !== "attach" || address === undefined || isKnown !== false) {
       ask();
       return;
     }
