@@ -147,7 +147,7 @@ build_boringssl() {
 }
 
 build_native() {
-  for script in */native/build.sh; do
+  for script in */native/build.sh weave-cli/lab/native/build.sh; do
     [ -e "$script" ] || continue
     say "building ${script%/build.sh} (only what changed)"
     quietly sh "$script"
@@ -156,20 +156,20 @@ build_native() {
 
 is_map_built() {
   [ -e build/map/index.html ] &&
-    [ -z "$(find map -name node_modules -prune -o -type f -newer build/map/index.html -print)" ]
+    [ -z "$(find router/map/page -name node_modules -prune -o -type f -newer build/map/index.html -print)" ]
 }
 
-# Bundles the page from `map/` into `build/map`, by packages of its own, which only developers keep.
+# Bundles the page from `router/map/page/` into `build/map`, by packages of its own, which only developers keep.
 build_map() {
   is_map_built && return 0
   say "building the map"
-  if ! [ map/node_modules/.package-lock.json -nt map/package-lock.json ]; then
+  if ! [ router/map/page/node_modules/.package-lock.json -nt router/map/page/package-lock.json ]; then
     command -v npm >/dev/null 2>&1 || stop "npm is missing" "run as root, once: apt-get install npm"
-    quietly npm install --prefix map --no-save --ignore-scripts --no-audit --no-fund
+    quietly npm install --prefix router/map/page --no-save --ignore-scripts --no-audit --no-fund
   fi
   # With another NODE_ENV the page would differ, and packages would not be reproducible.
-  quietly env NODE_ENV=production "$node" map/node_modules/vite/bin/vite.js build map --logLevel warn
-  grep -qs ' dev$' build/npm || rm -rf map/node_modules
+  quietly env NODE_ENV=production "$node" router/map/page/node_modules/vite/bin/vite.js build router/map/page --logLevel warn
+  grep -qs ' dev$' build/npm || rm -rf router/map/page/node_modules
 }
 
 # A router that strips its own types keeps 20 MB for it as long as it lives, and starts four times slower. What Node keeps
@@ -177,7 +177,7 @@ build_map() {
 prepare_router() {
   # shellcheck disable=SC2086
   NODE_COMPILE_CACHE=build/compile-cache quietly "$node" $flags --input-type=module \
-    -e 'for (const file of ["router/main", "router/supervisor", "dns/thread"]) await import(`${process.cwd()}/${file}.ts`)'
+    -e 'for (const file of ["router/main", "router/supervisor", "features/dns/thread"]) await import(`${process.cwd()}/${file}.ts`)'
 }
 
 case $kind in

@@ -1,7 +1,7 @@
 import { defineConfig } from "vitest/config";
 import { LongestFirst } from "./test/longest-first.ts";
 
-const exclude = ["node_modules/**", "build/**"];
+const exclude = ["**/node_modules/**", "build/**"];
 const cluster = "test/cluster/**/*.test.ts";
 const conformance = "test/conformance/**/*.test.ts";
 const packages = "test/package/**/*.test.ts";

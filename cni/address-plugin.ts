@@ -3,9 +3,9 @@
  * the same. They are held under the network's name until DEL or GC: no interface of ours tells whether the container lives.
  */
 import { formatCidr, formatIpv4, subnetOf } from "../base/address.ts";
-import type { DualAddress, Overlay } from "../containers/overlay.ts";
-import type { AddressOwner } from "../containers/owners.ts";
-import { cniPrefix } from "../containers/owners.ts";
+import type { DualAddress, Overlay } from "../features/containers/overlay.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
+import { cniPrefix } from "../features/containers/owners.ts";
 import { sameAddress } from "../host/inside.ts";
 import { expected } from "./check.ts";
 import type { CniAnswer } from "./delegate.ts";

@@ -4,9 +4,9 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { Overlay } from "../features/containers/overlay.ts";
+import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
 import { lookInside, sameAddress } from "../host/inside.ts";
-import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";

@@ -6,7 +6,7 @@
 
 import type { CniRequest } from "../api/containers.ts";
 import { WeaveError } from "../base/error.ts";
-import type { AddressOwner } from "../containers/owners.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
 import { recordTag } from "../host/attachment.ts";
 import { assertSucceeded, type CniAnswer, carriedFailure, runDelegate } from "./delegate.ts";
 import type { CniOverlay } from "./delegations.ts";

@@ -7,7 +7,7 @@
 import type { CniRequest } from "../api/containers.ts";
 import { WeaveError } from "../base/error.ts";
 import { isFields } from "../base/fields.ts";
-import type { AddressOwner } from "../containers/owners.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
 import { type CniFailure, cniError, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { delegateOf, resultOf } from "./network.ts";

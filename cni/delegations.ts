@@ -4,8 +4,8 @@
  * releases them (`collect.ts`). The list is lost when the router ends.
  */
 
-import type { Overlay } from "../containers/overlay.ts";
-import type { AddressOwner } from "../containers/owners.ts";
+import type { Overlay } from "../features/containers/overlay.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
 
 /** The router as the CNI plugins use it. */
 export interface CniOverlay extends Overlay {

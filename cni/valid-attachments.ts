@@ -1,6 +1,6 @@
 /** What a runtime says at GC that is still there: everything else that was made for the network is stale. */
 import { isFields, listAt, textAt } from "../base/fields.ts";
-import type { AddressOwner } from "../containers/owners.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
 import type { Invocation } from "./invocation.ts";
 
 /** The key of the specification, and that of its first text, which libcni sends besides. */

@@ -9,7 +9,7 @@
 
 /** The datapath process has the same limit (mac_table.h). */
 export const fastMacsPerPeerMax = 8_192;
-/** Half of the capacity of the kernel's map (host/fast-path-rules.ts). */
+/** Half of the capacity of the kernel's map (datapath/kernel/fast-path-rules.ts). */
 export const fastMacsMax = 32_768;
 
 export interface MacChange {

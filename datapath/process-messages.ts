@@ -154,7 +154,7 @@ const id = integer(1, 0xffffffff);
 /** 0: this host, or none. */
 const idOrNone = integer(0, 0xffffffff);
 const mac = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/);
-/** In a separate network `@` and the network's number follow (host/network-mac.ts). */
+/** In a separate network `@` and the network's number follow (datapath/kernel/network-mac.ts). */
 const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
 /** The separate networks whose TAP devices the process has. */
 const networks = list(integer(1, 65_535), 1_024);

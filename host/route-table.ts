@@ -3,9 +3,10 @@
  * for the mesh's range alone. The first rule asks the host's main table, but ignores its default route. So the host's
  * own networks keep their routes, and no route of another program is ever replaced.
  */
+
 import { type Cidr, formatCidr } from "../base/address.ts";
 import { ipBatch } from "./link.ts";
-import { tunnelDevices } from "./routed-tunnels.ts";
+import { tunnelDevices } from "./network-devices.ts";
 import { run } from "./run.ts";
 
 /** The control port's number, so that users recognize the table. */

@@ -3,9 +3,9 @@
  * behind such a route, or never be reached. Default routes overlap everything and do not count; neither does what leads to our
  * bridge or is its own.
  */
+
 import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
-import { networkOfBridge } from "./network-devices.ts";
-import { tunnelDevices } from "./routed-tunnels.ts";
+import { networkOfBridge, tunnelDevices } from "./network-devices.ts";
 import { run } from "./run.ts";
 import { overlayTap } from "./tap.ts";
 

@@ -3,11 +3,10 @@
  * running. Process and router may start in any order: the first creates the device, and the second uses it as it is.
  * Opening it with `IFF_VNET_HDR` later is allowed (the flag belongs to the opening, not to the device).
  */
+
 import { gsoMaxSizes } from "./bridge.ts";
 import { hostError } from "./error.ts";
-import { isLanPort } from "./lan-interface.ts";
-import { lanMtu } from "./lan-rules.ts";
-import { deleteLink, ipBatch, showLink, showLinks } from "./link.ts";
+import { deleteLink, ipBatch, showLink } from "./link.ts";
 import { switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayTap = "weave-tap";
@@ -28,14 +27,11 @@ export async function ensureTap(name: string, mtu: number, netns?: string): Prom
       interface: name,
     });
   }
-  // A restart does not interrupt the larger frames of a LAN.
-  const isWidened = found?.master !== undefined && found.mtu === lanMtu && mtu < lanMtu;
-  const hasLanPort = isWidened && (await showLinks(["master", found.master], netns)).some(isLanPort);
   await ipBatch(
     [
       ...(found === undefined ? [`tuntap add dev ${name} mode tap multi_queue`] : []),
       // Never less than what is attached, or the kernel would cut each super-frame before the device.
-      `link set dev ${name} mtu ${hasLanPort ? lanMtu : mtu} gso_max_size ${gsoMaxSizes.kernel} txqueuelen ${framesPerQueue}`,
+      `link set dev ${name} mtu ${mtu} gso_max_size ${gsoMaxSizes.kernel} txqueuelen ${framesPerQueue}`,
     ],
     netns,
   );

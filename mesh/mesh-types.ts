@@ -118,7 +118,7 @@ export interface PeerView {
   }[];
 }
 
-/** Who may take part (`members/members.ts`). */
+/** Who may take part (`mesh/members/members.ts`). */
 export interface MeshMembers {
   isMember(peer: PeerKey): boolean;
   /** For our hellos. */

@@ -50,7 +50,7 @@ export interface Hello {
   readonly mode?: string;
   /** Describes the sender's mesh; undefined before there is one. */
   readonly mesh: MeshSummary | undefined;
-  /** In a closed mesh: what makes the sender a member (members/credentials.ts). */
+  /** In a closed mesh: what makes the sender a member (mesh/members/credentials.ts). */
   readonly credentials?: Uint8Array;
 }
 

@@ -2,12 +2,12 @@
  * Which shared values a confined host may have (decision 0060). Hosts do not store a value that names a network outside its
  * author's confinement, so no reader of values needs to know about confinement.
  */
-import { readPage } from "../dns/registration.ts";
+import { readPage } from "../features/dns/registration.ts";
+import { decodeSettings } from "../features/lan/settings.ts";
+import { readMemberships } from "../features/multicast/memberships.ts";
+import { readDeclarations } from "../features/networks/declaration.ts";
 import { defaultNetwork } from "../host/network-devices.ts";
-import { decodeSettings } from "../lan/settings.ts";
-import { type GrantedNetwork, isSameNetwork } from "../members/terms.ts";
-import { readMemberships } from "../multicast/memberships.ts";
-import { readDeclarations } from "../networks/declaration.ts";
+import { type GrantedNetwork, isSameNetwork } from "../mesh/members/terms.ts";
 
 /** `name`: begins with the key of the host, which is confined to `networks`. */
 export function isWithinNetworks(networks: readonly GrantedNetwork[], name: string, value: Uint8Array): boolean {

@@ -10,8 +10,8 @@ import { gossipDefaults } from "../gossip/gossip-types.ts";
 import { authorsOf, type Confinement, SharedValues } from "../gossip/shared-values.ts";
 import { Survey } from "../gossip/survey/survey.ts";
 import { Ipam } from "../ipam-crdt/ipam.ts";
-import { Members } from "../members/members.ts";
-import type { GrantedNetwork } from "../members/terms.ts";
+import { Members } from "../mesh/members/members.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { RouterOptions, RouterPorts } from "./core-types.ts";
 

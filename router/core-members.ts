@@ -1,9 +1,9 @@
 /** What membership means for the router's other machines, and for requests on a host that is not a member. */
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
-import { exclusionOf } from "../status/exclusion.ts";
 import type { Machines } from "./core-machines.ts";
 import type { InnerMessage } from "./core-messages.ts";
 import type { RouterRequest } from "./core-types.ts";
+import { exclusionOf } from "./status/exclusion.ts";
 
 /** Also at each start: the router may have ended after it stored an ejection, and before it acted on it. */
 export function afterMembersChanged(machines: Machines): readonly InnerMessage[] {

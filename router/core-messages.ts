@@ -4,7 +4,7 @@ import type { GossipInput, GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesInput } from "../gossip/shared-values.ts";
 import type { SurveyInput } from "../gossip/survey/survey-types.ts";
 import type { IpamInput, IpamReply } from "../ipam-crdt/ipam-types.ts";
-import type { MembersInput, MembersRequest } from "../members/members-types.ts";
+import type { MembersInput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { MeshInput } from "../mesh/mesh-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "./core-types.ts";
 

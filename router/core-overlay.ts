@@ -9,7 +9,7 @@ import { areSameItems } from "../base/lists.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
 import type { IpamInput } from "../ipam-crdt/ipam-types.ts";
-import type { GrantedNetwork } from "../members/terms.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { PeerView, TopologyView } from "../mesh/mesh-types.ts";
 
 export type OverlayInput = Extract<DatapathInput, { readonly kind: "overlay" }>;

@@ -13,8 +13,8 @@ import type { SharedValuesInput, SharedValuesOutput, SharedValuesPorts } from ".
 import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { MeshMode } from "../ipam-crdt/genesis.ts";
 import type { IpamInit, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
-import type { MembersOptions, MembersOutput, MembersRequest } from "../members/members-types.ts";
-import type { GrantedNetwork } from "../members/terms.ts";
+import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { MeshInput, MeshOutput, MeshPorts } from "../mesh/mesh-types.ts";
 
 export type { IpamInit } from "../ipam-crdt/ipam-types.ts";

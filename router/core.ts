@@ -15,16 +15,15 @@ import { Pacing } from "../base/pacing.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { DatapathOutput } from "../datapath/datapath-types.ts";
+import { type Approval, approvalsIn, isApprovalName } from "../features/subnet-routes/approval.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesOutput, SharedValuesView } from "../gossip/shared-values.ts";
 import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { type AddressUsers, withinTerms } from "../ipam-crdt/address-users.ts";
 import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
-import type { MembersOutput } from "../members/members-types.ts";
-import type { GrantedNetwork } from "../members/terms.ts";
+import type { MembersOutput } from "../mesh/members/members-types.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { MeshOutput, TopologyView } from "../mesh/mesh-types.ts";
-import { type Approval, approvalsIn, isApprovalName } from "../routes/approval.ts";
-import type { RouterStatus } from "../status/router-status.ts";
 import { type Machines, machinesOf } from "./core-machines.ts";
 import { afterMembersChanged, replyIfExcluded, takeOvers } from "./core-members.ts";
 import {
@@ -37,6 +36,7 @@ import {
 } from "./core-messages.ts";
 import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers } from "./core-overlay.ts";
 import type { RouterInput, RouterOptions, RouterOutput, RouterPorts, RouterRequest } from "./core-types.ts";
+import type { RouterStatus } from "./status/router-status.ts";
 
 export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterStatus> {
   /** Parts of the status, for who asks often. */

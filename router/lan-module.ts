@@ -1,11 +1,11 @@
 /** Connects the LAN ports (lan/) to the router's protocols. */
 import type { Cidr } from "../base/address.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
-import { HostLan, type HostLanParts } from "../lan/host-lan.ts";
-import type { RouterStatus } from "../status/router-status.ts";
+import { HostLan, type HostLanParts } from "../features/lan/host-lan.ts";
 import type { RouterCore } from "./core.ts";
 import { presentIn, standingOf } from "./core-overlay.ts";
 import type { Drive } from "./drive.ts";
+import type { RouterStatus } from "./status/router-status.ts";
 
 interface LanModuleParts extends Pick<HostLanParts, "identity" | "event" | "networks"> {
   readonly core: RouterCore;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { PeerKey } from "../base/peer-name.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
-import { ClosedMesh } from "../members/closed-mesh.ts";
+import { ClosedMesh } from "../mesh/members/closed-mesh.ts";
 import { readConfig } from "./config/config.ts";
 import { membershipOf } from "./membership.ts";
 

@@ -3,9 +3,9 @@ import { apiError } from "../api/error.ts";
 import type { DurableState } from "../base/machine.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { genesisKey } from "../ipam-crdt/replica.ts";
-import { closedMeshOf, wasReplaced } from "../members/closed-mesh.ts";
-import type { MembersOptions } from "../members/members-types.ts";
-import { newRecoveryPhrase } from "../members/recovery-phrase.ts";
+import { closedMeshOf, wasReplaced } from "../mesh/members/closed-mesh.ts";
+import type { MembersOptions } from "../mesh/members/members-types.ts";
+import { newRecoveryPhrase } from "../mesh/members/recovery-phrase.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 

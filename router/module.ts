@@ -1,6 +1,6 @@
 /**
  * What `launch.ts` needs of a module. A module's handlers of the API are joined in `api-routes.ts`, and its metrics in
- * `metrics/metrics.ts`, where the compiler sees that none is missing.
+ * `router/metrics/metrics.ts`, where the compiler sees that none is missing.
  */
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Attachment } from "../host/attachment.ts";

@@ -8,6 +8,34 @@
 import type { Endpoint } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
+import { floodTable } from "../datapath/flood-filter/flood-filter-rules.ts";
+import {
+  closeControlPorts,
+  ensureFastPathDevices,
+  type FastPathDevices,
+  type FastPathSettings,
+  type FastPathUnusable,
+  guardFastPath,
+  removeFastPath,
+} from "../datapath/kernel/fast-path.ts";
+import {
+  ensureRouted,
+  guardRouted,
+  isRoutedTap,
+  type RoutedSettings,
+  removeRouted,
+} from "../datapath/kernel/routed.ts";
+import { entrancesTable } from "../features/containers/entrance-rules.ts";
+import { removeTranslation } from "../features/containers/gateway.ts";
+import { removeMigrationTargets } from "../features/containers/migration-targets.ts";
+import { removeDnsAddress } from "../features/dns/dns-address.ts";
+import { removeDockerDns } from "../features/docker/docker-dns.ts";
+import { endCountingFlows } from "../features/flows/flow-counters.ts";
+import { releaseLanPorts, tapMtu } from "../features/lan/lan-interface.ts";
+import { isolateNetworks } from "../features/networks/network-isolation.ts";
+import { Enforcement } from "../features/policy/enforcement.ts";
+import { GroupGuard } from "../features/policy/group-guard.ts";
+import { removeGatewayRoutes } from "../features/subnet-routes/gateway-routes.ts";
 import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../host/attach.ts";
 import type { Attachment } from "../host/attachment.ts";
 import {
@@ -20,38 +48,16 @@ import {
   removeBridge,
 } from "../host/bridge.ts";
 import { filterNewBridge } from "../host/bridged-frames.ts";
-import { removeDnsAddress } from "../host/dns-address.ts";
-import { removeDockerDns } from "../host/docker-dns.ts";
-import { entrancesTable } from "../host/entrances.ts";
-import {
-  closeControlPorts,
-  ensureFastPathDevices,
-  type FastPathDevices,
-  type FastPathSettings,
-  type FastPathUnusable,
-  guardFastPath,
-  removeFastPath,
-} from "../host/fast-path.ts";
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
-import { floodTable } from "../host/flood-filter-rules.ts";
-import { endCountingFlows } from "../host/flows.ts";
-import { removeTranslation } from "../host/gateway.ts";
-import { removeGatewayRoutes } from "../host/gateway-routes.ts";
-import { releaseLanPorts } from "../host/lan-interface.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
-import { removeMigrationTargets } from "../host/migration-targets.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
-import { isolateNetworks } from "../host/network-isolation.ts";
 import { removeTable } from "../host/nftables/remove-table.ts";
 import type { Task } from "../host/periodic.ts";
 import { recordProtection } from "../host/protections.ts";
-import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings, removeRouted } from "../host/routed.ts";
 import { removeSpoofTable } from "../host/spoof.ts";
 import { restoreSysctls } from "../host/sysctl.ts";
 import { ensureTap, overlayTap, removeTap } from "../host/tap.ts";
 import { oneAtATime } from "../host/turns.ts";
-import { Enforcement } from "../policy/enforcement.ts";
-import { GroupGuard } from "../policy/group-guard.ts";
 import type { RouterLog } from "./log.ts";
 
 /** The same for the bridges of all networks. */
@@ -86,7 +92,7 @@ export async function bringUpNetwork(options: {
   await ensureBridge({ name: overlayBridge, ...bridge });
   if (!routed) await closeWithoutAddress(overlayBridge);
   const attached = await reconcileAttachments();
-  await ensureTap(overlayTap, options.mtu);
+  await ensureTap(overlayTap, await tapMtu(overlayTap, options.mtu));
   if (routed) {
     await ensureRouted(routed);
     return {
@@ -113,7 +119,7 @@ export async function ensureSeparateDevices(network: number, bridge: BridgeSetti
   await ensureBridge({ name: bridgeOf(network), ...bridge });
   await filterNewBridge(bridgeOf(network));
   await closeWithoutAddress(bridgeOf(network));
-  await ensureTap(tapOf(network), bridge.mtu);
+  await ensureTap(tapOf(network), await tapMtu(tapOf(network), bridge.mtu));
   await joinBridge(network);
   if (isNew) await rejoinNetwork(network);
 }

@@ -5,9 +5,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runPaths } from "../api/paths.ts";
+import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { ProcessClient } from "../datapath/process-client.ts";
 import { readConfig } from "./config/config.ts";
-import { removeFloodFilter } from "./flood-filter.ts";
 import { takeDownNetwork } from "./network.ts";
 import { clearLeftOver, clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";

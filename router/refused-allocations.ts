@@ -1,8 +1,8 @@
 /** Fails requests for addresses on a host that all other hosts refuse. They would otherwise wait until their timeout. */
 import { apiError } from "../api/error.ts";
-import { joinRefusalOf } from "../status/join-refusal.ts";
-import type { RouterStatus } from "../status/router-status.ts";
 import type { Drive } from "./drive.ts";
+import { joinRefusalOf } from "./status/join-refusal.ts";
+import type { RouterStatus } from "./status/router-status.ts";
 
 const checkEveryMs = 1_000;
 

@@ -5,14 +5,14 @@ import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { peerNameOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
+import { type RoutesHandlers, routesHandlers } from "../features/subnet-routes/handlers.ts";
+import { MeshRoutes } from "../features/subnet-routes/mesh-routes.ts";
 import { defaultNetwork } from "../host/network-devices.ts";
-import { MeshRoutes } from "../routes/mesh-routes.ts";
-import { type RoutesHandlers, routesHandlers } from "../routes/routes.ts";
-import { peerKeyOf } from "../status/peer-lookup.ts";
-import type { RouterStatus } from "../status/router-status.ts";
 import type { RouterCore } from "./core.ts";
 import { controlEndpoints, standingOf } from "./core-overlay.ts";
 import type { requestUnlessRefused } from "./refused-allocations.ts";
+import { peerKeyOf } from "./status/peer-lookup.ts";
+import type { RouterStatus } from "./status/router-status.ts";
 
 interface RoutesModuleParts {
   readonly core: RouterCore;

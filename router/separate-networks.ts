@@ -1,14 +1,14 @@
-/** Connects the module for separate networks (`networks/`) to the router's core. */
+/** Connects the module for separate networks (`features/networks/`) to the router's core. */
 import type { EventOutput } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
-import { ringTimeoutMs } from "../containers/routes.ts";
-import type { Terms } from "../members/terms.ts";
-import { HostNetworks, type Networks, type NetworksPorts } from "../networks/host-networks.ts";
-import type { RouterStatus } from "../status/router-status.ts";
+import { ringTimeoutMs } from "../features/containers/handlers.ts";
+import { HostNetworks, type Networks, type NetworksPorts } from "../features/networks/host-networks.ts";
+import type { Terms } from "../mesh/members/terms.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
 import { presentIn, standingOf } from "./core-overlay.ts";
 import type { Drive } from "./drive.ts";
+import type { RouterStatus } from "./status/router-status.ts";
 
 type Request = Drive<RouterStatus>["request"];
 

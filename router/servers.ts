@@ -6,12 +6,12 @@ import type { Server } from "node:http";
 import type { MapLinkView } from "../api/mesh-map.ts";
 import type { RunPaths } from "../api/paths.ts";
 import { createApiServer, listenOn } from "../api/server/http.ts";
-import { type MapServer, serveMap } from "../map-server/map-server.ts";
-import { serveMetrics } from "../metrics/metrics-server.ts";
-import type { Reading } from "../metrics/reading.ts";
-import { apiHandlers, type Operations } from "./api-routes.ts";
 import type { RouterConfig } from "./config/config.ts";
+import { apiHandlers, type Operations } from "./handlers.ts";
 import type { RouterLog } from "./log.ts";
+import { type MapServer, serveMap } from "./map/map-server.ts";
+import { serveMetrics } from "./metrics/metrics-server.ts";
+import type { Reading } from "./metrics/reading.ts";
 
 /** What metrics show beside the status, the events and the process. */
 type FurtherReading = Pick<Reading, "policy" | "names" | "times">;

@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
-import { readPage } from "../dns/registration.ts";
-import { objectsIn } from "../policy/objects/shared-values.ts";
+import { readPage } from "../features/dns/registration.ts";
+import { objectsIn } from "../features/policy/objects/shared-values.ts";
 import { validateValue } from "./shared-value-validation.ts";
 
 const host = "a".repeat(64);

@@ -5,9 +5,9 @@
  * later at most.
  */
 import type { RunPaths } from "../api/paths.ts";
+import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import type { DatapathSupervision } from "./datapath-supervision.ts";
 import type { Drive } from "./drive.ts";
-import { removeFloodFilter } from "./flood-filter.ts";
 import { takeDownNetwork } from "./network.ts";
 import { clearRunDirectory } from "./run-directory.ts";
 import { removeState } from "./state-dir.ts";

@@ -60,7 +60,7 @@ test("what is wrong is found", () => {
   const markdown =
     "# A `b`: c\n[x](#a-b-c) [y](gone.md)\n```\nhost1# weave lab up --hosts 3 | weave nosuch --flag\n```\n";
   expect([[...fragmentsOf(markdown)], linksOf(markdown)]).toEqual([["a-b-c"], ["#a-b-c", "gone.md"]]);
-  expect(pathsIn("`lab/up.ts` in `lab/`, `./test/run`, `a.ts`")).toEqual(["lab/up.ts"]);
+  expect(pathsIn("`weave-cli/lab/up.ts` in `lab/`, `./test/run`, `a.ts`")).toEqual(["weave-cli/lab/up.ts"]);
   expect(invocationsIn(markdown)).toEqual([
     { words: ["lab", "up", "3"], flags: ["--hosts"] },
     { words: ["nosuch"], flags: ["--flag"] },

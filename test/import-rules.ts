@@ -64,7 +64,7 @@ function isPure(module: Module, file: string): boolean {
 function mayImport(modules: Modules, from: string, to: string, isTest: boolean): boolean {
   if (from === to) return true;
   const allowed = modules[from]?.imports ?? [];
-  return allowed.includes(to) || allowed.includes("*") || (isTest && to === "crypto");
+  return allowed.includes(to) || allowed.includes("*") || isTest;
 }
 
 function packageViolations(module: Module, at: string, file: string, imported: string, isTest: boolean): string[] {

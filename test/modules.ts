@@ -38,10 +38,10 @@ export const modules: Readonly<Record<string, Module>> = {
     shells: {},
     packages: [protobuf],
   },
-  members: {
+  "mesh/members": {
     job: "closed meshes: who is a member, invitations, admins",
     imports: ["base", "crypto", "gossip", "api"],
-    shells: { "routes.ts": [] },
+    shells: { "handlers.ts": [] },
     packages: [protobuf, "@scure/base", "@scure/bip39", "@scure/bip39/wordlists/english.js"],
   },
   mesh: {
@@ -75,32 +75,41 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "direct paths that the kernel forwards by itself: VXLAN, or routes with and without tunnels",
     imports: ["base", "host", "ipam-crdt", "datapath"],
   },
+  "datapath/flood-filter": {
+    job: "drops floods of datagrams from strangers in the kernel",
+    imports: ["base", "host", "datapath", "datapath/kernel", "api"],
+  },
   host: { job: "everything that changes the host's network", imports: ["base"] },
   api: { job: "the HTTP API, and files and options that router and commands share", imports: ["base"] },
-  networks: {
+  features: { job: "one folder for each feature", imports: [] },
+  "features/networks": {
     job: "separate networks: which ones the mesh has, and which ones this host uses",
     imports: ["base", "host", "api", "gossip", "ipam-crdt"],
   },
-  containers: {
+  "features/containers": {
     job: "attach, detach, adopt, expose: what the API, CNI and Docker have in common",
-    imports: ["base", "host", "api", "ipam-crdt", "dns", "networks"],
+    imports: ["base", "host", "api", "ipam-crdt", "features/dns", "features/networks"],
   },
   cni: {
     job: "the CNI plugins: their executable, and the router's answers to it",
-    imports: ["base", "host", "api", "networks", "containers"],
+    imports: ["base", "host", "api", "features/networks", "features/containers"],
   },
-  docker: { job: "the router as Docker's network and address plugin", imports: ["base", "host", "api", "containers"] },
-  podman: {
+  "features/docker": {
+    job: "the router as Docker's network and address plugin",
+    imports: ["base", "host", "api", "features/containers"],
+  },
+  "cni/netavark": {
     job: "the router as podman's network plugin (netavark)",
-    imports: ["base", "host", "api", "networks", "containers", "cni", "dns"],
+    imports: ["base", "host", "api", "features/networks", "features/containers", "cni", "features/dns"],
   },
-  dns: {
+  "features/dns": {
     job: "names of containers: publishes this host's, and answers DNS questions",
     imports: ["base", "host", "api", "gossip"],
     shells: {
+      "dns-address.ts": [],
       "datagram-socket.ts": ["node:dgram"],
       "host-names.ts": ["node:os"],
-      "routes.ts": [],
+      "handlers.ts": [],
       "server.ts": ["node:events", "node:net", "node:timers/promises"],
       "service.ts": ["node:path", "node:worker_threads"],
       "thread.ts": ["node:crypto", "node:net", "node:worker_threads"],
@@ -108,32 +117,35 @@ export const modules: Readonly<Record<string, Module>> = {
     },
     packages: ["dns-packet"],
   },
-  "policy/objects": {
+  "features/policy/objects": {
     job: "policies, pods and namespaces: checks what others wrote, and keeps it",
     imports: ["base", "host", "api"],
     shells: {},
   },
-  "policy/compiler": {
+  "features/policy/compiler": {
     job: "compiles policies to nftables rules",
-    imports: ["base", "host", "api", "policy/objects"],
+    imports: ["base", "host", "api", "features/policy/objects"],
     shells: { "names.ts": ["node:crypto"] },
   },
-  policy: {
+  "features/policy": {
     job: "NetworkPolicy on this host: applies the compiled rules and admits containers",
-    imports: ["base", "host", "api", "ipam-crdt", "gossip", "policy/objects", "policy/compiler"],
+    imports: ["base", "host", "api", "ipam-crdt", "gossip", "features/policy/objects", "features/policy/compiler"],
   },
-  lan: {
+  "features/lan": {
     job: "LAN ports: elects the port that forwards for a LAN, and takes over",
-    imports: ["base", "crypto", "gossip", "host", "api", "networks"],
+    imports: ["base", "crypto", "gossip", "host", "api", "features/networks"],
   },
-  flows: { job: "counts which addresses communicate", imports: ["base", "host", "api", "ipam-crdt", "policy"] },
-  multicast: {
+  "features/flows": {
+    job: "counts which addresses communicate",
+    imports: ["base", "host", "api", "ipam-crdt", "features/policy"],
+  },
+  "features/multicast": {
     job: "which hosts listen to which multicast groups",
     imports: ["base", "host", "api", "gossip", "mesh", "datapath"],
   },
-  routes: {
+  "features/subnet-routes": {
     job: "routes to networks behind hosts: announcements, the choice of gateways, failover",
-    imports: ["base", "host", "api", "ipam-crdt", "gossip", "containers"],
+    imports: ["base", "host", "api", "ipam-crdt", "gossip", "features/containers", "datapath/kernel"],
   },
   kube: {
     job: "the Kubernetes agent, a process beside the router",
@@ -154,16 +166,31 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "kube/controller": {
     job: "the admin of a cluster's mesh: admits and ejects the routers of Nodes",
-    imports: ["base", "crypto", "members", "mesh", "api", "kube", "status", "router"],
+    imports: ["base", "crypto", "mesh/members", "mesh", "api", "kube", "router/status", "router"],
   },
-  status: {
+  "router/status": {
     job: "answers of `weave status`, `weave trace` and `weave ipam`",
-    imports: ["base", "gossip", "members", "mesh", "ipam-crdt", "datapath", "host", "api", "networks", "containers"],
+    imports: [
+      "base",
+      "gossip",
+      "mesh/members",
+      "mesh",
+      "ipam-crdt",
+      "datapath",
+      "host",
+      "api",
+      "features/networks",
+      "features/containers",
+      "datapath/kernel",
+    ],
   },
-  metrics: { job: "metrics for Prometheus", imports: ["base", "gossip", "datapath", "api", "dns", "policy"] },
-  "map-server": {
+  "router/metrics": {
+    job: "metrics for Prometheus",
+    imports: ["base", "gossip", "datapath", "api", "features/dns", "features/policy"],
+  },
+  "router/map": {
     job: "the map's data and its web server",
-    imports: ["base", "mesh", "gossip/survey", "host", "api", "flows", "status"],
+    imports: ["base", "mesh", "gossip/survey", "host", "api", "features/flows", "router/status"],
   },
   router: {
     job: "the daemon: starts and composes the modules",
@@ -171,37 +198,45 @@ export const modules: Readonly<Record<string, Module>> = {
       "base",
       "crypto",
       "gossip",
-      "members",
+      "mesh/members",
       "mesh",
       "ipam-crdt",
       "gossip/survey",
       "datapath",
       "datapath/kernel",
+      "datapath/flood-filter",
       "host",
       "api",
-      "networks",
-      "containers",
+      "features/networks",
+      "features/containers",
       "cni",
-      "docker",
-      "podman",
-      "dns",
-      "policy",
-      "policy/objects",
-      "policy/compiler",
-      "lan",
-      "flows",
-      "multicast",
-      "routes",
-      "status",
-      "metrics",
-      "map-server",
+      "features/docker",
+      "cni/netavark",
+      "features/dns",
+      "features/policy",
+      "features/policy/objects",
+      "features/policy/compiler",
+      "features/lan",
+      "features/flows",
+      "features/multicast",
+      "features/subnet-routes",
+      "router/status",
+      "router/metrics",
+      "router/map",
     ],
   },
-  lab: { job: "virtual hosts, links and faults on one machine", imports: ["base", "host", "api"] },
-  "weave-cli": { job: "the `weave` command", imports: ["base", "host", "api", "kube", "kube/controller", "lab"] },
-  map: { job: "the web page that shows the mesh", imports: ["api"] },
+  "weave-cli/lab": { job: "virtual hosts, links and faults on one machine", imports: ["base", "host", "api"] },
+  "weave-cli/doctor": {
+    job: "`weave doctor`: finds what is wrong with this host",
+    imports: ["base", "host", "api", "weave-cli", "datapath/kernel"],
+  },
+  "weave-cli": {
+    job: "the `weave` command",
+    imports: ["base", "host", "api", "kube", "kube/controller", "weave-cli/lab", "weave-cli/doctor"],
+  },
+  "router/map/page": { job: "the web page that shows the mesh", imports: ["api"] },
   deploy: { job: "systemd units, packages, image, Helm chart and Kubernetes manifests", imports: ["weave-cli"] },
-  bench: { job: "side-by-side benchmarks", imports: ["*"] },
+  "test/bench": { job: "side-by-side benchmarks", imports: ["*"] },
   test: { job: "tests that span modules: simulation, labs, real clients, fuzzing", imports: ["*"] },
   docs: { job: "how it works, protocols, operations, decisions", imports: [] },
 };

@@ -1,7 +1,7 @@
 /** Finds wrong clocks by the clocks of connected hosts. Pure. */
 import type { ConnectionView } from "../api/status.ts";
-import { type Finding, ok, warn } from "../host/doctor/finding.ts";
-import { clockMatters } from "../host/doctor/resources.ts";
+import { type Finding, ok, warn } from "./doctor/finding.ts";
+import { clockMatters } from "./doctor/resources.ts";
 import { duration, plural } from "./render.ts";
 
 /** More than any synchronised clock is wrong, and than a slow answer can cause. */

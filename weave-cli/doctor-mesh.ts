@@ -3,9 +3,9 @@
  */
 import type { TraceView } from "../api/diagnosis.ts";
 import type { ConnectionView, ReadyView, StatusView, VersionView } from "../api/status.ts";
-import type { DiagnosisCode } from "../host/doctor/diagnoses.ts";
-import { type Finding, fail, ok, warn } from "../host/doctor/finding.ts";
 import { areBehindNats, failingConnections, failureText, isReachable, removalOf } from "./connection-troubles.ts";
+import type { DiagnosisCode } from "./doctor/diagnoses.ts";
+import { type Finding, fail, ok, warn } from "./doctor/finding.ts";
 import { clockFindings } from "./doctor-clock.ts";
 import { plural, roundTrip } from "./render.ts";
 

@@ -5,7 +5,7 @@ import { defaultPort } from "../api/defaults.ts";
 import type { TraceView } from "../api/diagnosis.ts";
 import type { ConnectionView, PeerView, StatusView } from "../api/status.ts";
 import { parseHostPort } from "../base/address.ts";
-import type { Way } from "../host/doctor/look-at-ways.ts";
+import type { Way } from "./doctor/look-at-ways.ts";
 
 /** Each address costs programs and time. */
 const waysMax = 64;

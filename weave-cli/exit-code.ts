@@ -5,8 +5,8 @@
 import type { ApiErrorCode, RouterErrorCode } from "../api/error.ts";
 import type { HostErrorCode } from "../host/error.ts";
 import type { KubeErrorCode } from "../kube/error.ts";
-import type { LabErrorCode } from "../lab/error.ts";
 import type { CliErrorCode } from "./error.ts";
+import type { LabErrorCode } from "./lab/error.ts";
 
 export const exitStatuses = {
   ok: { status: 0, meaning: "done" },

@@ -1,7 +1,7 @@
 /** Labs as text: hosts with their containers, links, and the ping matrix. Pure. */
-import type { LinkView } from "../lab/link.ts";
-import type { LabView } from "../lab/list.ts";
-import type { PingResult } from "../lab/ping-matrix.ts";
+import type { LinkView } from "./lab/link.ts";
+import type { LabView } from "./lab/list.ts";
+import type { PingResult } from "./lab/ping-matrix.ts";
 import { table } from "./render.ts";
 
 export function labText(lab: LabView): string {

@@ -94,7 +94,7 @@ int runPlugin(const std::string& name, Variables changed, const std::string& inp
 
 /**
  * DEL while no router answers, so that containers can end whatever became of it. The interface goes; the mesh's own addresses
- * come back when a router misses their interface (containers/attach.ts), those of another IPAM plugin by its DEL.
+ * come back when a router misses their interface (features/containers/attach.ts), those of another IPAM plugin by its DEL.
  */
 int removeAlone(const std::string& config) {
   const int error = removeInterface(environment("CNI_CONTAINERID"), environment("CNI_IFNAME"));

@@ -3,16 +3,18 @@
  * that end go first, then who may be sent to and taken from changes, then direct ways come. One change at a time, asked
  * for again and again; what fails is tried again a second later, from what the kernel lists.
  */
+
 import { formatIpv4 } from "../../base/address.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerName } from "../../base/peer-name.ts";
 import { overlayBridge } from "../../host/bridge.ts";
+import { tunnelDevices } from "../../host/network-devices.ts";
 import { deleteHostRoutes, type HostRoute, listHostRoutes, setHostRoutes } from "../../host/route-table.ts";
-import { refuseFormerBlocks, refuseFormerTunnels, setRoutedConsent } from "../../host/routed.ts";
-import { type Tunnel, tunnelDevices, tunnelProtocols } from "../../host/routed-tunnels.ts";
 import { overlayTap } from "../../host/tap.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { type NextHop, planOf, type Way } from "./route-plan.ts";
+import { refuseFormerBlocks, refuseFormerTunnels, setRoutedConsent } from "./routed.ts";
+import { type Tunnel, tunnelProtocols } from "./routed-tunnels.ts";
 
 const retryMs = 1_000;
 /** After a launch the others come back one by one; until then none of them is taken for gone. */

@@ -1,5 +1,5 @@
 /**
- * Keeps the tunnels that a host of a routed mesh can have, and their guard (host/routed-tunnels.ts). If the kernel
+ * Keeps the tunnels that a host of a routed mesh can have, and their guard (datapath/kernel/routed-tunnels.ts). If the kernel
  * lacks a device, or its port is taken, it is not tried again until the next launch. The devices of an earlier router stay.
  */
 import {
@@ -11,7 +11,7 @@ import {
   type TunnelSettings,
   tunnelGuardHolds,
   tunnels,
-} from "../../host/routed-tunnels.ts";
+} from "./routed-tunnels.ts";
 
 export class HostTunnels {
   readonly #settings: TunnelSettings;

@@ -7,14 +7,14 @@ import type { Cidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
-import { overlayVni } from "../../host/fast-path.ts";
-import type { FastPathCounters } from "../../host/fast-path-entries.ts";
 import { allowForwarding } from "../../host/firewall.ts";
 import type { Task } from "../../host/periodic.ts";
 import { protecting } from "../../host/protections.ts";
-import { ensureRouted, guardRouted, type RoutedSettings } from "../../host/routed.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
+import { overlayVni } from "./fast-path.ts";
+import type { FastPathCounters } from "./fast-path-entries.ts";
 import { unroutedText } from "./route-plan.ts";
+import { ensureRouted, guardRouted, type RoutedSettings } from "./routed.ts";
 import { type RoutedParts, RoutedShell, routedProtection } from "./routed-path.ts";
 import {
   type FastPathConfig,

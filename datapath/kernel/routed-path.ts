@@ -9,24 +9,15 @@
  * While no router runs, the routes stay as they are. Other hosts stop using the direct path to this host, because their
  * probes are not answered, and send through the sleeve.
  */
+
 import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import type { KernelChanges } from "../../host/kernel-watch.ts";
+import { tunnelDevices } from "../../host/network-devices.ts";
 import { startTasks } from "../../host/periodic.ts";
 import { protecting } from "../../host/protections.ts";
-import {
-  countRoutedDrops,
-  ensureRouted,
-  guardRouted,
-  type RoutedDrops,
-  type RoutedSettings,
-  routedHolds,
-  setHostAddress,
-} from "../../host/routed.ts";
-import { type TunnelSettings, tunnelDevices, tunnels } from "../../host/routed-tunnels.ts";
-import { type Segment, segmentsOf, troubleOf } from "../../host/segment.ts";
 import { overlayTap } from "../../host/tap.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
@@ -38,6 +29,17 @@ import { RangeSocket } from "./probe-socket.ts";
 import { type NextHop, owns } from "./route-plan.ts";
 import { RouteProbes } from "./route-probes.ts";
 import { type Attempt, routeStateOf } from "./route-reason.ts";
+import {
+  countRoutedDrops,
+  ensureRouted,
+  guardRouted,
+  type RoutedDrops,
+  type RoutedSettings,
+  routedHolds,
+  setHostAddress,
+} from "./routed.ts";
+import { type TunnelSettings, tunnels } from "./routed-tunnels.ts";
+import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
 import type { KernelPathInput } from "./vxlan-path.ts";
 
 const lookEveryMs = 200;

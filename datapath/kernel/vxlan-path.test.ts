@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { FastPathEntries } from "../../host/fast-path-entries.ts";
+import type { FastPathEntries } from "./fast-path-entries.ts";
 import { entriesOf, fastPathOf } from "./vxlan-path.ts";
 
 const base = { port: 6783, open: true, fastPath: { kind: "auto" } } as const;

@@ -6,6 +6,11 @@
 
 import { cached } from "../../base/cached.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { protecting } from "../../host/protections.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { DatapathInput } from "../datapath-types.ts";
+import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-path-types.ts";
 import {
   damagedNetworks,
   ensureFastPath,
@@ -18,7 +23,7 @@ import {
   overlayVni,
   removeFastPath,
   removeNetworkDevices,
-} from "../../host/fast-path.ts";
+} from "./fast-path.ts";
 import {
   changeFastPathEntries,
   countFastPath,
@@ -27,13 +32,8 @@ import {
   type FastPathEntries,
   listFastPathEntries,
   noFastPathEntries,
-} from "../../host/fast-path-entries.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
-import { splitMac } from "../../host/network-mac.ts";
-import { protecting } from "../../host/protections.ts";
-import { oneAtATime } from "../../host/turns.ts";
-import type { DatapathInput } from "../datapath-types.ts";
-import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-path-types.ts";
+} from "./fast-path-entries.ts";
+import { splitMac } from "./network-mac.ts";
 
 /** Frames that renew an element are counted by it as well, one in five seconds. */
 const renewalsMax = 3;

@@ -1,6 +1,6 @@
 // The kernel's own path to a peer (VXLAN), if both routers agreed on it. It is probed with sealed, full-size frames through the
 // VXLAN device, the underlay and the peer's bridge. To switch it on or off the thread sends a frame that changes a set of the
-// kernel's rules (host/fast-path.ts), which needs neither the router nor any right.
+// kernel's rules (datapath/kernel/fast-path.ts), which needs neither the router nor any right.
 //
 // A path is used while our probes are answered and the peer reports that its own are, and left after 1.4 s without an answer.
 // Flap damping as in RFC 2439: each death adds to a penalty that halves in a minute, and the penalty above one death doubles

@@ -18,10 +18,10 @@ const programs = [
   "router/offline.ts",
   "router/state-check.ts",
   "datapath/process.js",
-  "dns/thread.ts",
-  "lab/map-door-program.ts",
-  "lab/nat-probe-program.ts",
-  "lab/stream.ts",
+  "features/dns/thread.ts",
+  "weave-cli/lab/map-door-program.ts",
+  "weave-cli/lab/nat-probe-program.ts",
+  "weave-cli/lab/stream.ts",
 ];
 
 interface Manifest {

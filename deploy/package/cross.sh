@@ -24,6 +24,6 @@ END
 chmod +x "$place/bin/g++"
 
 # Each script changes to the folder two above it, so these copies work in $place.
-rm -rf "$place"/*/native
-tar -c ./*/native node_modules/node-api-headers | tar -x -C "$place"
-for script in "$place"/datapath/native/boringssl.sh "$place"/*/native/build.sh; do PATH=$place/bin:$PATH sh "$script"; done
+rm -rf "$place"/*/native "$place"/weave-cli
+tar -c ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
+for script in "$place"/datapath/native/boringssl.sh "$place"/*/native/build.sh "$place"/weave-cli/lab/native/build.sh; do PATH=$place/bin:$PATH sh "$script"; done

@@ -55,11 +55,11 @@ export function npmPart(name: string, folder = join(root, "node_modules"), locke
 
 /** What the map's page is bundled from: all that it does not need for development alone. */
 export function pageParts(): readonly Part[] {
-  const locked = lockedIn("map");
+  const locked = lockedIn("router/map/page");
   const names = Object.entries(locked).flatMap(([path, { dev }]) =>
     path === "" || dev === true ? [] : [path.replace(/^node_modules\//, "")],
   );
-  return names.map((name) => npmPart(name, join(root, "map/node_modules"), locked));
+  return names.map((name) => npmPart(name, join(root, "router/map/page/node_modules"), locked));
 }
 
 /** Debian's libraries whose code the linker puts into our native parts, by the packages that have it. */

@@ -1,6 +1,6 @@
 /**
  * What a host says of itself when it is asked. Bounded, so that neither who asks nor the mesh between pays for a host with
- * thousands of containers: what is beyond the bounds is counted. Names of containers are told by other means (`dns/host-names.ts`).
+ * thousands of containers: what is beyond the bounds is counted. Names of containers are told by other means (`features/dns/host-names.ts`).
  */
 import type { EventView, MapContainerView, MapMoreView, MapPathView } from "../../api/mesh-map.ts";
 import type { Millis } from "../../base/time.ts";

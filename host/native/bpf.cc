@@ -1,4 +1,4 @@
-// build/bpf.node, for host/bpf.ts only: the calls of libbpf. An addon of its own, so that a router that uses no BPF program does not
+// build/bpf.node, for datapath/flood-filter/bpf.ts only: the calls of libbpf. An addon of its own, so that a router that uses no BPF program does not
 // load libbpf, and runs where it is missing. A negative number in answer is an errno.
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>

@@ -1,5 +1,5 @@
 // Packets that rules of nftables logged to a group (`log group N`), as the kernel's nfnetlink_log tells them. Only the
-// netlink around them is taken off here; host/logged-packet.ts reads what they are. A group has one listener in each
+// netlink around them is taken off here; features/policy/logged-packet.ts reads what they are. A group has one listener in each
 // network namespace, and is free again when the listener's socket closes.
 #include <arpa/inet.h>
 #include <linux/netfilter/nfnetlink.h>

@@ -1,5 +1,5 @@
-// The flood filter in the driver of an underlay interface (host/flood-filter-xdp.ts). It judges the common packets as the rules of
-// host/flood-filter-rules.ts do, and leaves the rest to them: VLAN tags, IP options, extension headers and fragments.
+// The flood filter in the driver of an underlay interface (datapath/flood-filter/flood-filter-xdp.ts). It judges the common packets as the rules of
+// datapath/flood-filter/flood-filter-rules.ts do, and leaves the rest to them: VLAN tags, IP options, extension headers and fragments.
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/in.h>

@@ -1,4 +1,4 @@
-// The packet socket of a LAN port (host/lan-socket.ts): it receives the hellos of other ports, also while the port is in a bridge, and
+// The packet socket of a LAN port (features/lan/lan-socket.ts): it receives the hellos of other ports, also while the port is in a bridge, and
 // sends frames on any interface.
 #include <arpa/inet.h>
 #include <linux/filter.h>

@@ -3,7 +3,7 @@
  * data are right, and neither version fails on it.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { floodRules } from "../flood-filter-rules.ts";
+import { floodRules } from "../../datapath/flood-filter/flood-filter-rules.ts";
 import { run } from "../run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
 import { commit } from "./kernel.ts";

@@ -11,7 +11,7 @@ import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore } from "../../router/core.ts";
 import { type Drive, drive } from "../../router/drive.ts";
 import { validateValue } from "../../router/shared-value-validation.ts";
-import type { RouterStatus } from "../../status/router-status.ts";
+import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Keys } from "./keys.ts";
 
 export interface AdminPeer extends Pick<Drive<RouterStatus>, "request" | "status">, AsyncDisposable {}

@@ -9,7 +9,7 @@ import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
-import { admissionsMax } from "../../members/statement.ts";
+import { admissionsMax } from "../../mesh/members/statement.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
 import type { ApiServer } from "../api-server.ts";
 import { follow, listAll } from "../collection.ts";

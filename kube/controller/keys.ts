@@ -2,7 +2,7 @@
 import { utf8Encode } from "../../base/bytes.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
-import { formatToken } from "../../members/invitation.ts";
+import { formatToken } from "../../mesh/members/invitation.ts";
 import type { ApiServer } from "../api-server.ts";
 import { kubeError } from "../error.ts";
 import type { ConfigMap } from "../objects.ts";

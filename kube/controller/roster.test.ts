@@ -1,7 +1,7 @@
 /** Which keys the controller admits and ejects, also when a node lies. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { HostStatus } from "../../members/members-types.ts";
+import type { HostStatus } from "../../mesh/members/members-types.ts";
 import { Departures, newcomers } from "./roster.ts";
 
 const node = (name: string, key?: string) => ({ name, key: key as PeerKey | undefined });

@@ -7,8 +7,8 @@
 import type { PeerKey } from "../../base/peer-name.ts";
 import { printable } from "../../base/printable.ts";
 import type { Millis } from "../../base/time.ts";
-import type { HostStatus, NamedPeer } from "../../members/members-types.ts";
-import { nicknameBytesMax } from "../../members/statement.ts";
+import type { HostStatus, NamedPeer } from "../../mesh/members/members-types.ts";
+import { nicknameBytesMax } from "../../mesh/members/statement.ts";
 import type { NodeFacts } from "../nodes.ts";
 
 type Claim = Pick<NodeFacts, "name" | "key">;

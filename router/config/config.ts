@@ -12,13 +12,13 @@ import { configFile } from "../../api/launch-options.ts";
 import { type Cidr, cidrContains, formatCidr, parseCidr, parseHostPort } from "../../base/address.ts";
 import { type Ipv6Network, parseIpv6Network } from "../../base/ipv6.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
-import type { NamesOptions } from "../../dns/host-names.ts";
-import { nameOf } from "../../dns/registration.ts";
+import { isOrigin } from "../../features/containers/entrance-rules.ts";
+import type { NamesOptions } from "../../features/dns/host-names.ts";
+import { nameOf } from "../../features/dns/registration.ts";
+import type { Established } from "../../features/policy/compiler/frame.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { isOrigin } from "../../host/entrances.ts";
 import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
-import { parseToken, type Token } from "../../members/invitation.ts";
-import type { Established } from "../../policy/compiler/frame.ts";
+import { parseToken, type Token } from "../../mesh/members/invitation.ts";
 import type { IpamInit } from "../core-types.ts";
 import {
   choice,

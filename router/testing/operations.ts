@@ -11,8 +11,8 @@ import { Delegations } from "../../cni/delegations.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { noTerms } from "../../members/terms.ts";
-import type { Operations } from "../api-routes.ts";
+import { noTerms } from "../../mesh/members/terms.ts";
+import type { Operations } from "../handlers.ts";
 import { flow, mapped } from "./map-views.ts";
 
 const host = identityOf(standInCrypto, new Uint8Array(32));

@@ -1,10 +1,10 @@
 /** A power cut for a node. The lab's own does not know pods: they have namespaces and control groups of their own. */
 import { readdir, readFile, rmdir, stat } from "node:fs/promises";
 import { netnsOfName } from "../../host/netns.ts";
-import { killAndWait, processesIn, recordOf } from "../../lab/process.ts";
-import { hostNamed, readLab } from "../../lab/state.ts";
-import { unplug } from "../../lab/underlay.ts";
-import { powerOff, powerOn } from "../../lab/virtual-host.ts";
+import { killAndWait, processesIn, recordOf } from "../../weave-cli/lab/process.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
+import { unplug } from "../../weave-cli/lab/underlay.ts";
+import { powerOff, powerOn } from "../../weave-cli/lab/virtual-host.ts";
 
 /** Kills the node's programs and pods, and removes its namespaces with all their interfaces, rules and mounts. */
 export async function cutPower(labName: string, hostName: string): Promise<void> {

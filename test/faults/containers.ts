@@ -8,7 +8,7 @@ import type { WeaveError } from "../../base/error.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
-import type { Lab } from "../../lab/state.ts";
+import type { Lab } from "../../weave-cli/lab/state.ts";
 import type { FaultyHost } from "./faulty-host.ts";
 import type { FaultContainer, Ledger } from "./ledger.ts";
 

@@ -7,10 +7,10 @@ import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
-import { awaitRouter, clientOf, consoleLog, processesOf, startRouter } from "../../lab/host-process.ts";
-import { isAlive, killAndWait, type ProcessRecord, recordOf } from "../../lab/process.ts";
-import type { Lab, LabHost } from "../../lab/state.ts";
-import { powerOff, powerOn } from "../../lab/virtual-host.ts";
+import { awaitRouter, clientOf, consoleLog, processesOf, startRouter } from "../../weave-cli/lab/host-process.ts";
+import { isAlive, killAndWait, type ProcessRecord, recordOf } from "../../weave-cli/lab/process.ts";
+import type { Lab, LabHost } from "../../weave-cli/lab/state.ts";
+import { powerOff, powerOn } from "../../weave-cli/lab/virtual-host.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** A start on a machine whose processors are all busy. */

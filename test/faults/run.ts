@@ -5,10 +5,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { randomBelow, seededRandom } from "../../base/random.ts";
-import { buildLab } from "../../lab/build.ts";
-import { labDown } from "../../lab/down.ts";
-import { founderOf, inviteHosts } from "../../lab/host-process.ts";
-import { hostsOf, type Lab } from "../../lab/state.ts";
+import { buildLab } from "../../weave-cli/lab/build.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
+import { founderOf, inviteHosts } from "../../weave-cli/lab/host-process.ts";
+import { hostsOf, type Lab } from "../../weave-cli/lab/state.ts";
 import { containerLoad } from "./containers.ts";
 import { FaultyHost } from "./faulty-host.ts";
 import { Ledger } from "./ledger.ts";

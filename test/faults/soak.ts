@@ -3,7 +3,7 @@
  * printed. Exit status 1 when a promise was broken.
  */
 import { parseArgs } from "node:util";
-import { labDown } from "../../lab/down.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
 import { drawPlan, formatStrike } from "./plan.ts";
 import { runFaults } from "./run.ts";
 

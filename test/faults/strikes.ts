@@ -5,9 +5,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveError } from "../../base/error.ts";
-import { founderOf, inviteHosts } from "../../lab/host-process.ts";
-import type { Lab, LabHost } from "../../lab/state.ts";
-import { changePairs } from "../../lab/underlay.ts";
+import { founderOf, inviteHosts } from "../../weave-cli/lab/host-process.ts";
+import type { Lab, LabHost } from "../../weave-cli/lab/state.ts";
+import { changePairs } from "../../weave-cli/lab/underlay.ts";
 import type { ContainerLoad } from "./containers.ts";
 import type { FaultyHost } from "./faulty-host.ts";
 import type { Ledger } from "./ledger.ts";

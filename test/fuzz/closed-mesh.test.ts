@@ -10,15 +10,15 @@ import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { encodeContent, ringKindName } from "../../ipam-crdt/record.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";
-import { handshakeSecretOf } from "../../members/closed-mesh.ts";
-import { encodeCredentials } from "../../members/credentials.ts";
+import { handshakeSecretOf } from "../../mesh/members/closed-mesh.ts";
+import { encodeCredentials } from "../../mesh/members/credentials.ts";
 import {
   admissionOf,
   appointmentOf,
   encodeStatement,
   membersKindName,
   type Statement,
-} from "../../members/statement.ts";
+} from "../../mesh/members/statement.ts";
 import { signRecord as signPeerRecord } from "../../mesh/peer-record.ts";
 import { deltasOf } from "../../mesh/topology.ts";
 import { readConfig } from "../../router/config/config.ts";
@@ -26,7 +26,7 @@ import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
 import type { RouterInput, RouterOptions, RouterRequest } from "../../router/core-types.ts";
 import { validateValue } from "../../router/shared-value-validation.ts";
-import { peerKeyOf } from "../../status/peer-lookup.ts";
+import { peerKeyOf } from "../../router/status/peer-lookup.ts";
 import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";
 

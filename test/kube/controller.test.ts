@@ -8,7 +8,7 @@ import { readConfig } from "../../router/config/config.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { Refusal } from "./store.ts";
 
-vi.mock("../../members/statement.ts", async (original) => ({ ...(await original<object>()), admissionsMax: 3 }));
+vi.mock("../../mesh/members/statement.ts", async (original) => ({ ...(await original<object>()), admissionsMax: 3 }));
 
 const keys = keysOf("x".repeat(32));
 let api: TestApiServer;

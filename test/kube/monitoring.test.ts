@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { metrics } from "../../metrics/metrics.ts";
+import { metrics } from "../../router/metrics/metrics.ts";
 
 const read = (name: string) => readFileSync(new URL(`../../deploy/monitoring/${name}`, import.meta.url), "utf8");
 /** A histogram's series have names and a label of their own. */

@@ -8,7 +8,7 @@ import { text as readText } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { hostsOf, readLab } from "../../lab/state.ts";
+import { hostsOf, readLab } from "../../weave-cli/lab/state.ts";
 import { answerOf, descriptionFile, faultIn, type Operation, operations } from "../api/description.ts";
 import { allowed, forbidden, type Request } from "../api/requests.ts";
 import { schemathesis } from "../api/schemathesis.ts";

@@ -11,7 +11,7 @@ import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
-import { labKill } from "../../lab/power.ts";
+import { labKill } from "../../weave-cli/lab/power.ts";
 import { addressOf, netnsOf } from "./fast-path-lab.ts";
 import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteOf } from "./site.ts";

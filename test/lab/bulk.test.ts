@@ -1,6 +1,6 @@
 /**
  * Bulk TCP through the packet threads, both ways, over IPv4 and IPv6, for each suite, directly and over a relay, on an
- * underlay that loses, reorders and repeats single datagrams (`lab/native/line.cc` between h2 and the switch; the cables at
+ * underlay that loses, reorders and repeats single datagrams (`weave-cli/lab/native/line.cc` between h2 and the switch; the cables at
  * it take no segments, so that it sees each); then over an underlay of IPv6, and with the containers' offloads switched off.
  * What arrives is judged by its hash: neither fragments and loss recovery nor the joining of frames may change a
  * byte. The full run sends more.
@@ -62,7 +62,7 @@ function join3(suite: DataSuite): void {
 }
 
 beforeAll(async () => {
-  sh(`sh ${root}lab/native/build.sh`);
+  sh(`sh ${root}weave-cli/lab/native/build.sh`);
   writeFileSync(file, bytes);
   await testbed.open({ mtu: 1376 });
   line = await insertLine("wt-datapath-bulk-sw");

@@ -6,8 +6,8 @@ import { expect, test } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
 import { hasBoringSsl } from "../../datapath/testing/aead.ts";
 import { readHardwareAes } from "../../host/hardware-aes.ts";
-import { launchArguments } from "../../lab/host-process.ts";
-import { hostNamed, readLab } from "../../lab/state.ts";
+import { launchArguments } from "../../weave-cli/lab/host-process.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 2, encrypt: true });

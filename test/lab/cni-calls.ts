@@ -1,5 +1,5 @@
 /** Calls the CNI plugins as a runtime does: the real executable, in a lab's host, with an environment and standard input. */
-import { labRun } from "../../lab/exec.ts";
+import { labRun } from "../../weave-cli/lab/exec.ts";
 
 /** Debian's standard plugins; ours are put beside them by the test. */
 export const standardPlugins = "/usr/lib/cni";

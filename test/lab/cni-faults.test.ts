@@ -3,7 +3,7 @@ import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
-import { labKill, labStart } from "../../lab/power.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { standardPlugins } from "./cni-calls.ts";
 import { cniGround, network } from "./cni-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -9,7 +9,7 @@ import { describe, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
 import type { PolicyStatusView } from "../../api/policy.ts";
 import { supportedVersions } from "../../cni/version.ts";
-import { labKill, labStart } from "../../lab/power.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import type { CniOutput, CniRequest } from "./cni-calls.ts";
 import { cniGround, network } from "./cni-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";

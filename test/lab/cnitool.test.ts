@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
-import { cnitoolProgram } from "../../bench/cni.ts";
-import { goProgram, pathOf, reasonOf } from "../../bench/programs.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { cnitoolProgram } from "../bench/cni.ts";
+import { goProgram, pathOf, reasonOf } from "../bench/programs.ts";
 import { type CniOutput, standardPlugins } from "./cni-calls.ts";
 import { meshLab } from "./mesh-lab.ts";
 

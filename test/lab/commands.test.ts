@@ -13,10 +13,10 @@ import type { ReportView } from "../../api/report.ts";
 import type { IpamView, StatusView, TargetView } from "../../api/status.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { isInstalled, type RunResult, run } from "../../host/run.ts";
-import { labRun } from "../../lab/exec.ts";
-import { recordOf } from "../../lab/process.ts";
-import { hostNamed, type LabHost, readLab } from "../../lab/state.ts";
 import { exitStatuses } from "../../weave-cli/exit-code.ts";
+import { labRun } from "../../weave-cli/lab/exec.ts";
+import { recordOf } from "../../weave-cli/lab/process.ts";
+import { hostNamed, type LabHost, readLab } from "../../weave-cli/lab/state.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 
 const mesh = meshLab({ hosts: 2, containers: 1 });

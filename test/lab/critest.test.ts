@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
-import { goProgram, pathOf, reasonOf } from "../../bench/programs.ts";
+import { goProgram, pathOf, reasonOf } from "../bench/programs.ts";
 import { startContainerd } from "./containerd-host.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";

@@ -7,8 +7,8 @@ import type { ConnectionView } from "../../api/status.ts";
 import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
-import { hostNamed, readLab, switchNetns } from "../../lab/state.ts";
-import { addressLines, switchBridge, unplug } from "../../lab/underlay.ts";
+import { hostNamed, readLab, switchNetns } from "../../weave-cli/lab/state.ts";
+import { addressLines, switchBridge, unplug } from "../../weave-cli/lab/underlay.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { expectToGoOn } from "./move.ts";
 

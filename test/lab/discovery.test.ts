@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { labNetns } from "../../lab/exec.ts";
+import { labNetns } from "../../weave-cli/lab/exec.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { unpacked } from "./unpacked.ts";
 

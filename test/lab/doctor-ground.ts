@@ -1,6 +1,6 @@
 /** `weave doctor` as hosts of a lab run it, for tests that break a host on purpose. */
 import { expect } from "vitest";
-import type { Finding } from "../../host/doctor/finding.ts";
+import type { Finding } from "../../weave-cli/doctor/finding.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 /** What is wrong, as `level code`, each once, by the alphabet; and that each says why and what to do. */

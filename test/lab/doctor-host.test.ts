@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { ConnectionView } from "../../api/status.ts";
-import { hostNamed, readLab } from "../../lab/state.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { expectHealth, troublesAt } from "./doctor-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 

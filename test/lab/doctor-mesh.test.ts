@@ -5,8 +5,8 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { run } from "../../host/run.ts";
-import { tokenFile } from "../../lab/host-process.ts";
-import { hostNamed, readLab } from "../../lab/state.ts";
+import { tokenFile } from "../../weave-cli/lab/host-process.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { expectHealth, troublesAt } from "./doctor-ground.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 

@@ -3,8 +3,8 @@
  * rules; a host connects during a flood; `weave doctor` reports it, and `weave stop` and `weave reset` remove it.
  */
 import { describe, expect, test } from "vitest";
-import type { Finding } from "../../host/doctor/finding.ts";
-import { labKill, labStart } from "../../lab/power.ts";
+import type { Finding } from "../../weave-cli/doctor/finding.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const victim = "10.99.0.1";

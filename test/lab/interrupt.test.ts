@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
-import { labDown } from "../../lab/down.ts";
-import { isNetnsOf, labNames } from "../../lab/state.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
+import { isNetnsOf, labNames } from "../../weave-cli/lab/state.ts";
 
 const name = `t${process.pid}-intr`;
 const launcher = fileURLToPath(new URL("../../weave", import.meta.url));

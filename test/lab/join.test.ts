@@ -5,12 +5,12 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";
-import { buildLab } from "../../lab/build.ts";
-import { labDown } from "../../lab/down.ts";
-import { awaitRouter, clientOf, startRouter } from "../../lab/host-process.ts";
-import { ping } from "../../lab/ping-matrix.ts";
-import { hostsOf, type Lab, type LabHost } from "../../lab/state.ts";
-import { attachContainers, startHosts } from "../../lab/up.ts";
+import { buildLab } from "../../weave-cli/lab/build.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
+import { awaitRouter, clientOf, startRouter } from "../../weave-cli/lab/host-process.ts";
+import { ping } from "../../weave-cli/lab/ping-matrix.ts";
+import { hostsOf, type Lab, type LabHost } from "../../weave-cli/lab/state.ts";
+import { attachContainers, startHosts } from "../../weave-cli/lab/up.ts";
 import { slownessNow } from "./slowness.ts";
 
 const name = `t${process.pid}-join`;

@@ -7,10 +7,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
 import { isInstalled } from "../../host/run.ts";
-import { clientOf, processesOf } from "../../lab/host-process.ts";
-import { labKill, labStart } from "../../lab/power.ts";
-import { commandLineOf } from "../../lab/process.ts";
-import { hostNamed, type Lab, readLab } from "../../lab/state.ts";
+import { clientOf, processesOf } from "../../weave-cli/lab/host-process.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
+import { commandLineOf } from "../../weave-cli/lab/process.ts";
+import { hostNamed, type Lab, readLab } from "../../weave-cli/lab/state.ts";
 import { AllocationLoad, interfaceName } from "./allocation-load.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 

@@ -9,9 +9,9 @@ import type { LanPortView } from "../../api/lan.ts";
 import { deleteLink, ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
-import { processesOf } from "../../lab/host-process.ts";
-import { hostNamed, readLab } from "../../lab/state.ts";
-import { clearNamespaces } from "../../lab/virtual-host.ts";
+import { processesOf } from "../../weave-cli/lab/host-process.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
+import { clearNamespaces } from "../../weave-cli/lab/virtual-host.ts";
 import { type LabProgram, type MeshLab, programOf, until } from "./mesh-lab.ts";
 
 const framesProgram = fileURLToPath(new URL("lan-frames.py", import.meta.url));

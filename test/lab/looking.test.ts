@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { afterAll, expect, test } from "vitest";
 import type { ReportView } from "../../api/report.ts";
-import { flowTable } from "../../host/flow-rules.ts";
+import { flowTable } from "../../features/flows/flow-rules.ts";
 import { run } from "../../host/run.ts";
 import type { PeerRate } from "../../weave-cli/top.ts";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -1,7 +1,7 @@
 /** Any host shows the whole mesh: its own part at once, and that of the others as soon as they have said what they are. */
 import { expect, test } from "vitest";
 import type { MapHostView, MapView } from "../../api/mesh-map.ts";
-import { labKill } from "../../lab/power.ts";
+import { labKill } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3, encrypt: true });

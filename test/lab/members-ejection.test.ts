@@ -5,7 +5,7 @@
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { labFolder } from "../../lab/state.ts";
+import { labFolder } from "../../weave-cli/lab/state.ts";
 import { arrives, reach, shutOut } from "./intrusion.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../api/paths.ts";
-import { passwordFile } from "../../lab/host-process.ts";
-import { labFolder } from "../../lab/state.ts";
+import { passwordFile } from "../../weave-cli/lab/host-process.ts";
+import { labFolder } from "../../weave-cli/lab/state.ts";
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { pingAllPairs, stopPings } from "./ping-stream.ts";
 

@@ -14,11 +14,11 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
 import { type RunResult, run } from "../../host/run.ts";
-import { entryInto, type LabExecRequest, labRun } from "../../lab/exec.ts";
-import { clientOf } from "../../lab/host-process.ts";
-import type { LabContainerView, LabView } from "../../lab/list.ts";
-import { labFolder } from "../../lab/state.ts";
-import { labUp } from "../../lab/up.ts";
+import { entryInto, type LabExecRequest, labRun } from "../../weave-cli/lab/exec.ts";
+import { clientOf } from "../../weave-cli/lab/host-process.ts";
+import type { LabContainerView, LabView } from "../../weave-cli/lab/list.ts";
+import { labFolder } from "../../weave-cli/lab/state.ts";
+import { labUp } from "../../weave-cli/lab/up.ts";
 
 export interface MeshLabOptions {
   readonly hosts?: number;

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { labNetns } from "../../lab/exec.ts";
+import { labNetns } from "../../weave-cli/lab/exec.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { awaitUnheard, listen, startStream } from "./multicast-programs.ts";
 

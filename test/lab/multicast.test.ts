@@ -1,6 +1,6 @@
 /** Listeners of multicast groups come and go, processes restart, and containers try to cut each other off. */
 import { expect, test } from "vitest";
-import { labKill, labStart } from "../../lab/power.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { awaitListeners, awaitUnheard, countUnderlay, joinMany, listen, startStream } from "./multicast-programs.ts";
 

@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { type NatKind, natKinds } from "../../lab/nat.ts";
+import { type NatKind, natKinds } from "../../weave-cli/lab/nat.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { expectToGoOn } from "./move.ts";
 import { longestGapMs, startPing, stopPings } from "./ping-stream.ts";

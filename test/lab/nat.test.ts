@@ -4,15 +4,15 @@
  */
 import { readdir } from "node:fs/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { buildLab } from "../../lab/build.ts";
-import { labDown } from "../../lab/down.ts";
-import { labRun } from "../../lab/exec.ts";
-import { behaviourOf, type NatKind, natKinds } from "../../lab/nat.ts";
-import { checkNats, probeNats } from "../../lab/nat-probe.ts";
-import { labKill } from "../../lab/power.ts";
-import { labRoam } from "../../lab/roam.ts";
-import { hostNamed, hostsOf, type Lab, readLab } from "../../lab/state.ts";
-import { powerOn } from "../../lab/virtual-host.ts";
+import { buildLab } from "../../weave-cli/lab/build.ts";
+import { labDown } from "../../weave-cli/lab/down.ts";
+import { labRun } from "../../weave-cli/lab/exec.ts";
+import { behaviourOf, type NatKind, natKinds } from "../../weave-cli/lab/nat.ts";
+import { checkNats, probeNats } from "../../weave-cli/lab/nat-probe.ts";
+import { labKill } from "../../weave-cli/lab/power.ts";
+import { labRoam } from "../../weave-cli/lab/roam.ts";
+import { hostNamed, hostsOf, type Lab, readLab } from "../../weave-cli/lab/state.ts";
+import { powerOn } from "../../weave-cli/lab/virtual-host.ts";
 
 const name = `wt${process.pid}-nat`;
 const hostOf = (kind: NatKind) => `h${natKinds.indexOf(kind) + 1}`;

@@ -1,7 +1,7 @@
 /** Calls podman's plugin as netavark does: the real executable, on the first host of a lab. */
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { labRun } from "../../lab/exec.ts";
+import { labRun } from "../../weave-cli/lab/exec.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 const executable = fileURLToPath(new URL("../../build/weave-cni", import.meta.url));

@@ -4,8 +4,8 @@
  */
 import { beforeAll, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
+import { numberOf } from "../../features/networks/network.ts";
 import { bridgeOf, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
-import { numberOf } from "../../networks/network.ts";
 import { pathBecomes } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";

@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
+import { numberOf } from "../../features/networks/network.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import type { ScratchNamespace } from "../../host/scratch-namespace.ts";
-import { numberOf } from "../../networks/network.ts";
 import { blocksOf } from "../markdown.ts";
 import { cniGround, network as defaultConfig } from "./cni-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -6,12 +6,12 @@ import { afterAll, expect, test } from "vitest";
 import type { AttachedView } from "../../api/containers.ts";
 import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
+import { numberOf } from "../../features/networks/network.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { alignedBlocks, rangeOf, without } from "../../ipam-crdt/range.ts";
-import { labKill, labStart } from "../../lab/power.ts";
-import { numberOf } from "../../networks/network.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 

@@ -1,7 +1,7 @@
 /** What `weave policy` and the metrics say of two pods on two hosts, held against what becomes of their packets. */
 import { expect, test } from "vitest";
 import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
-import { labRun } from "../../lab/exec.ts";
+import { labRun } from "../../weave-cli/lab/exec.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { policyGround } from "./policy-ground.ts";
 

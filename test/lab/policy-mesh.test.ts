@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { PolicyStatusView } from "../../api/policy.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
-import { labKill, labStart } from "../../lab/power.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { blocksOf } from "../markdown.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -7,7 +7,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { netnsOfName } from "../../host/netns.ts";
-import type { LabContainerView } from "../../lab/list.ts";
+import type { LabContainerView } from "../../weave-cli/lab/list.ts";
 import type { Probe } from "../policy/judge.ts";
 import { proberProgram } from "./policy-prober-program.ts";
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { PodObject, PolicyObject, PolicyObjects, PolicySpec } from "../../api/policy-types.ts";
 import type { StatusView } from "../../api/status.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
-import { labKill, labStart } from "../../lab/power.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { policyGround, uidOf } from "./policy-ground.ts";
 import { startConnections } from "./policy-streams.ts";

@@ -5,7 +5,7 @@
  */
 import { createSocket } from "node:dgram";
 import { connect, createServer } from "node:net";
-import { labExec } from "../../lab/exec.ts";
+import { labExec } from "../../weave-cli/lab/exec.ts";
 
 const [mode = "", ...words] = process.argv.slice(2);
 const modes: Readonly<Record<string, (...words: string[]) => void | Promise<void>>> = {

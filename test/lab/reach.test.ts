@@ -5,7 +5,7 @@
 import { execPath } from "node:process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import type { PingResult } from "../../lab/ping-matrix.ts";
+import type { PingResult } from "../../weave-cli/lab/ping-matrix.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import type { Heard } from "./reach-program.ts";
 

@@ -2,9 +2,11 @@
  * A routed mesh across segments, encrypted, with a trusted underlay. The kernel's tunnels carry the packets: VXLAN, and
  * IPIP if this kernel has it. `./test/run --debian-kernel` runs this file with a kernel that has.
  */
+
 import { beforeAll, describe, expect, test, vi } from "vitest";
+import type { Tunnel } from "../../datapath/kernel/routed-tunnels.ts";
 import { ipBatch } from "../../host/link.ts";
-import { type Tunnel, tunnelDevices } from "../../host/routed-tunnels.ts";
+import { tunnelDevices } from "../../host/network-devices.ts";
 import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { addressOf, netnsOf, peerOf } from "./fast-path-lab.ts";

@@ -5,9 +5,9 @@
 import { beforeAll, expect, test } from "vitest";
 import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
-import { processesOf } from "../../lab/host-process.ts";
-import { labKill, labStart } from "../../lab/power.ts";
-import { hostNamed, readLab } from "../../lab/state.ts";
+import { processesOf } from "../../weave-cli/lab/host-process.ts";
+import { labKill, labStart } from "../../weave-cli/lab/power.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { addressOf } from "./fast-path-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";

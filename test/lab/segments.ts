@@ -3,8 +3,8 @@ import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
-import { switchNetns } from "../../lab/state.ts";
-import { switchBridge } from "../../lab/underlay.ts";
+import { switchNetns } from "../../weave-cli/lab/state.ts";
+import { switchBridge } from "../../weave-cli/lab/underlay.ts";
 import { addressOf, netnsOf, peerOf } from "./fast-path-lab.ts";
 import { type MeshLab, until } from "./mesh-lab.ts";
 

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
-import { switchNetns } from "../../lab/state.ts";
+import { switchNetns } from "../../weave-cli/lab/state.ts";
 
 export interface Capture {
   readonly bytes: Buffer;

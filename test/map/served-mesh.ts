@@ -1,7 +1,7 @@
 /** Serves a generated mesh by the router's own server, so that the page cannot tell it from a real one. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { serveMap } from "../../map-server/map-server.ts";
+import { serveMap } from "../../router/map/map-server.ts";
 import {
   generatedEvents,
   generatedFlows,

@@ -5,7 +5,7 @@ import { randomBelow } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
 import { encodeRecords, signRecord, versionMax } from "../../gossip/signed-record.ts";
-import { admissionOf, encodeStatement, membersKindName, type Statement } from "../../members/statement.ts";
+import { admissionOf, encodeStatement, membersKindName, type Statement } from "../../mesh/members/statement.ts";
 import { chance, pick } from "../simulation/draw.ts";
 import type { SimHost } from "./sim-host.ts";
 import type { SimWorld } from "./sim-world.ts";

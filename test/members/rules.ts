@@ -1,7 +1,7 @@
 /** What must hold of a mesh whose network works again, whatever happened before. */
 import { shuffled } from "../../base/random.ts";
 import { authorOf, decodeRecords, encodeRecords, envelopeBytes } from "../../gossip/signed-record.ts";
-import { decodeStatement, membersKindName } from "../../members/statement.ts";
+import { decodeStatement, membersKindName } from "../../mesh/members/statement.ts";
 import { History, type Ticket } from "./history.ts";
 import { SimHost } from "./sim-host.ts";
 import type { SimWorld } from "./sim-world.ts";

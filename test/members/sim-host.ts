@@ -2,8 +2,8 @@
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
-import { Members } from "../../members/members.ts";
-import type { MembersInput, MembersOptions, MembersOutput, MembersRequest } from "../../members/members-types.ts";
+import { Members } from "../../mesh/members/members.ts";
+import type { MembersInput, MembersOptions, MembersOutput, MembersRequest } from "../../mesh/members/members-types.ts";
 
 export type Disk = ReadonlyMap<string, Uint8Array>;
 export type Sent = Extract<MembersOutput, { readonly kind: "publish" | "unicast" }>;

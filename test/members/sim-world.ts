@@ -5,7 +5,7 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import type { MembersOptions } from "../../members/members-types.ts";
+import type { MembersOptions } from "../../mesh/members/members-types.ts";
 import { type Sent, SimHost } from "./sim-host.ts";
 
 interface Message {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
-import type { LabView } from "../../lab/list.ts";
+import type { LabView } from "../../weave-cli/lab/list.ts";
 import { meshLab, until } from "../lab/mesh-lab.ts";
 import { startPing, stopPings } from "../lab/ping-stream.ts";
 import { buildPackage, expectBoringSsl, expectInventory } from "./built.ts";

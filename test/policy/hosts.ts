@@ -1,8 +1,8 @@
 /** Two hosts share a drawn cluster: its pods are on one and the other by turns. */
 import type { PolicyChanges, PolicyObjects } from "../../api/policy-types.ts";
+import type { Cluster } from "../../features/policy/objects/cluster.ts";
+import { Objects } from "../../features/policy/objects/objects.ts";
 import { recordTag } from "../../host/attachment.ts";
-import type { Cluster } from "../../policy/objects/cluster.ts";
-import { Objects } from "../../policy/objects/objects.ts";
 import { podRanges } from "./judge-tiers.ts";
 
 /** As a router there knows it. */

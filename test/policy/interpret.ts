@@ -2,9 +2,10 @@
  * What nftables makes of a rule set, as far as ours go: the first packet of a connection on its way through the forward hook.
  * A statement that is unknown here makes a test fail.
  */
+
+import type { Table, Whole } from "../../features/policy/compiler/rule-set.ts";
+import { readIp } from "../../features/policy/objects/ip.ts";
 import type { Interval, Rule, Statement, Value, VerdictStatement } from "../../host/nftables/rules.ts";
-import type { Table, Whole } from "../../policy/compiler/rule-set.ts";
-import { readIp } from "../../policy/objects/ip.ts";
 import type { Probe } from "./judge.ts";
 
 const depthMax = 16;

@@ -4,7 +4,7 @@
  * publications; a repeat that was dropped counts as broken, too, for at rest every router derives the same trees.
  */
 import type { GossipChannelStatus } from "../../gossip/gossip-types.ts";
-import type { RouterStatus } from "../../status/router-status.ts";
+import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 

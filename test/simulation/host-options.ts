@@ -2,7 +2,7 @@
 import type { DurableState } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type DataSuite, suitePreference } from "../../datapath/suite.ts";
-import { closedMeshOf } from "../../members/closed-mesh.ts";
+import { closedMeshOf } from "../../mesh/members/closed-mesh.ts";
 import type { RouterOptions } from "../../router/core-types.ts";
 
 /** The date at which each run begins. Hosts of closed meshes need one, and all have the right one. */

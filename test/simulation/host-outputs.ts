@@ -1,5 +1,5 @@
 /** Which outputs of a router make the checkers read its status again. */
-import { membersKindName } from "../../members/statement.ts";
+import { membersKindName } from "../../mesh/members/statement.ts";
 import type { RouterOutput } from "../../router/core-types.ts";
 
 /** Something changes that may change who owns what, or whether this host gives. */

@@ -10,7 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { IpamReply, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import type { HostStatus } from "../../members/members-types.ts";
+import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { RouterCore } from "../../router/core.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "../../router/core-types.ts";
 import { Alarm } from "./alarm.ts";
@@ -30,7 +30,7 @@ type Answer = (reply: IpamReply) => void;
 
 /** How long a caller waits before the shell gives up for it. */
 const requestTimeoutMs: Millis = 60_000;
-/** And for what containers bear (containers/adoption.ts). */
+/** And for what containers bear (features/containers/adoption.ts). */
 const claimTimeoutMs: Millis = 3_600_000;
 
 export class Host<Process extends DatapathProcess = DatapathTwin> {

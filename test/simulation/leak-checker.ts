@@ -3,7 +3,7 @@
  * a mesh of this size needs. When all is quiet: nothing waits any more, and tables hold what the mesh is, not what it was.
  */
 import type { Millis } from "../../base/time.ts";
-import type { RouterStatus } from "../../status/router-status.ts";
+import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 

@@ -5,7 +5,7 @@
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
-import { membersKindName } from "../../members/statement.ts";
+import { membersKindName } from "../../mesh/members/statement.ts";
 import type { Host } from "./host.ts";
 import { type Operator, shownOn } from "./operator.ts";
 import type { World } from "./world.ts";

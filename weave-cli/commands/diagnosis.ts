@@ -1,7 +1,7 @@
 /** Commands that show the state of the host and the mesh, and change nothing. */
 import { type Command, Option } from "commander";
-import { diagnoses } from "../../host/doctor/diagnoses.ts";
 import type { CaptureOptions } from "../capture.ts";
+import { diagnoses } from "../doctor/diagnoses.ts";
 import type { FlowsOptions } from "../flows.ts";
 import type { LogsOptions } from "../logs.ts";
 import type { StatusOptions } from "../status.ts";
@@ -45,7 +45,7 @@ export function addDiagnosisCommands(program: Command): void {
       ["doctor", ""],
       ["doctor --json", "with the fields code, level, what, why, next"],
     ],
-  }).action(async (options: Json) => (await import("../doctor.ts")).doctor(options));
+  }).action(async (options: Json) => (await import("../doctor/doctor.ts")).doctor(options));
 
   command(program, {
     usage: "trace <ends...>",

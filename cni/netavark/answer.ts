@@ -1,0 +1,145 @@
+/** The router's answers to podman and netavark: creates networks, and connects and disconnects containers. */
+import type { AddressRequest } from "../../api/address-notation.ts";
+import type { NetavarkRequest } from "../../api/containers.ts";
+import type { HttpReply } from "../../api/routes.ts";
+import { version } from "../../api/version.ts";
+import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { WeaveError } from "../../base/error.ts";
+import { type Fields, textAt, wrong } from "../../base/fields.ts";
+import type { Overlay } from "../../features/containers/overlay.ts";
+import { type AddressOwner, isDockers, isKept } from "../../features/containers/owners.ts";
+import type { NamesOperations } from "../../features/dns/handlers.ts";
+import { checkedAddress } from "../../features/dns/user-input.ts";
+import { type Attachment, findAttachment } from "../../host/attachment.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { namespaceOf } from "../namespace.ts";
+import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
+
+interface Parts {
+  readonly overlay: Overlay;
+  readonly names: NamesOperations;
+}
+
+/** The executable prints the text. Errors that have a code become an answer; others are faults and pass. */
+export async function answerNetavark(parts: Parts, call: NetavarkRequest, signal: AbortSignal): Promise<HttpReply> {
+  try {
+    const answer = await carryOut(parts, call, signal);
+    return { status: 200, text: answer === undefined ? "" : `${JSON.stringify(answer)}\n` };
+  } catch (error) {
+    if (!(error instanceof WeaveError)) throw error;
+    return { status: 422, text: `${JSON.stringify({ error: error.message })}\n` };
+  }
+}
+
+async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal): Promise<Fields | undefined> {
+  switch (call.command) {
+    case "info":
+      return { version, api_version: "1.0.0" };
+    case "create":
+      return create(parts, inputOf(call.input), signal);
+    case "setup":
+      return setUp(parts, setupOf(inputOf(call.input)), await namespaceOf(call), signal);
+    case "teardown":
+      await tearDown(parts, ownerOf(inputOf(call.input)));
+      return undefined;
+  }
+}
+
+/** podman stores the answer, and repeats it in each call. */
+async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): Promise<Fields> {
+  const asked = networkOf(input);
+  const network = { ...asked, name: asked.name ?? textAt(input, "name") };
+  const { subnet } = network;
+  const range = overlay.range();
+  if (subnet !== undefined && (subnet.prefixLength < range.prefixLength || !cidrContains(range, subnet.address)))
+    throw wrong("--subnet", formatCidr(subnet), `a part of the mesh's range ${formatCidr(range)}`);
+  await overlay.ensureNetwork(network.name, subnet, signal);
+  return storedNetwork(input, network);
+}
+
+/** Returns netavark's status block. */
+async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSignal): Promise<Fields> {
+  const { overlay, names } = parts;
+  const { owner, network, mac } = setup;
+  // Also here: the network may have been removed from the mesh since podman stored it.
+  const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
+  const addressRequests = await addressRequestsFor(overlay, subnet, setup.ipv4);
+  const gateways = network.isInternal ? {} : await gatewaysOf(overlay, network.name, subnet);
+  const routes = [
+    { destination: "0.0.0.0/0", gateway: gateways.ipv4 },
+    { destination: "::/0", gateway: gateways.ipv6 },
+  ].filter(({ gateway }) => gateway !== undefined);
+  const extras = { mac, routes, masquerade: !network.isInternal };
+  const joining = {
+    id: owner.container,
+    interface: owner.interface,
+    netns,
+    network: network.name,
+    addressRequests,
+    extras,
+  };
+  const attachment = await overlay.join(joining, signal);
+  try {
+    assertHasIpv6(attachment, setup.ipv6);
+    if (network.hasDns) await names.publish(attachment, setup.names, undefined);
+  } catch (error) {
+    // netavark does not tear down the network that failed.
+    await tearDown(parts, owner);
+    throw error;
+  }
+  const subnets = [
+    ...attachment.addresses.map((cidr) => ({ ipnet: formatCidr(cidr), gateway: gateways.ipv4 })),
+    ...attachment.ipv6.map((ipnet) => ({ ipnet, gateway: gateways.ipv6 })),
+  ];
+  const domain = network.hasDns ? names.servedDomain() : undefined;
+  return {
+    interfaces: { [owner.interface]: { mac_address: attachment.mac, subnets } },
+    ...(domain !== undefined && { dns_server_ips: [linkLocalAddress], dns_search_domains: [domain] }),
+  };
+}
+
+/** The host's own addresses in the subnet, without prefix length. It forwards and translates what leaves the mesh. */
+async function gatewaysOf(
+  overlay: Overlay,
+  network: string | undefined,
+  subnet: Cidr,
+): Promise<{ ipv4?: string; ipv6?: string | undefined }> {
+  if (overlay.isRouted())
+    throw unsupported(
+      "a routed mesh has no default route. Create the network with --internal, and add --network podman for the internet",
+    );
+  const { ipv4, ipv6 } = await overlay.gateway({ kind: "subnet", subnet }, true, network);
+  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6?.split("/")[0] };
+}
+
+async function addressRequestsFor(
+  overlay: Overlay,
+  subnet: Cidr,
+  wanted: readonly Ipv4[],
+): Promise<readonly AddressRequest[]> {
+  if (wanted.length === 0) return [{ kind: "subnet", subnet }];
+  const outside = wanted.find((address) => !cidrContains(subnet, address));
+  if (outside !== undefined) throw wrong("--ip", formatIpv4(outside), `in the network's subnet ${formatCidr(subnet)}`);
+  // After a power failure Quadlet starts a new container, whose address the old one would hold for another minute.
+  // The holder's runtime does not matter, unless it holds addresses without an interface.
+  for (const { owner, addresses } of overlay.held())
+    if (!isKept(owner) && !isDockers(owner) && addresses.some(({ address }) => wanted.includes(address)))
+      await overlay.releaseIfGone(owner);
+  return wanted.map((address) => ({ kind: "exact", address: { address, prefixLength: subnet.prefixLength } }));
+}
+
+/** `podman network reload` asks for the IPv6 address that the container had. */
+function assertHasIpv6({ ipv6 }: Attachment, wanted: readonly string[]): void {
+  const other = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
+  if (other !== undefined)
+    throw unsupported(`cannot assign ${other}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
+}
+
+async function tearDown({ overlay, names }: Parts, owner: AddressOwner): Promise<void> {
+  const attachment = await findAttachment({ containerId: owner.container, interface: owner.interface });
+  await overlay.leave(owner);
+  if (attachment === undefined) return;
+  // Now, and not at the router's next look: after `podman restart` the name must not have the old address.
+  const addresses = [...attachment.addresses.map(formatCidr), ...attachment.ipv6].map(checkedAddress);
+  await names.remove((one) => one.owner === owner.container, addresses);
+}

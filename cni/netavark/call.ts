@@ -1,0 +1,138 @@
+/** Reads the JSON that podman and netavark give a plugin. Refuses the options that weave does not support, by podman's flags. */
+import { type Cidr, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { WeaveError } from "../../base/error.ts";
+import { type Fields, fieldsAt, flagAt, isFields, listAt, shown, textAt, wrong } from "../../base/fields.ts";
+import { formatIpv6Groups, ipv6Groups } from "../../base/ipv6.ts";
+import type { AddressOwner } from "../../features/containers/owners.ts";
+import { defaultNetworkName } from "../../features/networks/network.ts";
+import { unicastMac } from "../../host/allowed-address.ts";
+import { interfaceNamePattern } from "../../host/link.ts";
+
+export interface Network {
+  /** Of the mesh's network. Undefined: podman has not stored the network yet. */
+  readonly name: string | undefined;
+  /** Undefined: the subnet of the mesh's network. */
+  readonly subnet: Cidr | undefined;
+  /** Containers get no default route from this network. */
+  readonly isInternal: boolean;
+  /** Containers use the mesh's DNS server and have names in it. */
+  readonly hasDns: boolean;
+}
+
+/** A container that joins a network. */
+export interface Setup {
+  readonly owner: AddressOwner;
+  readonly network: Network;
+  /** Its name and its aliases, which need not be valid DNS names. */
+  readonly names: readonly string[];
+  readonly ipv4: readonly Ipv4[];
+  /** Normalised, without prefix length. */
+  readonly ipv6: readonly string[];
+  readonly mac: string | undefined;
+}
+
+const containerId = /^[0-9a-f]{64}$/;
+const listLengthMax = 64;
+const nameLengthMax = 253;
+
+export function unsupported(message: string): WeaveError {
+  return new WeaveError("PODMAN_UNSUPPORTED", message);
+}
+
+/** @throws FIELD_INVALID */
+export function inputOf(text: string): Fields {
+  try {
+    const input: unknown = JSON.parse(text);
+    if (isFields(input)) return input;
+  } catch {
+    // The same error as for JSON that is not an object.
+  }
+  throw wrong("standard input", text, "a JSON object");
+}
+
+/** As the user asks for it, or as podman stored it. @throws FIELD_INVALID, PODMAN_UNSUPPORTED */
+export function networkOf(network: Fields): Network {
+  const options = fieldsAt(network, "options");
+  const [first = {}, ...more] = listAt(network, "subnets");
+  if (!isFields(first)) throw wrong("subnets", first, "a list of objects");
+  const ipamDriver = textAt(fieldsAt(network, "ipam_options"), "driver") ?? "host-local";
+  const otherOption = Object.keys(options).find((key) => key !== "subnet" && key !== "network");
+  const refused = Object.entries({
+    "more than one --subnet": more.length > 0,
+    "--gateway": textAt(first, "gateway") !== undefined,
+    "--ip-range": Object.keys(fieldsAt(first, "lease_range")).length > 0,
+    "--route": listAt(network, "routes").length > 0,
+    "--dns": listAt(network, "network_dns_servers").length > 0,
+    "--ipam-driver": ipamDriver !== "host-local",
+    [`--opt ${shown(otherOption)}`]: otherOption !== undefined,
+  }).find(([, isUsed]) => isUsed);
+  if (refused !== undefined) throw unsupported(`the driver weave does not support ${refused[0]}. Create it without`);
+
+  const text = textAt(first, "subnet") ?? textAt(options, "subnet");
+  const subnet = text === undefined ? undefined : parseCidr(text);
+  if (text !== undefined && subnet === undefined) throw wrong("--subnet", text, "an IPv4 subnet such as 10.35.0.0/16");
+  return {
+    name: textAt(options, "network"),
+    subnet,
+    isInternal: flagAt(network, "internal", false),
+    hasDns: flagAt(network, "dns_enabled", true),
+  };
+}
+
+/**
+ * The network as podman shall store it. The subnet becomes an option, because podman assigns the addresses of `subnets`
+ * itself, and would assign the same ones on each host.
+ */
+export function storedNetwork(input: Fields, { name, subnet }: Network): Fields {
+  const options = { network: name, ...(subnet && { subnet: formatCidr(subnet) }) };
+  return { ...input, subnets: [], ipam_options: {}, options };
+}
+
+/** All that `teardown` needs: it must succeed also for a container that `setup` refused. @throws FIELD_INVALID */
+export function ownerOf(input: Fields): AddressOwner {
+  const container = textAt(input, "container_id") ?? "";
+  if (!containerId.test(container)) throw wrong("container_id", container, "64 hexadecimal digits");
+  const name = textAt(fieldsAt(input, "network_options"), "interface_name") ?? "";
+  if (!interfaceNamePattern.test(name)) throw wrong("interface_name", name, "the name of an interface");
+  return { container, interface: name };
+}
+
+/** @throws FIELD_INVALID, PODMAN_UNSUPPORTED */
+export function setupOf(input: Fields): Setup {
+  const owner = ownerOf(input);
+  const network = networkOf(fieldsAt(input, "network"));
+  // Each network of a container gets its ports. Beside an internal one, another network publishes them.
+  if (!network.isInternal && listAt(input, "port_mappings").length > 0)
+    throw unsupported(
+      "the driver weave does not publish ports. Omit -p if only the mesh connects to this container. Otherwise run " +
+        `\`podman network create -d weave --internal -o network=${network.name ?? defaultNetworkName} inner\`, and use --network podman --network inner`,
+    );
+
+  const options = fieldsAt(input, "network_options");
+  const mac = textAt(options, "static_mac")?.toLowerCase();
+  if (mac !== undefined && !unicastMac.test(mac))
+    throw wrong("--mac-address", mac, "a unicast address such as 02:00:00:00:00:01");
+  const addresses = textsOf("--ip", listAt(options, "static_ips"));
+  const ipv4 = addresses.flatMap((text) => parseIpv4(text) ?? []);
+  const ipv6 = addresses.filter((text) => parseIpv4(text) === undefined).map(normalIpv6);
+  // podman adds the short id as an alias. It would double the names that all hosts store.
+  const names = textsOf("--network-alias", [input["container_name"], ...listAt(options, "aliases")]).filter(
+    (name) => name !== owner.container.slice(0, 12),
+  );
+  return { owner, network, names, ipv4, ipv6, mac };
+}
+
+/** Without repeats. */
+function textsOf(flag: string, values: readonly unknown[]): readonly string[] {
+  if (values.length > listLengthMax) throw wrong(`the number of ${flag}`, values.length, `at most ${listLengthMax}`);
+  return [...new Set(values)].map((value) => {
+    if (typeof value === "string" && value !== "" && value.length <= nameLengthMax) return value;
+    throw wrong(flag, value, `a text of 1 to ${nameLengthMax} characters`);
+  });
+}
+
+function normalIpv6(text: string): string {
+  const groups = ipv6Groups(text);
+  if (groups === undefined) throw wrong("--ip", text, "an IP address");
+  return formatIpv6Groups(groups);
+}

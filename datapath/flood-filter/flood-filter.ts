@@ -1,0 +1,247 @@
+/**
+ * Keeps the flood filter (`datapath/flood-filter/flood-filter-rules.ts`, `datapath/flood-filter/flood-filter-xdp.ts`) informed of this host's sessions and peers. A filter
+ * that cannot be written is removed, because an outdated one would treat peers as strangers.
+ */
+import { isIP } from "node:net";
+import type { FloodFilterView } from "../../api/status.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { listCounters, listElements } from "../../host/nftables/listing.ts";
+import { removeTable } from "../../host/nftables/remove-table.ts";
+import type { Task } from "../../host/periodic.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import { ownAddresses, type UnderlayDevice } from "../../host/underlay-devices.ts";
+import type { FastPathKernel } from "../fast-path-types.ts";
+import type { FastPathSettings } from "../kernel/fast-path.ts";
+import { guardTable, setsOf } from "../kernel/fast-path-rules.ts";
+import type { FromProcess, ToProcess } from "../process-messages.ts";
+import { sessionLifetimeMs } from "../session.ts";
+import {
+  droppingEnd,
+  type FloodPorts,
+  floodChanges,
+  floodCounters,
+  floodedSets,
+  floodRules,
+  floodTable,
+  type Known,
+} from "./flood-filter-rules.ts";
+import { XdpFilter } from "./flood-filter-xdp.ts";
+
+/** Every sixth look reports changed rules (`host/kernel-watch.ts`), which renews the lease three times in its length. */
+const lookEveryMs = 5_000;
+/** After the last sign of a flood. A flood that returns within this time is dropped at once. */
+const keepDroppingMs = 10 * 60_000;
+const formerNeighboursMax = 1_024;
+
+/** Never throws: rules that remain stop dropping when their lease ends. */
+export async function removeFloodFilter(): Promise<void> {
+  await removeTable(floodTable).catch(() => {});
+}
+
+export class FloodFilter {
+  readonly name = "flood filter";
+  readonly tasks: readonly Task[] = [
+    {
+      everyMs: lookEveryMs,
+      run: async ({ rules, host }) => {
+        if (this.#mode === "off") return;
+        this.#mustRewrite ||= rules;
+        if (host) this.#own = undefined;
+        await this.#lookForFlood();
+        if (this.#mustRewrite || host) await this.#write();
+      },
+    },
+  ];
+  readonly #mode: FloodFilterView["mode"];
+  readonly #vxlanPort: number;
+  readonly #report: (event: EventOutput) => void;
+  /** When each session of the datapath process ends at the latest, by local index. The process removes some by itself. */
+  readonly #sessions = new Map<number, Millis>();
+  /** The datapath process has reported the sessions of the earlier router. */
+  #isComplete = false;
+  /** The addresses of control connections, by peer. */
+  readonly #neighbours = new Map<unknown, string>();
+  /** Addresses of ended connections, oldest first. A peer behind a NAT must dial again itself, also during a flood of SYNs. */
+  readonly #formerNeighbours = new Set<string>();
+  #fastPath: FastPathKernel | undefined;
+  /** Senders that the fast path's guard accepted at the last complete write. After a restart they are the earlier router's. */
+  #guarded: readonly string[] = [];
+  #ports: FloodPorts;
+  #devices: readonly UnderlayDevice[] = [];
+  #own: ReadonlySet<string> | undefined;
+  /** What the table has; undefined: there is no table. */
+  #written: Known | undefined;
+  /** Another program may have changed the table, or its chains are not the right ones. */
+  #mustRewrite = false;
+  /** The table's counter `excess` at the last look. */
+  #excess = 0;
+  /** Undefined: there is no flood. */
+  #dropsUntil: Millis | undefined;
+  #xdp: XdpFilter | undefined;
+  #troubles: { rules?: string; xdp?: string } = {};
+  #isClosed = false;
+  readonly #write = sharedTurns(() => this.#writeNow());
+
+  constructor(
+    mode: FloodFilterView["mode"],
+    { controlPort, port }: FastPathSettings,
+    report: (event: EventOutput) => void,
+  ) {
+    this.#mode = mode;
+    this.#report = report;
+    this.#vxlanPort = port;
+    this.#ports = { control: controlPort, vxlan: undefined };
+  }
+
+  /** Before the datapath process is connected: the earlier router's table does not learn the new sessions. */
+  async begin(): Promise<void> {
+    await removeFloodFilter();
+  }
+
+  /** A message from the datapath process, or to it. */
+  message(message: FromProcess | ToProcess): void {
+    if (message.kind !== "state" && message.kind !== "sessions") return;
+    const [added, removed] = message.kind === "state" ? [message.sessions, []] : [message.set, message.remove];
+    for (const index of removed) this.#sessions.delete(index);
+    for (const { localIndex } of added) this.#sessions.set(localIndex, performance.now() + sessionLifetimeMs);
+    this.#isComplete ||= message.kind === "state";
+    void this.#write();
+  }
+
+  event({ name, facts }: EventOutput): void {
+    if (name === "connection-down") this.#neighbourDown(facts["peer"]);
+    else if (name === "connection-up") this.#neighbours.set(facts["peer"], hostOf(String(facts["address"])));
+    else return;
+    void this.#write();
+  }
+
+  fastPath(kernel: FastPathKernel): void {
+    this.#fastPath = kernel;
+    void this.#write();
+  }
+
+  underlay(devices: readonly UnderlayDevice[]): void {
+    this.#devices = devices;
+    this.#own = undefined;
+    void this.#write();
+  }
+
+  async view(): Promise<FloodFilterView> {
+    const [counters, ...flooded] = await Promise.all([
+      listCounters(floodTable),
+      ...floodedSets.map((set) => listElements(floodTable, set)),
+    ]).catch(() => [undefined] as const);
+    return {
+      mode: this.#mode,
+      xdpInterfaces: this.#devices.filter((device) => this.#xdp?.runsOn(device)).map(({ name }) => name),
+      trouble: this.#troubles.rules ?? this.#troubles.xdp ?? null,
+      flooded: flooded.flatMap((elements) => (elements ?? []).map(({ key }) => String(key[0]))),
+      dropped: (counters?.get(floodCounters.dropped)?.packets ?? 0) + (this.#xdp?.dropped() ?? 0),
+    };
+  }
+
+  /** The rules stay for the datapath process, and drop a flood until their lease ends. */
+  close(): void {
+    this.#isClosed = true;
+    this.#closeXdp();
+  }
+
+  #neighbourDown(peer: unknown): void {
+    const address = this.#neighbours.get(peer);
+    if (address === undefined) return;
+    this.#neighbours.delete(peer);
+    const former = this.#formerNeighbours;
+    former.delete(address);
+    former.add(address);
+    const [oldest = ""] = former;
+    if (former.size > formerNeighboursMax) former.delete(oldest);
+  }
+
+  async #lookForFlood(): Promise<void> {
+    if (this.#written === undefined) return;
+    const excess = (await listCounters(floodTable))?.get(floodCounters.excess)?.packets ?? 0;
+    const now = performance.now();
+    if (excess > 0 && excess !== this.#excess) {
+      if (this.#dropsUntil === undefined) {
+        this.#mustRewrite = true;
+        this.#report(event("warn", "flood-began"));
+      }
+      this.#dropsUntil = now + keepDroppingMs;
+    } else if (this.#dropsUntil !== undefined && this.#dropsUntil < now) {
+      this.#dropsUntil = undefined;
+      this.#report(event("info", "flood-ended"));
+      await commit(droppingEnd());
+    }
+    this.#excess = excess;
+  }
+
+  /** Never throws. */
+  async #writeNow(): Promise<void> {
+    if (this.#mode === "off" || !this.#isComplete || this.#isClosed) return;
+    const before = this.#mustRewrite ? undefined : this.#written;
+    this.#mustRewrite = false;
+    if (before === undefined) await this.#readGuard();
+    if (this.#isClosed) return;
+    const known = this.#known();
+    if (this.#mode === "xdp") this.#writeXdp(known);
+    this.#written = known;
+    try {
+      await commit(
+        before === undefined
+          ? floodRules(this.#ports, known, this.#dropsUntil !== undefined)
+          : floodChanges(before, known),
+      );
+      delete this.#troubles.rules;
+    } catch (error) {
+      this.#written = undefined;
+      this.#troubles.rules = (error as Error).message;
+      await removeFloodFilter();
+      // Another program may have flushed the rules.
+      if (before !== undefined) void this.#write();
+    }
+  }
+
+  /** The VXLAN port is ours only where the guard stands. */
+  async #readGuard(): Promise<void> {
+    const lists = Object.values(setsOf).map(({ senders }) => listElements(guardTable, senders).catch(() => undefined));
+    const senders = await Promise.all(lists);
+    this.#guarded = senders.flatMap((elements) => (elements ?? []).map(({ key }) => String(key[0])));
+    this.#ports = { ...this.#ports, vxlan: senders.includes(undefined) ? undefined : this.#vxlanPort };
+  }
+
+  #known(): Known {
+    const now = performance.now();
+    for (const [index, endsAt] of this.#sessions) if (endsAt < now) this.#sessions.delete(index);
+    const fast = this.#fastPath?.peers.map(({ address }) => address) ?? [];
+    const peers = [...this.#neighbours.values(), ...this.#formerNeighbours, ...fast, ...this.#guarded];
+    return { sessions: new Set(this.#sessions.keys()), peers: new Set(peers.filter((address) => isIP(address) !== 0)) };
+  }
+
+  #writeXdp(known: Known): void {
+    try {
+      const isNew = this.#own === undefined;
+      // It failed, and the host has not changed since.
+      if (this.#xdp === undefined && !isNew) return;
+      this.#own ??= new Set(ownAddresses());
+      this.#xdp ??= new XdpFilter();
+      this.#xdp.write(this.#ports, known, this.#own);
+      if (!isNew) return;
+      const refusals = this.#xdp.attach(this.#devices);
+      if (refusals.length === 0) delete this.#troubles.xdp;
+      else this.#troubles.xdp = refusals.join("; ");
+    } catch (error) {
+      this.#closeXdp();
+      this.#troubles.xdp = (error as Error).message.split("\n")[0] as string;
+    }
+  }
+
+  #closeXdp(): void {
+    this.#xdp?.close();
+    this.#xdp = undefined;
+  }
+}
+
+/** @example hostOf("[fe80::1%eth0]:6783") // "fe80::1" */
+const hostOf = (endpoint: string) => endpoint.replace(/^\[|(%.*)?\]?:\d+$/g, "");

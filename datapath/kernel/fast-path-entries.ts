@@ -1,0 +1,213 @@
+/**
+ * Which peers and containers the fast path knows: the guard's sets, the steering's maps `macs`, and the VXLAN devices'
+ * forwarding entries, which must agree. Changes come as differences and go in an order in which nothing is steered to where
+ * no entry leads: steering off, entries, steering on. A remote container's MAC is also kept in the bridge behind the TAP
+ * (`extern_learn`, which does not age): over the fast path no frame passes the TAP that would renew it. Addresses are of
+ * either family, in the spelling of RFC 5952, which the kernel's programs print. MACs are given with their
+ * network (network-mac.ts).
+ */
+
+import {
+  defaultNetwork,
+  networkOfBridge,
+  networkOfVxlanDevice,
+  tapOf,
+  vxlanDevicesOf,
+} from "../../host/network-devices.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { type Counts, type ListedElement, listCounters, listElements } from "../../host/nftables/listing.ts";
+import type { Element, NamedSet } from "../../host/nftables/rules.ts";
+import { type Table, Transaction } from "../../host/nftables/transaction.ts";
+import { run } from "../../host/run.ts";
+import {
+  droppedCounters,
+  familyOf,
+  guardTable,
+  live,
+  macsOf,
+  setsOf,
+  steeringTable,
+  underlayFamilies,
+} from "./fast-path-rules.ts";
+import { macIn, splitMac } from "./network-mac.ts";
+
+export interface FastPathEntries {
+  /** Underlay addresses that VXLAN leaves to and is taken from. */
+  readonly addresses: ReadonlySet<string>;
+  /** A remote container's MAC, and the mark of the peer that it is behind (its short id). */
+  readonly steered: ReadonlyMap<string, number>;
+  /** MACs of remote containers and of peers' bridges (for probes), and the underlay address that they are behind. */
+  readonly forwarded: ReadonlyMap<string, string>;
+}
+
+export const noFastPathEntries: FastPathEntries = { addresses: new Set(), steered: new Map(), forwarded: new Map() };
+
+export interface FastPathCounters {
+  /** VXLAN datagrams, by the peer's underlay address, since it is in the set; probes are among them. A super-frame counts once. */
+  readonly sent: ReadonlyMap<string, Counts>;
+  readonly received: ReadonlyMap<string, Counts>;
+  /** VXLAN datagrams of strangers, dropped. */
+  readonly strangers: number;
+  /** VXLAN datagrams that would have left to a host that does not consent, dropped. */
+  readonly unconsented: number;
+}
+
+/** What is there now. */
+export async function listFastPathEntries(netns?: string): Promise<FastPathEntries> {
+  const addresses = await guardElements("receivers", netns);
+  const networks = new Set([defaultNetwork]);
+  const forwarded = new Map<string, string>();
+  for (const { mac, ifname, dst } of await listForwarding(netns)) {
+    const network = networkOfVxlanDevice(ifname) ?? networkOfBridge(ifname);
+    if (network === undefined) continue;
+    networks.add(network);
+    if (dst !== undefined) forwarded.set(macIn(network, mac), dst);
+  }
+  const steered = new Map<string, number>();
+  for (const network of networks)
+    for (const family of underlayFamilies)
+      for (const { key, data } of (await listElements(steeringTable, macsOf(network, family), netns)) ?? [])
+        steered.set(macIn(network, key[0] as string), data as number);
+  return { addresses: new Set(addresses.map(({ key: [address] }) => address as string)), steered, forwarded };
+}
+
+/**
+ * Leads from `present` to `wanted`. What fails on the way leaves less steered, never more.
+ * @throws HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED
+ */
+export async function changeFastPathEntries(
+  present: FastPathEntries,
+  wanted: FastPathEntries,
+  netns?: string,
+): Promise<void> {
+  const goes = [...present.steered].filter(([mac, mark]) => wanted.steered.get(mac) !== mark || moves(mac));
+  const comes = [...wanted.steered].filter(([mac, mark]) => present.steered.get(mac) !== mark || moves(mac));
+  function moves(mac: string): boolean {
+    return present.forwarded.get(mac) !== wanted.forwarded.get(mac);
+  }
+  const strangers = [...present.addresses].filter((address) => !wanted.addresses.has(address));
+  const guests = [...wanted.addresses].filter((address) => !present.addresses.has(address));
+  const ofGuard = (address: string): readonly SetElement[] => {
+    const { senders, receivers } = setsOf[familyOf(address)];
+    return [senders, receivers].map((set) => [set, { key: address }]);
+  };
+  const leaving = goes.map(([mac]) => steeringElement(present, mac));
+  const arriving = comes.map(([mac, mark]) => steeringElement(wanted, mac, mark));
+  await changeElements(steeringTable, "deleteElements", leaving, netns);
+  await changeElements(guardTable, "deleteElements", strangers.flatMap(ofGuard), netns);
+  await changeForwarding(present, wanted, netns);
+  await changeElements(guardTable, "addElements", guests.flatMap(ofGuard), netns);
+  await changeElements(steeringTable, "addElements", arriving, netns);
+}
+
+/** Frames that were steered to the fast path lately, by mark; an element that is made anew begins at 0. */
+export async function countSteered(netns?: string): Promise<ReadonlyMap<number, Counts>> {
+  return countsOf<number>((await listElements(steeringTable, live, netns)) ?? []);
+}
+
+/** Undefined while the table is not there. */
+export async function countFastPath(netns?: string): Promise<FastPathCounters | undefined> {
+  const dropped = await listCounters(guardTable, netns);
+  if (dropped === undefined) return undefined;
+  return {
+    sent: countsOf<string>(await guardElements("receivers", netns)),
+    received: countsOf<string>(await guardElements("senders", netns)),
+    strangers: dropped.get(droppedCounters.arriving)?.packets ?? 0,
+    unconsented: dropped.get(droppedCounters.leaving)?.packets ?? 0,
+  };
+}
+
+function countsOf<Key>(elements: readonly ListedElement[]): ReadonlyMap<Key, Counts> {
+  return new Map(elements.map(({ key: [key], counts = { packets: 0, bytes: 0 } }) => [key as Key, counts]));
+}
+
+/** Of both families; empty while the table is not there. */
+async function guardElements(
+  name: keyof (typeof setsOf)["ipv4"],
+  netns: string | undefined,
+): Promise<readonly ListedElement[]> {
+  const lists = await Promise.all(
+    underlayFamilies.map((family) => listElements(guardTable, setsOf[family][name], netns)),
+  );
+  return lists.flatMap((elements) => elements ?? []);
+}
+
+/** A MAC in the map of its network, and of the family of the address that it is behind. */
+function steeringElement({ forwarded }: FastPathEntries, text: string, mark?: number): SetElement {
+  const { network, mac } = splitMac(text);
+  return [
+    macsOf(network, familyOf(forwarded.get(text) ?? "")),
+    { key: mac, ...(mark !== undefined && { data: mark }) },
+  ];
+}
+
+type SetElement = readonly [NamedSet, Element];
+
+async function changeElements(
+  table: Table,
+  how: "addElements" | "deleteElements",
+  elements: readonly SetElement[],
+  netns: string | undefined,
+): Promise<void> {
+  if (elements.length === 0) return;
+  const changes = new Transaction(table.family, table.name);
+  for (const own of Map.groupBy(elements, ([{ name }]) => name).values())
+    changes[how](
+      (own[0] as SetElement)[0],
+      own.map(([, element]) => element),
+    );
+  await commit(changes, netns);
+}
+
+async function changeForwarding(present: FastPathEntries, wanted: FastPathEntries, netns?: string): Promise<void> {
+  const onVxlan = (text: string, address: string) => {
+    const { network, mac } = splitMac(text);
+    return `${mac} dev ${vxlanDevicesOf(network)[familyOf(address)]} self`;
+  };
+  const onTap = (text: string) => {
+    const { network, mac } = splitMac(text);
+    return `${mac} dev ${tapOf(network)} master`;
+  };
+  const gone = [...present.forwarded].filter(([mac, address]) => {
+    const next = wanted.forwarded.get(mac);
+    return next === undefined || familyOf(next) !== familyOf(address);
+  });
+  const set = [...wanted.forwarded].filter(([mac, address]) => present.forwarded.get(mac) !== address);
+  const learned = [...wanted.steered.keys()].filter((mac) => !present.steered.has(mac));
+  const forgotten = [...present.steered.keys()].filter((mac) => !wanted.steered.has(mac));
+  if (gone.length + set.length + learned.length + forgotten.length === 0) return;
+  // A MAC that is here stays here, whatever a remote host says of it.
+  const local = learned.length > 0 ? await localMacs(netns) : new Set();
+  const lines = [
+    ...gone.map(([mac, address]) => `fdb del ${onVxlan(mac, address)}`),
+    ...set.map(([mac, address]) => `fdb replace ${onVxlan(mac, address)} dst ${address}`),
+    ...learned.filter((mac) => !local.has(mac)).map((mac) => `fdb replace ${onTap(mac)} extern_learn`),
+    ...forgotten.map((mac) => `fdb del ${onTap(mac)}`),
+  ];
+  // What is gone already, or has moved to a port of this host, fails by itself and stops nothing else.
+  await run("bridge", ["-force", "-batch", "-"], { netns, input: `${lines.join("\n")}\n`, acceptStatus: [0, 1, 2] });
+}
+
+async function localMacs(netns: string | undefined): Promise<ReadonlySet<string>> {
+  return new Set(
+    (await listForwarding(netns)).flatMap(({ mac, ifname, master = "" }) => {
+      const network = networkOfBridge(master);
+      const isAway = network === undefined || ifname === tapOf(network) || networkOfVxlanDevice(ifname) !== undefined;
+      return isAway ? [] : [macIn(network, mac)];
+    }),
+  );
+}
+
+interface ListedForwarding {
+  readonly mac: string;
+  readonly ifname: string;
+  /** The bridge, for an entry of a bridge. */
+  readonly master?: string;
+  /** The underlay address, for an entry of a VXLAN device. */
+  readonly dst?: string;
+}
+
+async function listForwarding(netns: string | undefined): Promise<readonly ListedForwarding[]> {
+  const { stdout } = await run("bridge", ["-j", "fdb", "show"], { netns });
+  return JSON.parse(stdout.trim() || "[]") as ListedForwarding[];
+}

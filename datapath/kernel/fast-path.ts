@@ -1,0 +1,298 @@
+/**
+ * The kernel's own way to other hosts: a VXLAN device (RFC 7348) for each family of the underlay, `weave-vxlan` and
+ * `weave-vxlan6`, and the nftables tables around them (fast-path-rules.ts).
+ *
+ * - The *guard* (`inet weave_fast_path`): VXLAN datagrams leave to, and are taken from, hosts with which it was agreed; all
+ *   others are dropped and counted. It stands before anything could send.
+ * - What keeps containers from hosts' own ports (`inet weave_host_ports`) stands in every mode.
+ * - The *steering* (`netdev weave_fast_path`, on the way out of the TAP device): the bridge sends everything for remote
+ *   containers to the TAP; a frame whose destination is in a map `macs`, and whose peer's mark is in the set `live`,
+ *   goes to a VXLAN device instead. The maps are the router's. `live` is changed by frames that the datapath process sends
+ *   into the TAP: it has no right to change rules, and needs none. An element that is not renewed ends after a minute.
+ *
+ * So the bridge knows one way out, nothing is ever flooded into VXLAN, and what no rule claims takes the sleeve. A VXLAN
+ * device is a port of the bridge for what arrives: isolated, without learning, and flooded with nothing.
+ *
+ * Each separate network has VXLAN devices with a network identifier of its own, and its own chain and maps in the steering.
+ */
+import type { Endpoint } from "../../base/address.ts";
+import { hostError } from "../../host/error.ts";
+import { deleteLink, ipBatch, showLink, showLinks } from "../../host/link.ts";
+import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { hasTable, listChains, listRules } from "../../host/nftables/listing.ts";
+import { removeTable } from "../../host/nftables/remove-table.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
+import { run } from "../../host/run.ts";
+import { hasIpv6, switchOffIpv6 } from "../../host/sysctl.ts";
+import {
+  guardRules,
+  guardTable,
+  hostPortsRules,
+  hostPortsTable,
+  otherControlPortsRules,
+  steeringChainOf,
+  steeringRemoval,
+  steeringRules,
+  steeringTable,
+  type UnderlayFamily,
+  underlayFamilies,
+} from "./fast-path-rules.ts";
+
+/** The VXLAN network identifier of all meshes; hosts of different meshes are kept apart by the guard. */
+export const overlayVni = 6783;
+
+/** A host that lacks a network has no device with its identifier, and its kernel drops the datagram. */
+const vniOf = (network: number) => (network === defaultNetwork ? overlayVni : 0x10000 + network);
+
+/**
+ * `off`: nothing of it is there. `guarded`: the guard alone, which then drops all VXLAN. `plain`: in a mesh without
+ * encryption. `trusted`: in an encrypted mesh, with peers on underlays that both ends trust.
+ */
+export type FastPathMode = "off" | "guarded" | "plain" | "trusted";
+
+export interface FastPathSettings {
+  readonly mode: FastPathMode;
+  /** UDP. */
+  readonly port: number;
+  /** TCP, of hosts' control connections; UDP of the sleeve. */
+  readonly controlPort: number;
+  /** Of containers' interfaces. */
+  readonly mtu: number;
+}
+
+/** Interface indexes, for the datapath process. */
+export interface FastPathDevices {
+  readonly vxlan: number;
+  /** 0: there is none, since the host has no IPv6. */
+  readonly vxlan6: number;
+  readonly tap: number;
+}
+
+const vxlanDevices = vxlanDevicesOf(defaultNetwork);
+/** RFC 6666: a device is of the family of an address that it was made with. Its entry for the address is deleted. */
+const discard = "100::";
+
+/** Why this host has no fast path: VXLAN or nftables on the way out (before Linux 5.16) is missing, or the port is taken. */
+export interface FastPathUnusable {
+  readonly unusable: string;
+}
+
+/**
+ * Before anything else at a launch: the guard stands, and what another mode or port let pass passes no more. Traffic of a
+ * launch in the same mode goes on. Where no guard can stand no device does, and the answer says why.
+ * @throws HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
+ */
+export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
+  const unusable = await usable(() => guard(settings, netns), netns);
+  // Also without a fast path here: other hosts may have one.
+  await commit(hostPortsRules(settings.controlPort, settings.port), netns);
+  return unusable;
+}
+
+/**
+ * Then, when bridge and TAP device are there, the devices and their steering. Undefined where the mode has none; `unusable`:
+ * then there is no device.
+ */
+export function ensureFastPathDevices(
+  settings: FastPathSettings,
+  netns?: string,
+): Promise<FastPathDevices | FastPathUnusable | undefined> {
+  if (settings.mode === "off" || settings.mode === "guarded") return Promise.resolve(undefined);
+  return usable(() => ensureNetworkDevices(defaultNetwork, settings, netns), netns);
+}
+
+/** Both, also to put right what is there. */
+export async function ensureFastPath(
+  settings: FastPathSettings,
+  netns?: string,
+): Promise<FastPathDevices | FastPathUnusable | undefined> {
+  return (await guardFastPath(settings, netns)) ?? (await ensureFastPathDevices(settings, netns));
+}
+
+async function usable<T>(work: () => Promise<T>, netns: string | undefined): Promise<T | FastPathUnusable> {
+  try {
+    return await work();
+  } catch (error) {
+    await removeDevices(netns);
+    return { unusable: (error as Error).message.split("\n")[0] as string };
+  }
+}
+
+async function guard(settings: FastPathSettings, netns: string | undefined): Promise<undefined> {
+  const { mode, port } = settings;
+  if (mode === "off") {
+    await removeDevices(netns);
+    await removeTable(guardTable, netns);
+    return;
+  }
+  const found = await showLink(vxlanDevices.ipv4, netns);
+  const isAsBefore = found?.ifalias === aliasOf(mode) && found.linkinfo?.info_data?.["port"] === port;
+  if (mode === "guarded" || !isAsBefore) await removeDevices(netns);
+  if (!isAsBefore && (await isUdpPortTaken(port, netns))) {
+    // The other program would lose its datagrams by the guard.
+    await removeTable(guardTable, netns);
+    throw hostError("HOST_PORT_TAKEN", `another program of this host uses UDP port ${port}`, { port });
+  }
+  await commit(guardRules(port, !isAsBefore, mode !== "guarded"), netns);
+}
+
+/** Containers cannot reach these control ports of other hosts any more. Another program may have flushed the earlier ones. */
+export async function closeControlPorts(endpoints: readonly Endpoint[], netns?: string): Promise<void> {
+  await commit(otherControlPortsRules(endpoints), netns);
+}
+
+/** Device and rules are gone afterwards. */
+export async function removeFastPath(netns?: string): Promise<void> {
+  await removeDevices(netns);
+  await removeTable(guardTable, netns);
+  await removeTable(hostPortsTable, netns);
+}
+
+/** Whether the guards stand, and the steering with these devices; other programs flush a host's rules. */
+export async function fastPathHolds(
+  mode: FastPathMode,
+  devices: FastPathDevices | undefined,
+  netns?: string,
+): Promise<boolean> {
+  const hasRules = async (table: Table, chain: string) =>
+    (await listRules(table, netns)).some((rule) => rule.chain === chain);
+  if (!(await hasRules(hostPortsTable, "arriving"))) return false;
+  if (mode === "off") return true;
+  if (!(await hasRules(guardTable, "leaving"))) return false;
+  if (devices === undefined) return true;
+  if (!(await hasRules(steeringTable, "leaving"))) return false;
+  // A device that was made anew is another one for the rules.
+  const wanted = [
+    [vxlanDevices.ipv4, devices.vxlan],
+    [vxlanDevices.ipv6, devices.vxlan6],
+  ] as const;
+  const found = await Promise.all(wanted.map(async ([name]) => (await showLink(name, netns))?.ifindex ?? 0));
+  return wanted.every(([, index], at) => index === 0 || found[at] === index);
+}
+
+/** Those of the separate networks whose VXLAN devices or steering another program has changed. `devices`: the default network's. */
+export async function damagedNetworks(
+  networks: readonly number[],
+  devices: FastPathDevices,
+  netns?: string,
+): Promise<readonly number[]> {
+  if (networks.length === 0) return [];
+  const chains = new Set((await listRules(steeringTable, netns)).map(({ chain }) => chain));
+  const masters = new Map((await showLinks(["up", "type", "vxlan"], netns)).map((link) => [link.ifname, link.master]));
+  const families = devices.vxlan6 === 0 ? (["ipv4"] as const) : underlayFamilies;
+  return networks.filter(
+    (network) =>
+      !chains.has(steeringChainOf(network)) ||
+      families.some((family) => masters.get(vxlanDevicesOf(network)[family]) !== bridgeOf(network)),
+  );
+}
+
+/** Removes the steering and the VXLAN devices of a separate network. */
+export async function removeNetworkDevices(network: number, netns?: string): Promise<void> {
+  if (await hasTable(steeringTable, netns)) {
+    const hasChain = (await listChains(netns)).some(
+      ({ table, name }) =>
+        table.family === steeringTable.family && table.name === steeringTable.name && name === steeringChainOf(network),
+    );
+    await commit(steeringRemoval(network, hasChain), netns);
+  }
+  for (const name of Object.values(vxlanDevicesOf(network))) await removeDevice(name, netns);
+}
+
+/**
+ * The VXLAN devices and the steering of a network whose bridge and TAP device exist. The guard must stand.
+ * @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED
+ */
+export async function ensureNetworkDevices(
+  network: number,
+  settings: FastPathSettings,
+  netns?: string,
+): Promise<FastPathDevices> {
+  await ensureDevice(network, "ipv4", settings, netns);
+  const second = await ensureIpv6Device(network, settings, netns);
+  const index = async (name: string) => {
+    const link = await showLink(name, netns);
+    if (link !== undefined) return link.ifindex;
+    throw hostError("HOST_REQUIREMENT_MISSING", `interface ${name} is missing; restart the router`, { missing: name });
+  };
+  const { ipv4, ipv6 } = vxlanDevicesOf(network);
+  const names = [ipv4, tapOf(network), ...(second ? [ipv6] : [])];
+  const [vxlan = 0, tap = 0, vxlan6 = 0] = await Promise.all(names.map(index));
+  await commit(steeringRules(network, { ipv4: vxlan, ipv6: vxlan6 }), netns);
+  return { vxlan, vxlan6, tap };
+}
+
+/** False where the host has no IPv6; over IPv4 the path is there all the same. */
+async function ensureIpv6Device(network: number, settings: FastPathSettings, netns?: string): Promise<boolean> {
+  if (!hasIpv6) return false;
+  try {
+    await ensureDevice(network, "ipv6", settings, netns);
+    return true;
+  } catch {
+    await removeDevice(vxlanDevicesOf(network).ipv6, netns);
+    return false;
+  }
+}
+
+async function ensureDevice(
+  network: number,
+  family: UnderlayFamily,
+  settings: FastPathSettings,
+  netns?: string,
+): Promise<void> {
+  const { mode, port, mtu } = settings;
+  const name = vxlanDevicesOf(network)[family];
+  const found = await showLink(name, netns);
+  if (found !== undefined && found.linkinfo?.info_kind !== "vxlan") {
+    throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is no VXLAN device; rename or remove it`, {
+      interface: name,
+    });
+  }
+  const isMade = found === undefined;
+  // `df set`: what does not fit the underlay is lost, so that a full-size probe tells; not cut into fragments.
+  const remote = family === "ipv6" ? `remote ${discard} ` : "";
+  const kind = `vxlan id ${vniOf(network)} ${remote}dstport ${port} nolearning df set ttl 64 udpcsum`;
+  await ipBatch(
+    [
+      ...(isMade ? [`link add name ${name} type ${kind}`] : []),
+      `link set dev ${name} mtu ${mtu} alias ${aliasOf(mode)}`,
+    ],
+    netns,
+  );
+  if (isMade && family === "ipv6") {
+    await run("bridge", ["fdb", "del", "00:00:00:00:00:00", "dev", name, "dst", discard, "self"], { netns });
+  }
+  await switchOffIpv6([name], netns);
+  const port0 = "isolated on learning off flood off mcast_flood off bcast_flood off";
+  await ipBatch(
+    [
+      `link set dev ${name} master ${bridgeOf(network)}`,
+      `link set dev ${name} type bridge_slave ${port0}`,
+      `link set dev ${name} up`,
+    ],
+    netns,
+  );
+}
+
+/** The steering goes first: then nothing leads to a device any more. */
+async function removeDevices(netns?: string): Promise<void> {
+  await removeTable(steeringTable, netns);
+  for (const { ifname } of await showLinks(["type", "vxlan"], netns))
+    if (networkOfVxlanDevice(ifname) !== undefined) await deleteLink(ifname, netns);
+}
+
+async function removeDevice(name: string, netns?: string): Promise<void> {
+  const found = await showLink(name, netns);
+  if (found?.linkinfo?.info_kind === "vxlan") await deleteLink(name, netns);
+}
+
+async function isUdpPortTaken(port: number, netns?: string): Promise<boolean> {
+  const tables = ["/proc/self/net/udp", "/proc/self/net/udp6"];
+  const { stdout } = await run("cat", tables, { netns, acceptStatus: [0, 1] });
+  return new RegExp(`^ *\\d+: [0-9A-F]+:${port.toString(16).toUpperCase().padStart(4, "0")} `, "m").test(stdout);
+}
+
+function aliasOf(mode: FastPathMode): string {
+  return `weave-fast-path-${mode}`;
+}

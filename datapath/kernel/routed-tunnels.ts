@@ -1,0 +1,171 @@
+/**
+ * The tunnels of a mesh that routes, for peers that no plain route reaches: one IPIP device (RFC 2003) and one VXLAN
+ * device (RFC 7348). Each serves all peers; a route's next hop is the underlay address of the peer.
+ *
+ * The guard of the packets inside is in routed-rules.ts. The guard of the outer packets is here, because it covers only
+ * the tunnels that this host has. Set it before a device comes up. All functions may be repeated.
+ */
+
+import { type Cidr, formatCidr } from "../../base/address.ts";
+import { hostError } from "../../host/error.ts";
+import { deleteLink, ipBatch, type LinkRecord, showLink, showLinks } from "../../host/link.ts";
+import { tunnelDevices } from "../../host/network-devices.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { listRules } from "../../host/nftables/listing.ts";
+import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
+import { type Hook, Transaction } from "../../host/nftables/transaction.ts";
+import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
+import { agreed, routedTable } from "./routed-rules.ts";
+
+/** The better one first: IPIP adds 20 bytes to a packet, and VXLAN 50. */
+export const tunnels = ["ipip", "vxlan"] as const;
+export type Tunnel = (typeof tunnels)[number];
+
+/** IP protocol numbers of the outer packets. */
+export const tunnelProtocols = { ipip: 4, vxlan: 17 } as const;
+
+export interface TunnelSettings {
+  /** Of the VXLAN device: the host's peer name. */
+  readonly mac: string;
+  readonly range: Cidr;
+  /** Of containers. */
+  readonly mtu: number;
+  /** UDP, of VXLAN. */
+  readonly port: number;
+  readonly vni: number;
+}
+
+interface TunnelChain {
+  readonly name: string;
+  readonly hook?: Hook;
+  readonly rules: readonly Rule[];
+}
+
+function guardChains(present: readonly Tunnel[], { range, port }: TunnelSettings): readonly TunnelChain[] {
+  const selected = { ipip: match("meta l4proto", "==", tunnelProtocols.ipip), vxlan: match("udp dport", "==", port) };
+  const ofTunnels = (...rest: Rule) =>
+    present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), selected[tunnel], ...rest]);
+  const isPeer = (end: "ip saddr" | "ip daddr", { name }: NamedSet) => match([end, "meta l4proto"], "==", set(name));
+  const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
+  const refused = [counterNamed("strangers"), drop];
+  return [
+    {
+      name: "tunnel_senders",
+      rules: [
+        // Containers can send to a host's addresses in the range, and some may use any source address.
+        [match("ip daddr", "==", formatCidr(range)), ...refused],
+        [isPeer("ip saddr", agreed.tunnelPeers), accept],
+        [isPeer("ip saddr", agreed.formerTunnelPeers), accept],
+        refused,
+      ],
+    },
+    {
+      // A container in another network of this host can forge a peer's address. Before Linux 5.19 only this hook can
+      // check the reverse path.
+      name: "tunnels_forged",
+      hook: filter("prerouting", -300),
+      rules: ofTunnels(match("fib saddr . iif oif", "==", 0), match("fib daddr type", "==", "local"), ...refused),
+    },
+    { name: "tunnels_arriving", hook: filter("input", -300), rules: ofTunnels(goto("tunnel_senders")) },
+    {
+      name: "tunnels_leaving",
+      hook: filter("output", -300),
+      rules: [
+        // Any user can send UDP. Forwarded packets have no socket, and the router's probes are root's.
+        ...ofTunnels(match("meta skuid", "!=", 0), counterNamed("unconsented"), drop),
+        ...ofTunnels(isPeer("ip daddr", agreed.tunnelPeers), accept),
+        ...ofTunnels(counterNamed("unconsented"), drop),
+      ],
+    },
+    {
+      // Docker gives its containers' packets the host's address. Our own outer packets seem to arrive by our devices.
+      name: "tunnels_translated",
+      hook: filter("postrouting", 200),
+      rules: ofTunnels(
+        match("meta iif", "!=", 0),
+        match("iifname", "!=", "weave-*"),
+        match("fib saddr type", "==", "local"),
+        counterNamed("unconsented"),
+        drop,
+      ),
+    },
+  ];
+}
+
+/**
+ * Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. Without
+ * tunnels there are no chains. Call `guardRouted` first. @throws HOST_NFTABLES_REFUSED
+ */
+export async function guardTunnels(
+  present: readonly Tunnel[],
+  settings: TunnelSettings,
+  netns?: string,
+): Promise<void> {
+  const chains = guardChains(present, settings);
+  const to = new Transaction(routedTable.family, routedTable.name);
+  for (const { name, hook, rules } of chains) {
+    to.addChain(name, hook);
+    to.replaceRules(name, present.length === 0 ? [] : rules);
+  }
+  if (present.length === 0) for (const { name } of chains) to.deleteChain(name);
+  await commit(to, netns);
+}
+
+/** Whether the guard has all its rules; other programs flush a host's rules. */
+export async function tunnelGuardHolds(present: readonly Tunnel[], settings: TunnelSettings): Promise<boolean> {
+  if (present.length === 0) return true;
+  const found = Map.groupBy(await listRules(routedTable), ({ chain }) => chain);
+  return guardChains(present, settings).every(({ name, rules }) => found.get(name)?.length === rules.length);
+}
+
+export interface IpipDevices {
+  /** The underlay address of our device; undefined: there is no device. */
+  readonly local: string | undefined;
+  /** A device of another program that is up. Our guard would drop its packets. */
+  readonly foreign: string | undefined;
+}
+
+export async function findIpipDevices(): Promise<IpipDevices> {
+  const links = await showLinks(["type", "ipip"]);
+  const isOurs = ({ ifname }: LinkRecord) => ifname === tunnelDevices.ipip;
+  return {
+    local: links.find(isOurs)?.linkinfo?.info_data?.["local"] as string | undefined,
+    foreign: links.find((link) => !isOurs(link) && link.flags.includes("UP"))?.ifname,
+  };
+}
+
+/**
+ * Creates the device, or replaces one with other settings. `local`: this host's underlay address. IPIP needs it,
+ * because the kernel reserves the tunnel without addresses for its own device `tunl0`.
+ * @throws HOST_INTERFACE_TAKEN; HOST_COMMAND_FAILED if the kernel lacks the device or the UDP port is taken
+ */
+export async function ensureTunnel(tunnel: Tunnel, settings: TunnelSettings, local: string | undefined): Promise<void> {
+  const { mac, mtu, port, vni } = settings;
+  const name = tunnelDevices[tunnel];
+  // Outer packets are not fragmented, so a full-size probe fails where the underlay's MTU is too small.
+  const kind =
+    tunnel === "ipip"
+      ? `mtu ${mtu} type ipip local ${local} pmtudisc ttl 64`
+      : `mtu ${mtu} address ${mac} type vxlan id ${vni} dstport ${port} nolearning df set ttl 64 udpcsum`;
+  const alias = kind.replaceAll(" ", "-");
+  const found = await showLink(name);
+  if (found !== undefined && found.linkinfo?.info_kind !== tunnel) {
+    const text = `interface ${name} exists and is not a tunnel; rename or remove it`;
+    throw hostError("HOST_INTERFACE_TAKEN", text, { interface: name });
+  }
+  const isRight = found?.ifalias === alias && found.mtu === mtu && (tunnel === "ipip" || found.address === mac);
+  if (!isRight) {
+    if (found !== undefined) await deleteLink(name);
+    await ipBatch([`link add name ${name} ${kind}`, `link set dev ${name} alias ${alias}`]);
+  }
+  await switchOffIpv6([name]);
+  // The filter is loose (RFC 3704), because a peer may use another path for a moment.
+  await writeSysctls({ [`net/ipv4/conf/${name}/forwarding`]: "1", [`net/ipv4/conf/${name}/rp_filter`]: "2" });
+  if (!isRight || !found.flags.includes("UP")) await ipBatch([`link set dev ${name} up`]);
+}
+
+/** Its routes go with it. */
+export async function removeTunnel(tunnel: Tunnel, netns?: string): Promise<void> {
+  const name = tunnelDevices[tunnel];
+  if ((await showLink(name, netns))?.linkinfo?.info_kind === tunnel) await deleteLink(name, netns);
+}

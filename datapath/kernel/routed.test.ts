@@ -1,0 +1,173 @@
+/** Guard, interfaces and routes of a mesh that routes, in a namespace of our own; needs root. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, test, vi } from "vitest";
+import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
+import { showLink } from "../../host/link.ts";
+import { routesOverlapping } from "../../host/route.ts";
+import { deleteHostRoutes, type HostRoute, listHostRoutes, setHostRoutes } from "../../host/route-table.ts";
+import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { ensureTap } from "../../host/tap.ts";
+import {
+  countRoutedDrops,
+  ensureRouted,
+  guardRouted,
+  type RoutedConsent,
+  removeRouted,
+  routedHolds,
+  setHostAddress,
+  setRoutedConsent,
+} from "./routed.ts";
+
+const range = { address: 0x0a200000, prefixLength: 12 };
+const settings = { mac: "02:00:00:00:00:01", range, port: 6784, consent: "plain", consentMs: undefined } as const;
+const peer = "02:00:00:00:00:02";
+
+/** With bridge and TAP device as a mesh of one segment has them. */
+async function ground(label: string): Promise<ScratchNamespace> {
+  const host = await scratchNamespace(label);
+  await ensureBridge({ name: "weave", mac: settings.mac, mtu: 1376, gsoMaxSize: 65_536 }, host.path);
+  await ensureTap("weave-tap", 1376, host.path);
+  await addBridgePort("weave", "weave-tap", { isolated: true, learning: true }, host.path);
+  return host;
+}
+
+test("what was agreed outlives a launch with the same consent, and no other", async () => {
+  await using host = await ground("consent");
+  const elements = async () => (await host.run("nft", "list", "set", "inet", "weave_routed", "next_hops")).stdout;
+  await guardRouted(settings, host.path);
+  await ensureRouted(settings, host.path);
+  await setRoutedConsent(
+    { nextHops: [["eth0", "10.0.0.2"]], blocks: new Set(["10.36.0.0/14", "10.44.0.1/32"]), hosts: new Set() },
+    undefined,
+    host.path,
+  );
+  const former = async () => (await host.run("nft", "list", "set", "inet", "weave_routed", "former_blocks")).stdout;
+  await guardRouted(settings, host.path);
+  expect(await elements()).toContain("10.0.0.2");
+  // A router that starts has no agreements yet, and may end soon.
+  await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined, host.path);
+  await guardRouted(settings, host.path);
+  for (const block of ["10.36.0.0/14", "10.44.0.1"]) expect(await former()).toContain(`${block} timeout 2m`);
+  await guardRouted({ ...settings, consent: "guarded" }, host.path);
+  expect(await elements()).not.toContain("10.0.0.2");
+  expect(await former()).not.toContain("10.36.0.0");
+  expect(await countRoutedDrops(host.path)).toEqual({ unconsented: 0, strangers: 0 });
+});
+
+test("what was agreed for a while ends by itself, unless it is renewed", async () => {
+  await using host = await ground("lifetime");
+  await guardRouted(settings, host.path);
+  const agreed: RoutedConsent = {
+    nextHops: [["eth0", "10.0.0.2"]],
+    blocks: new Set(["10.36.0.0/14"]),
+    hosts: new Set(["10.36.0.1"]),
+  };
+  const listed = async () => (await host.run("nft", "list", "table", "inet", "weave_routed")).stdout;
+  await setRoutedConsent(agreed, 2_000, host.path);
+  await setRoutedConsent(agreed, 60_000, host.path);
+  await sleep(2_500);
+  const renewed = await listed();
+  for (const one of ["10.0.0.2", "10.36.0.0/14", "10.36.0.1"]) expect(renewed).toContain(`${one} timeout 1m`);
+  await setRoutedConsent(agreed, 500, host.path);
+  await vi.waitFor(async () => expect(await listed()).not.toMatch(/10\.(0|36)\.0/), 5_000);
+});
+
+test("what the kernel does not take leaves nothing agreed, rather than what was", async () => {
+  await using host = await ground("refused");
+  await guardRouted(settings, host.path);
+  const nextHops = [["eth0", "10.0.0.2"]] as const;
+  await setRoutedConsent({ nextHops, blocks: new Set(["10.40.0.0/14"]), hosts: new Set() }, undefined, host.path);
+  const overlapping = new Set(["10.36.0.0/14", "10.36.0.0/15"]);
+  const failing = setRoutedConsent({ nextHops: [], blocks: overlapping, hosts: new Set() }, undefined, host.path);
+  await expect(failing).rejects.toMatchObject({ code: "HOST_NFTABLES_REFUSED" });
+  expect((await host.run("nft", "list", "table", "inet", "weave_routed")).stdout).not.toMatch(/10\.(0|40)\.0/);
+});
+
+test("routes are set, changed and removed, next hops in the sleeve survive a launch, and other programs' routes are not taken for ours", async () => {
+  await using host = await ground("routes");
+  await guardRouted(settings, host.path);
+  await ensureRouted(settings, host.path);
+  expect(await routedHolds(settings, undefined, host.path)).toBe(true);
+  expect((await showLink("weave-tap", host.path))?.master).toBeUndefined();
+  await setHostAddress("10.32.0.1", host.path);
+  await setHostAddress("10.32.0.2", host.path);
+  expect((await host.run("ip", "-4", "address", "show", "dev", "weave-tap")).stdout).not.toContain("10.32.0.1/");
+
+  const own: HostRoute = { block: "10.32.0.0/12", via: undefined, device: "weave" };
+  const sleeve: HostRoute = { block: "10.36.0.0/14", via: "10.36.0.0", device: "weave-tap", mac: peer };
+  const single: HostRoute = { block: "10.44.0.1/32", via: "10.44.0.1", device: "weave-tap", mac: peer };
+  await setHostRoutes([own, sleeve, single], host.path);
+  await ensureRouted(settings, host.path);
+  expect((await host.run("ip", "neigh", "show", "dev", "weave-tap")).stdout).toContain(`10.36.0.0 lladdr ${peer}`);
+  const listed = await listHostRoutes(host.path);
+  expect(listed.map(({ block, via, device }) => ({ block, via, device }))).toEqual(
+    [own, sleeve, single].map(({ block, via, device }) => ({ block, via, device })),
+  );
+  expect(await routesOverlapping(range, host.path)).toEqual([]);
+  const gone: HostRoute = { block: "10.36.0.0/14", via: undefined, device: undefined };
+  await setHostRoutes([gone], host.path);
+  expect(await listHostRoutes(host.path)).toContainEqual(gone);
+  expect((await host.run("ip", "route", "get", "10.36.0.9")).stderr).toContain("No route to host");
+  await setHostRoutes([sleeve], host.path);
+  expect((await host.run("ip", "route", "get", "10.36.0.9")).stdout).toContain("dev weave-tap");
+  await deleteHostRoutes(["10.44.0.1/32", "10.45.0.0/16"], host.path);
+  expect((await listHostRoutes(host.path)).length).toBe(2);
+
+  await host.run("nft", "flush", "ruleset");
+  expect(await routedHolds(settings, undefined, host.path)).toBe(false);
+  await guardRouted(settings, host.path);
+  await removeRouted(host.path);
+  expect(await listHostRoutes(host.path)).toEqual([]);
+  expect((await host.run("nft", "list", "tables")).stdout).toBe("");
+});
+
+test("the host's own networks keep their routes, older or newer than ours, and ours go without a trace", async () => {
+  await using host = await ground("own");
+  const show = async (...what: string[]) => (await host.run("ip", "-4", ...what)).stdout;
+  const addNetwork = async (name: string, address: string) => {
+    await host.run("ip", "link", "add", name, "type", "veth", "peer", "name", `${name}-end`);
+    await host.run("ip", "address", "add", address, "dev", name);
+    for (const end of [name, `${name}-end`]) await host.run("ip", "link", "set", end, "up");
+  };
+  await addNetwork("older", "10.40.0.1/16");
+  const [rules, routes] = [await show("rule"), await show("route")];
+  await guardRouted(settings, host.path);
+  // As a launch with another range would have left them.
+  await ensureRouted({ ...settings, range: { address: 0x0a000000, prefixLength: 8 } }, host.path);
+  expect(await routedHolds(settings, undefined, host.path)).toBe(false);
+  await ensureRouted(settings, host.path);
+  expect(await routedHolds(settings, undefined, host.path)).toBe(true);
+  const blocks = ["10.40.0.0/16", "10.41.0.0/16", "10.42.0.0/16"];
+  await setHostRoutes(
+    blocks.map((block) => ({ block, via: block.split("/")[0], device: "weave-tap", mac: peer })),
+    host.path,
+  );
+  await addNetwork("newer", "10.41.0.1/16");
+  expect(await show("route", "get", "10.40.0.9")).toContain("dev older");
+  expect(await show("route", "get", "10.41.0.9")).toContain("dev newer");
+  expect(await show("route", "get", "10.42.0.9")).toContain("dev weave-tap");
+  await host.run("ip", "link", "del", "newer");
+  await removeRouted(host.path);
+  expect([await show("rule"), await show("route")]).toEqual([rules, routes]);
+});
+
+test("a rule or an address that another program removed is noticed", async () => {
+  await using host = await ground("lost");
+  const mend = async () => {
+    await guardRouted(settings, host.path);
+    await ensureRouted(settings, host.path);
+    await setHostAddress("10.32.0.1", host.path);
+  };
+  const holds = () => routedHolds(settings, "10.32.0.1", host.path);
+  for (const [program, ...words] of [
+    ["nft", "flush", "chain", "inet", "weave_routed", "arriving"],
+    ["ip", "address", "flush", "dev", "weave"],
+    ["ip", "address", "flush", "dev", "weave-tap"],
+    ["ip", "rule", "del", "pref", "6781"],
+  ] as const) {
+    await mend();
+    expect(await holds()).toBe(true);
+    expect((await host.run(program, ...words)).status).toBe(0);
+    expect(await holds()).toBe(false);
+  }
+});

@@ -1,0 +1,228 @@
+/**
+ * The host's network in a mesh that routes. The bridge is its containers' gateway, the same address on every host; the TAP
+ * device is no port of the bridge but an interface with routes of its own, whose frames the datapath process carries as ever,
+ * to the TAP device of the host that the next hop stands for. The guard (routed-rules.ts) stands before anything is
+ * forwarded. The routes have a table of their own (route-table.ts).
+ *
+ * Of the host's own settings nothing is changed: forwarding and reverse-path filter are set on our two interfaces, and what
+ * is in the way on the underlay's is told (segment.ts). All functions may be repeated.
+ */
+import { type Cidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { ipBatch, ipv4Addresses, showLink } from "../../host/link.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { listCounters, listElements, listIntervals, listRules } from "../../host/nftables/listing.ts";
+import { removeTable } from "../../host/nftables/remove-table.ts";
+import type { Element, Interval } from "../../host/nftables/rules.ts";
+import { Transaction } from "../../host/nftables/transaction.ts";
+import { ensureRouteRules, removeRouteTable, routeRulesHold } from "../../host/route-table.ts";
+import { writeSysctls } from "../../host/sysctl.ts";
+import { overlayTap } from "../../host/tap.ts";
+import { agreed, guardChains, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
+import { removeTunnel, tunnels } from "./routed-tunnels.ts";
+
+const aliasPrefix = "weave-routed-";
+/** As long as datapath processes keep what an earlier router told them. */
+const formerMs = 120_000;
+
+export interface RoutedSettings {
+  /** Of the TAP device: the host's peer name. */
+  readonly mac: string;
+  /** The mesh's, which this host's launch named as well. */
+  readonly range: Cidr;
+  /** UDP, of probes. */
+  readonly port: number;
+  /** Identifies the peers with which direct paths may be agreed. A change of it removes earlier agreements. */
+  readonly consent: string;
+  /** What is agreed ends by itself after so long without a router; undefined: it stays. */
+  readonly consentMs: number | undefined;
+}
+
+/** Whether the TAP device is as `ensureRouted` leaves it. */
+export function isRoutedTap(alias: string | undefined): boolean {
+  return alias?.startsWith(aliasPrefix) ?? false;
+}
+
+/**
+ * Call this first. After an earlier launch with the same consent, packets are accepted for `formerMs` more from the
+ * peers with which it agreed. These peers send directly until their probes fail, and then agree again one by one.
+ * @throws HOST_NFTABLES_REFUSED
+ */
+export async function guardRouted({ port, consent }: RoutedSettings, netns?: string): Promise<void> {
+  const isAsBefore = (await showLink(overlayTap, netns))?.ifalias === aliasPrefix + consent;
+  await commit(routedGuard(port, !isAsBefore), netns);
+  if (!isAsBefore) return;
+  const tunnelPeersIn = async (set: "tunnelPeers" | "formerTunnelPeers") =>
+    ((await listElements(routedTable, agreed[set], netns)) ?? []).map(({ key }) => key);
+  const ending = (key: Element["key"]): Element => ({ key, timeoutMs: formerMs });
+  const former = changes();
+  // Of several launches in a row the first one found them all.
+  if ((await blocksIn("formerBlocks", netns)).length === 0)
+    former.addElements(agreed.formerBlocks, (await blocksIn("blocks", netns)).map(ending));
+  if ((await tunnelPeersIn("formerTunnelPeers")).length === 0)
+    former.addElements(agreed.formerTunnelPeers, (await tunnelPeersIn("tunnelPeers")).map(ending));
+  await commit(former, netns);
+}
+
+/** Ends `formerMs` early for all tunnels: the guard does not know whose an address was. @throws HOST_NFTABLES_REFUSED */
+export async function refuseFormerTunnels(): Promise<void> {
+  const removal = changes();
+  removal.flushSet(agreed.formerTunnelPeers);
+  await commit(removal);
+}
+
+/** Ends `formerMs` early for the blocks that overlap `ranges`, whose ends are exclusive. @throws HOST_NFTABLES_REFUSED */
+export async function refuseFormerBlocks(
+  ranges: readonly { readonly start: Ipv4; readonly end: Ipv4 }[],
+): Promise<void> {
+  if (ranges.length === 0) return;
+  const refused = (await blocksIn("formerBlocks")).filter(({ from, to }) => {
+    const [first = 0, last = 0] = [from, to].map((address) => parseIpv4(String(address)));
+    return ranges.some(({ start, end }) => first < end && last >= start);
+  });
+  if (refused.length === 0) return;
+  const removal = changes();
+  removal.deleteElements(
+    agreed.formerBlocks,
+    refused.map((key) => ({ key })),
+  );
+  await commit(removal);
+}
+
+async function blocksIn(set: "blocks" | "formerBlocks", netns?: string) {
+  return (await listIntervals(routedTable, { name: agreed[set].name, key: "ipv4_addr" }, netns)) ?? [];
+}
+
+function changes(): Transaction {
+  return new Transaction(routedTable.family, routedTable.name);
+}
+
+/** The rest; the guard, bridge and TAP device are there. @throws HOST_COMMAND_FAILED */
+export async function ensureRouted({ mac, consent, range }: RoutedSettings, netns?: string): Promise<void> {
+  const found = await showLink(overlayTap, netns);
+  // Even setting the same one again makes the kernel forget all next hops.
+  const address = found?.address === mac ? "" : `address ${mac} `;
+  await ipBatch([`link set dev ${overlayTap} nomaster arp on ${address}alias ${aliasPrefix}${consent}`], netns);
+  await letForward(netns);
+  await ensureRouteRules(range, netns);
+  await ipBatch(
+    [`address replace ${linkLocalAddress}/32 dev ${overlayBridge} scope link`, `link set dev ${overlayTap} up`],
+    netns,
+  );
+}
+
+/** Between our two interfaces, whatever `net.ipv4.ip_forward` is. */
+async function letForward(netns?: string): Promise<void> {
+  const settings = (name: string) => ({
+    [`net/ipv4/conf/${name}/forwarding`]: "1",
+    // Loose (RFC 3704): a peer may take the other way for a moment.
+    [`net/ipv4/conf/${name}/rp_filter`]: "2",
+  });
+  await writeSysctls({ ...settings(overlayBridge), ...settings(overlayTap) }, netns);
+}
+
+/** Tunnels, rules and routes are gone afterwards; bridge and TAP device are others' to remove. */
+export async function removeRouted(netns?: string): Promise<void> {
+  for (const tunnel of tunnels) await removeTunnel(tunnel, netns);
+  await removeRouteTable(netns);
+  await removeTable(routedTable, netns);
+}
+
+/**
+ * Whether guard, rules, TAP device and addresses are as they should be; other programs flush a host's rules.
+ * `hostAddress`: as `setHostAddress` set it.
+ */
+export async function routedHolds(
+  { range, port, mac }: Pick<RoutedSettings, "range" | "port" | "mac">,
+  hostAddress: string | undefined,
+  netns?: string,
+): Promise<boolean> {
+  const present = Map.groupBy(await listRules(routedTable, netns), ({ chain }) => chain);
+  if (guardChains(port).some(({ name, rules }) => present.get(name)?.length !== rules.length)) return false;
+  const tap = await showLink(overlayTap, netns);
+  if (!isRoutedTap(tap?.ifalias) || tap?.master !== undefined || tap?.flags.includes("UP") !== true) return false;
+  // Peers address their frames to it.
+  if (tap.address !== mac) return false;
+  if (!(await ipv4On(overlayBridge, netns)).includes(linkLocalAddress)) return false;
+  if (hostAddress !== undefined && !(await ipv4On(overlayTap, netns)).includes(hostAddress)) return false;
+  return routeRulesHold(range, netns);
+}
+
+async function ipv4On(name: string, netns?: string): Promise<readonly string[]> {
+  return (await ipv4Addresses(name, netns)).map(({ address }) => formatIpv4(address));
+}
+
+/** An address of the host in the range: probes come from it. Each tunnel has one of its own. */
+export async function setHostAddress(address: string, netns?: string, device: string = overlayTap): Promise<void> {
+  const present = await ipv4On(device, netns);
+  const gone = present.filter((one) => one !== address).map((one) => `address del ${one}/32 dev ${device}`);
+  const added = present.includes(address) ? [] : [`address replace ${address}/32 dev ${device}`];
+  await ipBatch([...gone, ...added], netns);
+}
+
+/** The agreements on direct paths. */
+export interface RoutedConsent {
+  readonly nextHops: readonly (readonly [device: string, address: string])[];
+  /** Blocks whose owners agreed on a plain route. */
+  readonly blocks: ReadonlySet<string>;
+  /** Their own addresses in the range, which probes come from. */
+  readonly hosts: ReadonlySet<string>;
+  /** Blocks whose owners agreed on a tunnel. */
+  readonly tunnelBlocks?: ReadonlySet<string>;
+  /** Their underlay addresses, with the IP protocol of each agreed tunnel. */
+  readonly tunnelPeers?: readonly (readonly [address: string, protocol: number])[];
+}
+
+/** In one transaction; everything ends `forMs` later, unless it is set again. */
+export async function setRoutedConsent(
+  { nextHops, blocks, hosts, tunnelBlocks = new Set(), tunnelPeers = [] }: RoutedConsent,
+  forMs: number | undefined,
+  netns?: string,
+): Promise<void> {
+  const lasting = (key: Element["key"]): Element => (forMs === undefined ? { key } : { key, timeoutMs: forMs });
+  const wanted = [
+    [agreed.nextHops, nextHops],
+    [agreed.blocks, [...blocks]],
+    [agreed.hosts, [...hosts]],
+    [agreed.tunnelBlocks, [...tunnelBlocks]],
+    [agreed.tunnelPeers, tunnelPeers],
+  ] as const;
+  const [change, nothing] = [changes(), changes()];
+  for (const [set] of wanted) for (const one of [change, nothing]) one.flushSet(set);
+  for (const [set, keys] of wanted) change.addElements(set, keys.map(lasting));
+  change.addElements(
+    segments,
+    [...new Set(nextHops.map(([device]) => device))].map((key) => ({ key })),
+  );
+  try {
+    await commit(change, netns);
+  } catch (error) {
+    // Without this a refused entry would leave peers allowed that no longer agree.
+    await commit(nothing, netns);
+    throw error;
+  }
+}
+
+/** `intervals` must not overlap the mesh's range, whose packets would leave unencrypted. @throws HOST_NFTABLES_REFUSED */
+export async function setOutsideNetworks(intervals: readonly Interval[]): Promise<void> {
+  const change = changes();
+  change.flushSet(outside);
+  change.addElements(
+    outside,
+    intervals.map((key) => ({ key })),
+  );
+  await commit(change);
+}
+
+export interface RoutedDrops {
+  readonly unconsented: number;
+  readonly strangers: number;
+}
+
+/** Packets that the guard dropped; undefined while it is not there. */
+export async function countRoutedDrops(netns?: string): Promise<RoutedDrops | undefined> {
+  const counters = await listCounters(routedTable, netns);
+  if (counters === undefined) return undefined;
+  const packets = (name: string) => counters.get(name)?.packets ?? 0;
+  return { unconsented: packets("unconsented"), strangers: packets("strangers") };
+}

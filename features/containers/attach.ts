@@ -1,0 +1,375 @@
+/**
+ * Attaching containers: addresses from address management first (durable before anything is visible), then the host's
+ * interfaces. Both halves may be repeated, so that an attach interrupted anywhere is mended by the next one. What a failed
+ * attach took it gives back. One attach or detach of a container at a time.
+ *
+ * At launch the addresses found on containers' interfaces are claimed before new ones are assigned (adoption.ts). The
+ * address of a container that is gone is released after `goneAfterMs`, unless another owner keeps it (`addressOwner`,
+ * the API's callers).
+ */
+import type { AddressRequest } from "../../api/address-notation.ts";
+import type {
+  AttachRequest as ApiAttachRequest,
+  AttachedView,
+  ContainerView,
+  DetachedView,
+} from "../../api/containers.ts";
+import { apiError } from "../../api/error.ts";
+import type { Labelled } from "../../api/policy-types.ts";
+import { formatCidr } from "../../base/address.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import { type AttachExtras, type AttachRequest, attachContainer, detachContainer } from "../../host/attach.ts";
+import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../../host/attachment.ts";
+import { type Container, resolveContainer } from "../../host/container.ts";
+import type { KernelChanges } from "../../host/kernel-watch.ts";
+import { showLink } from "../../host/link.ts";
+import type { Task } from "../../host/periodic.ts";
+import { protecting } from "../../host/protections.ts";
+import { assureAntiSpoofing } from "../../host/spoof.ts";
+import { atMost, queuesByName } from "../../host/turns.ts";
+import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, type Network } from "../networks/network.ts";
+import {
+  addressesFor,
+  addressRequestsOf,
+  distinct,
+  giveBack,
+  heldBy,
+  longestOf,
+  type RequestIpam,
+} from "./address-requests.ts";
+import { adoptionOf, claimBorne } from "./adoption.ts";
+import { idOf, notAttached } from "./container-id.ts";
+import { assertOwnMacs, macFor, takeMac } from "./container-mac.ts";
+import { routesOf } from "./container-routes.ts";
+import { viewOf, viewOfHeld } from "./container-view.ts";
+import { routingWarnings } from "./floating.ts";
+import type { MachinePod } from "./machine-plan.ts";
+import type { Machines } from "./machines.ts";
+import { hostsPrefix, isKept } from "./owners.ts";
+import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
+
+export interface AttachPorts {
+  readonly request: RequestIpam;
+  readonly networks: Networks;
+  readonly machines: Pick<Machines, "admit" | "interfaces">;
+  /** Before an interface is made: the host is as the mesh's mode wants it, and the container's policies are in force. */
+  prepare(
+    container: Omit<Attachment, "hostInterface"> & Pick<ApiAttachRequest, "labelled">,
+    signal: AbortSignal | undefined,
+  ): Promise<void>;
+  /** After `attach`: gives the container its names. Returns warnings for the user. */
+  attached(
+    container: Container,
+    attachment: Attachment,
+    names: readonly string[] | undefined,
+  ): Promise<readonly string[]>;
+  /** After it is gone, or could not be made. */
+  departed(container: Pick<AttachRequest, "containerId" | "interface">): void;
+  ipam(): IpamStatus;
+  now(): Millis;
+  event(event: EventOutput): void;
+}
+
+/** A container to be attached, whose id and network namespace are known. */
+export interface Joining {
+  readonly id: string;
+  /** Path of its network namespace. */
+  readonly netns: string;
+  readonly interface: string;
+  /** The name of a network that exists; the default network when absent. */
+  readonly network?: string | undefined;
+  readonly addressRequests: readonly AddressRequest[];
+  /** With prefix length; those of the mesh that go with its IPv4 addresses when absent. */
+  readonly ipv6?: readonly string[] | undefined;
+  /** The pod runs a virtual machine, which holds the address of the first request and decides the MAC. */
+  readonly machine?: MachinePod | undefined;
+  /** The router's when absent. */
+  readonly mtu?: number | undefined;
+  readonly extras?: AttachExtras & {
+    readonly mac?: string | undefined;
+    /** For NetworkPolicy; a pod of Kubernetes' has its labels from there. */
+    readonly labelled?: Labelled | undefined;
+  };
+}
+
+export interface AttachOptions {
+  readonly mtu: number;
+  /** The bridge's. */
+  readonly mac: string;
+}
+
+export interface Containers {
+  readonly name: string;
+  readonly tasks: readonly Task[];
+  attach(request: ApiAttachRequest, signal?: AbortSignal): Promise<AttachedView>;
+  /** The same for callers that know the container's id and namespace. */
+  join(joining: Joining, signal?: AbortSignal): Promise<Attachment>;
+  detach(container: string, interfaceName: string | undefined, network?: string): Promise<DetachedView>;
+  /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
+  takeMac(owner: AddressOwner, mac: string): Promise<void>;
+  /** Takes one interface of a container away, with its addresses; that nothing is there is no error. */
+  leave(owner: AddressOwner): Promise<void>;
+  /** The same, and the addresses stay the owner's. */
+  unplug(owner: AddressOwner): Promise<void>;
+  /** Releases the addresses of a container that has no interface any more. */
+  releaseIfGone(owner: AddressOwner): Promise<void>;
+  list(): Promise<readonly ContainerView[]>;
+  /** Claims the addresses of attached containers; does not wait for the claims, which need a ring. */
+  begin(attached: readonly Attachment[]): void;
+  /** What is in the way of addresses that containers bear, for people. */
+  warnings(): readonly string[];
+  /**
+   * Restores missing anti-spoofing rules, repeats refused claims, adds IPv6 addresses to containers that are older than
+   * the ring, and releases the addresses of containers that are gone. Reads the kernel only when it changed.
+   */
+  sweep(changed: Pick<KernelChanges, "interfaces" | "rules">): Promise<void>;
+}
+
+/** A container that restarts within so much time gets its address back. */
+export const goneAfterMs: Millis = 60_000;
+const sweepEveryMs: Millis = 20_000;
+/** Containers that are attached or detached at a time: more only make each other, and the router, wait. */
+const changesAtOnce = 6;
+export function containersOf(ports: AttachPorts, options: AttachOptions): Containers {
+  const oneAtATime = queuesByName();
+  const inKernel = atMost(changesAtOnce);
+  const missingSince = new Map<string, Millis>();
+  const adoption = adoptionOf(ports);
+  /** By owner, the IPv6 addresses that we tried to give last; of those who are attached. */
+  const ipv6Tried = new Map<string, string>();
+  /** As the last sweep that read the kernel found them. */
+  let swept: readonly Attachment[] = [];
+  /** Interfaces taken away so far. */
+  let departures = 0;
+
+  /** Attached while there was no ring, or under another mesh's prefix. Tried once; a container may be gone meanwhile. */
+  async function giveIpv6(attachment: Attachment, prefix: Uint8Array | undefined): Promise<void> {
+    const { containerId, interface: name, addresses, ipv6 } = attachment;
+    const due = ipv6For(prefix, addresses).join();
+    const owner = { container: containerId, interface: name };
+    // Who attached it by CNI said what it gets.
+    if (attachment.tag !== undefined) return;
+    if (due === "" || due === ipv6.join() || ipv6Tried.get(nameOf(owner)) === due) return;
+    ipv6Tried.set(nameOf(owner), due);
+    await oneAtATime(containerId, async () => {
+      const { netns } = await resolveContainer(containerId);
+      const now = (await listAttached()).find((one) => isOf(one, owner));
+      const mtu = (await showLink(name, netns))?.mtu ?? options.mtu;
+      if (now === undefined) return;
+      const request = { ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu };
+      // Policies must apply to the new addresses first.
+      await ports.prepare(request, undefined);
+      await attachContainer(request);
+      ports.event(event("info", "ipv6-given", { container: containerId, interface: name }));
+    }).catch((error: Error) => {
+      ports.event(event("info", "ipv6-not-given", { container: containerId, interface: name, reason: error.message }));
+    });
+  }
+
+  function join(joining: Joining, signal?: AbortSignal): Promise<Attachment> {
+    return ports.networks.during(joining.network ?? defaultNetworkName, (network) => joinTo(network, joining, signal));
+  }
+
+  async function joinTo(network: Network, joining: Joining, signal: AbortSignal | undefined): Promise<Attachment> {
+    const { id, netns } = joining;
+    const addressRequests = joining.addressRequests.map((requested) => requestIn(network, requested));
+    const owner: AddressOwner = { container: id, interface: joining.interface };
+    const isAbandoned = () => signal?.aborted === true;
+    return oneAtATime(id, async () => {
+      const known = await heldBy(ports.request, owner);
+      // Of most containers there is nothing yet, which the kernel need not be asked for.
+      const isKnown = known.length > 0 || swept.some((one) => isOf(one, owner));
+      const name = { containerId: id, interface: owner.interface };
+      const existing = isKnown ? await findAttachment(name) : undefined;
+      if (existing !== undefined) assertSameNetwork(existing, network);
+      else for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
+      const isMachine = existing === undefined ? joining.machine !== undefined : existing.isMachine === true;
+      if (existing !== undefined && !isMachine) await claimBorne(ports, owner, existing.addresses, signal);
+      const before = existing === undefined ? known : await heldBy(ports.request, owner);
+      const present = distinct([...(existing?.addresses ?? []), ...before]);
+      assertRoomForAddresses(
+        owner.container,
+        owner.interface,
+        [...present.map(formatCidr), ...longestOf(addressRequests, present, network.subnet)],
+        joining.extras?.allowed ?? existing?.allowed,
+        network.number,
+      );
+      const wanted = isMachine ? [] : await addressesFor(ports.request, { owner, before }, addressRequests, signal);
+      try {
+        // A caller that went away would not know of it.
+        if (isAbandoned()) throw apiError("API_TIMEOUT", "the caller went away");
+        const { machine: pod } = joining;
+        const [first = { kind: "default" }] = addressRequests;
+        const subnet = first.kind === "subnet" ? first.subnet : network.subnet;
+        const shared =
+          pod && !existing ? await ports.machines.admit({ ...name, pod, subnet }, first, signal) : undefined;
+        const addresses = shared ? [shared] : distinct([...(existing?.addresses ?? []), ...wanted]);
+        const request = {
+          tag: existing?.tag,
+          masquerade: existing?.masquerade,
+          usesRoutes: existing?.usesRoutes,
+          ...joining.extras,
+          allowed: joining.extras?.allowed ?? existing?.allowed,
+          // Here already, since the container's link-local address follows from it.
+          mac: joining.extras?.mac ?? existing?.mac ?? macFor(ports.ipam(), addresses),
+          ...(isMachine && { isMachine }),
+          netns,
+          ...name,
+          mtu: joining.mtu ?? options.mtu,
+          network: network.number,
+          ...placeOf(ports.ipam(), addresses, joining.ipv6),
+        };
+        assertOwnMacs(ports.ipam(), request);
+        await ports.prepare(request, signal);
+        const attachment = await inKernel(() => attachContainer(request));
+        // Still in the container's turn: what comes next for it is another's.
+        if (isAbandoned() && existing === undefined) {
+          await remove(owner);
+          throw apiError("API_TIMEOUT", "the caller went away");
+        }
+        return attachment;
+      } catch (error) {
+        if (existing === undefined) ports.departed(name);
+        await giveBack(
+          ports.request,
+          owner,
+          wanted.filter((cidr) => !before.some((kept) => kept.address === cidr.address)),
+        );
+        throw error;
+      }
+    });
+  }
+
+  /** In the container's turn, as the next one. */
+  async function unplug(owner: AddressOwner): Promise<void> {
+    adoption.forget(owner);
+    const gone = { containerId: owner.container, interface: owner.interface };
+    await inKernel(() => detachContainer(gone));
+    ports.departed(gone);
+    departures++;
+    swept = swept.filter((one) => !isOf(one, owner));
+    await ports.networks.prune();
+  }
+
+  async function remove(owner: AddressOwner): Promise<void> {
+    await unplug(owner);
+    await ports.request({ kind: "release", owner, address: undefined });
+  }
+
+  const containers: Containers = {
+    name: "containers",
+    tasks: [{ everyMs: sweepEveryMs, run: (changed) => containers.sweep(changed) }],
+
+    async attach(request, signal) {
+      const addressRequests = addressRequestsOf(request.addresses ?? []);
+      const container = await resolveContainer(request.container);
+      const { id, netns } = container;
+      const { network = defaultNetworkName, mtu } = request;
+      const name = request.interface ?? interfaceFor(ports.networks.get(network));
+      const extras = { labelled: request.labelled, allowed: request.allowedAddresses, ...routesOf(request) };
+      const attachment = await join({ id, netns, interface: name, network, addressRequests, mtu, extras }, signal);
+      const warnings = await ports.attached(container, attachment, request.names);
+      return {
+        ...viewOf(attachment, ports.networks),
+        warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())],
+      };
+    },
+
+    join,
+
+    async detach(text, interfaceName, networkName) {
+      const network = networkName === undefined ? undefined : ports.networks.get(networkName);
+      const id = await idOf(text, await listAttached(), ports.ipam());
+      if (id.startsWith(hostsPrefix)) {
+        const reason = `${id} is this host, not a container; weave hide removes its addresses`;
+        throw apiError("EXPOSE_REFUSED", reason, { container: id });
+      }
+      return oneAtATime(id, async () => {
+        // Read in our turn: an attach may have been under way when we were asked.
+        const own = (await listAttached()).filter((one) => one.containerId === id);
+        const isOnNetwork = (name: string) => {
+          const found = own.find((one) => one.interface === name);
+          return network === undefined || (found ? found.network === network.number : name === interfaceFor(network));
+        };
+        const isMeant = (container: string, name: string) =>
+          container === id && (interfaceName === undefined || name === interfaceName) && isOnNetwork(name);
+        const interfaces = own.map((one) => one.interface).filter((name) => isMeant(id, name));
+        const owned = ports.ipam().allocations.filter(({ owner }) => isMeant(owner.container, owner.interface));
+        const names = new Set([...interfaces, ...owned.map(({ owner }) => owner.interface)]);
+        for (const name of names) await remove({ container: id, interface: name });
+        if (names.size === 0) throw notAttached(text, interfaceName, networkName);
+        const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
+        return { id, interface: [...names].join(","), released };
+      });
+    },
+
+    takeMac: (owner, mac) => oneAtATime(owner.container, () => takeMac(ports, owner, mac)),
+    leave: (owner) => oneAtATime(owner.container, () => remove(owner)),
+    unplug: (owner) => oneAtATime(owner.container, () => unplug(owner)),
+    releaseIfGone: (owner) =>
+      oneAtATime(owner.container, async () => {
+        if (isIn(await listAttached(), owner)) return;
+        await remove(owner);
+        ports.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
+      }),
+
+    async list() {
+      const attached = await listAttached();
+      const gone = ports.ipam().allocations.filter(({ owner }) => !attached.some((one) => isOf(one, owner)));
+      return [
+        ...attached.map((one) => viewOf(one, ports.networks)),
+        ...gone.map((one) => viewOfHeld(one, options.mac, ports.networks)),
+      ];
+    },
+
+    begin(attached) {
+      swept = attached;
+      adoption.look(attached);
+    },
+
+    warnings: () => adoption.warnings(),
+
+    async sweep(changed) {
+      // Again when one left meanwhile: its address would be claimed for a container that is gone.
+      for (let seen = -1, left = 5; changed.interfaces && seen !== departures && left > 0; left--) {
+        seen = departures;
+        swept = await listAttached();
+      }
+      if ((changed.interfaces || changed.rules) && !(await protecting("the anti-spoofing rules", assureAntiSpoofing)))
+        ports.event(event("warn", "anti-spoofing-restored", { containers: swept.length }));
+      const attached = swept;
+      adoption.look(attached);
+      const here = new Set(attached.map((one) => nameOf({ container: one.containerId, interface: one.interface })));
+      for (const name of ipv6Tried.keys()) if (!here.has(name)) ipv6Tried.delete(name);
+      const { ipv6Prefix, mode } = ports.ipam();
+      if (mode === "bridged") for (const attachment of attached) await giveIpv6(attachment, ipv6Prefix);
+      const now = ports.now();
+      const owners = [...ports.ipam().allocations.map(({ owner }) => owner), ...ports.machines.interfaces()];
+      const gone = owners.filter((owner) => !isKept(owner) && !isIn(attached, owner));
+      const names = new Set(gone.map(nameOf));
+      for (const name of missingSince.keys()) if (!names.has(name)) missingSince.delete(name);
+      for (const owner of gone) {
+        const since = missingSince.get(nameOf(owner)) ?? now;
+        missingSince.set(nameOf(owner), since);
+        if (now - since >= goneAfterMs) await containers.releaseIfGone(owner);
+      }
+    },
+  };
+  return containers;
+}
+
+function isOf(attachment: Attachment, owner: AddressOwner): boolean {
+  return attachment.containerId === owner.container && attachment.interface === owner.interface;
+}
+
+/** Whether the owner's container has its interface; one that Docker brought back while no router was there has not. */
+function isIn(attached: readonly Attachment[], owner: AddressOwner): boolean {
+  return attached.some((one) => isOf(one, owner) && one.waits !== true);
+}
+
+function nameOf(owner: AddressOwner): string {
+  return `${owner.container}\0${owner.interface}`;
+}

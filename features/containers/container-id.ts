@@ -1,0 +1,27 @@
+/** Finds the attached container that a user names. */
+import { apiError } from "../../api/error.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { resolveContainer } from "../../host/container.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+
+/** The id that a user's text means: as recorded, its unique beginning, or what the runtimes call it. */
+export async function idOf(text: string, attached: readonly Attachment[], ipam: IpamStatus): Promise<string> {
+  const ids = [
+    ...new Set([...attached.map((one) => one.containerId), ...ipam.allocations.map(({ owner }) => owner.container)]),
+  ];
+  if (ids.includes(text)) return text;
+  const beginning = text.length >= 6 ? ids.filter((id) => id.startsWith(text)) : [];
+  if (beginning.length === 1) return beginning[0] as string;
+  const resolved = await resolveContainer(text);
+  if (ids.includes(resolved.id)) return resolved.id;
+  throw notAttached(text);
+}
+
+export function notAttached(text: string, interfaceName?: string, network?: string): Error {
+  const where = interfaceName === undefined ? "" : ` with an interface ${interfaceName}`;
+  const to = network === undefined ? "" : ` to network ${network}`;
+  return apiError("CONTAINER_UNKNOWN", `${text} is not attached${where}${to}; weave ps lists what is`, {
+    container: text,
+    interface: interfaceName,
+  });
+}

@@ -1,0 +1,63 @@
+/** A container's MAC: the one that follows from its address (decision 0065), or one that its user or runtime chose. */
+import { apiError } from "../../api/error.ts";
+import { type Cidr, cidrContains, formatIpv4 } from "../../base/address.ts";
+import { addressOfMac, derivedMac } from "../../base/derived-mac.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import { changeMac, randomMac } from "../../host/attach.ts";
+import { type Attachment, listAttached } from "../../host/attachment.ts";
+import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+
+type Mesh = Pick<IpamStatus, "range" | "ipv6Prefix">;
+
+/** Follows from the first address in the mesh's range; random without one. */
+export function macFor({ range, ipv6Prefix }: Mesh, addresses: readonly Cidr[]): string {
+  const first = addresses.find(({ address }) => range !== undefined && cidrContains(range, address));
+  return first && ipv6Prefix ? derivedMac(ipv6Prefix, first.address) : randomMac();
+}
+
+/** Other hosts send the frames for a MAC that follows from an address to that address's owner. @throws MAC_TAKEN */
+export function assertOwnMacs(
+  { range, ipv6Prefix }: Mesh,
+  {
+    containerId: container,
+    mac: own,
+    allowed = [],
+    addresses,
+  }: Pick<Attachment, "containerId" | "mac" | "allowed" | "addresses">,
+): void {
+  for (const mac of [own, ...allowed]) {
+    const address = range && ipv6Prefix && addressOfMac(ipv6Prefix, range, mac);
+    if (address === undefined || addresses.some((one) => one.address === address)) continue;
+    const text = `cannot give ${container} the MAC ${mac}: it belongs to the address ${formatIpv4(address)}. Choose a MAC that does not begin with ${mac.slice(0, 5)}`;
+    throw apiError("MAC_TAKEN", text, { container, mac });
+  }
+}
+
+interface OtherMacPorts {
+  /** Policies know it by the link-local address that follows from the MAC. */
+  prepare(container: Attachment, signal: undefined): Promise<void>;
+  ipam(): Mesh;
+  event(event: EventOutput): void;
+}
+
+/** The runtime gave the interface another MAC than weave did. Call it in the container's turn. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
+export async function takeMac(
+  ports: OtherMacPorts,
+  { container, interface: name }: AddressOwner,
+  mac: string,
+): Promise<void> {
+  const attached = await listAttached();
+  const own = attached.find((one) => one.containerId === container && one.interface === name);
+  if (own === undefined) throw apiError("CONTAINER_UNKNOWN", `${container} has no interface ${name}`, { container });
+  if (own.mac === mac) return;
+  const other = attached.find((one) => one.mac === mac && one.network === own.network)?.containerId;
+  if (other !== undefined) {
+    const text = `${container} and ${other} have the same MAC ${mac}: give one of them another`;
+    throw apiError("MAC_TAKEN", text, { container, mac });
+  }
+  assertOwnMacs(ports.ipam(), { ...own, mac });
+  // Before it may send with that MAC, as when it is attached.
+  await ports.prepare({ ...own, mac }, undefined);
+  await changeMac(own, mac);
+  ports.event(event("info", "mac-changed", { container, interface: name, mac }));
+}

@@ -1,0 +1,31 @@
+/** `weave attach --route`: the container sends these networks to its host, which knows their gateways (`features/subnet-routes/`). */
+import type { AttachRequest } from "../../api/containers.ts";
+import { apiError } from "../../api/error.ts";
+import { formatCidr, parseCidr } from "../../base/address.ts";
+import type { AttachExtras } from "../../host/attach.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { defaultNetworkName } from "../networks/network.ts";
+
+/** They win over a default route through another interface, which works again after a detach. */
+const halvesOfDefault = ["0.0.0.0/1", "128.0.0.0/1"];
+
+/** A request without routes changes nothing. @throws ROUTE_INVALID, ROUTE_REFUSED */
+export function routesOf(request: AttachRequest): Pick<AttachExtras, "routes" | "usesRoutes"> {
+  const { network = defaultNetworkName } = request;
+  if (request.routes === undefined) return {};
+  if (network !== defaultNetworkName) {
+    const reason = `the network ${network} has no routes. Use --route with the default network`;
+    throw apiError("ROUTE_REFUSED", reason, { network });
+  }
+  const routes = request.routes
+    .flatMap(destinationsOf)
+    .map((destination) => ({ destination, gateway: linkLocalAddress }));
+  return { routes, usesRoutes: routes.length > 0 };
+}
+
+function destinationsOf(text: string): readonly string[] {
+  const network = parseCidr(text === "default" ? "0.0.0.0/0" : text);
+  if (network !== undefined) return network.prefixLength === 0 ? halvesOfDefault : [formatCidr(network)];
+  const reason = `${text} is not a valid IPv4 network. Use a form such as 192.168.5.0/24, or default`;
+  throw apiError("ROUTE_INVALID", reason, { network: text });
+}

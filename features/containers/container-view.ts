@@ -1,0 +1,44 @@
+/** Containers as the API shows them. */
+
+import type { ContainerView } from "../../api/containers.ts";
+import { formatCidr } from "../../base/address.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { hostsPrefix } from "./owners.ts";
+
+export function viewOf(attachment: Attachment, networks: Pick<Networks, "find">): ContainerView {
+  return {
+    id: attachment.containerId,
+    interface: attachment.interface,
+    ...networkView(attachment.network, networks),
+    hostInterface: attachment.hostInterface,
+    mac: attachment.mac,
+    addresses: attachment.addresses.map(formatCidr),
+    ipv6: attachment.ipv6,
+  };
+}
+
+/** Addresses without an attachment: the host's own, or the container is gone, or a caller of the API keeps them. */
+export function viewOfHeld(
+  { owner, addresses }: IpamStatus["allocations"][number],
+  bridgeMac: string,
+  networks: Pick<Networks, "find">,
+): ContainerView {
+  const isHost = owner.container.startsWith(hostsPrefix);
+  return {
+    id: owner.container,
+    interface: owner.interface,
+    ...(isHost && networkView(networkOfBridge(owner.interface) ?? defaultNetwork, networks)),
+    hostInterface: isHost ? owner.interface : null,
+    mac: isHost ? bridgeMac : null,
+    addresses: addresses.map(formatCidr),
+    ipv6: [],
+  };
+}
+
+/** A host that lost its state may know only the bridge. */
+function networkView(number: number, networks: Pick<Networks, "find">): Pick<ContainerView, "network"> {
+  return number === defaultNetwork ? {} : { network: networks.find(number)?.name ?? bridgeOf(number) };
+}

@@ -1,0 +1,171 @@
+/**
+ * The guard of a host that has an address on a bridged mesh, and so can route between the mesh and its other networks (decision
+ * 0064). Policies know a container by its address, so no other interface may bring in an address of the mesh. New connections
+ * enter only to published ports, or from where the user allows them. A routed mesh has its own guard (routed-rules.ts).
+ */
+import { createHash } from "node:crypto";
+import { familyOf, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { parseAllowedAddress } from "../../host/allowed-address.ts";
+import { linkLocalAddress, overlayBridge, sleeveMark } from "../../host/bridge.ts";
+import { interfaceNamePattern } from "../../host/link.ts";
+import { anyBridge } from "../../host/network-devices.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { listRules } from "../../host/nftables/listing.ts";
+import {
+  accept,
+  addToMark,
+  counter,
+  drop,
+  type Interval,
+  match,
+  notrack,
+  type Rule,
+} from "../../host/nftables/rules.ts";
+import { type Hook, type Table, Transaction } from "../../host/nftables/transaction.ts";
+
+export const entrancesTable: Table = { family: "inet", name: "weave_entrances" };
+
+export interface EntranceGuard {
+  /** The mesh's range in each family, as networks. */
+  readonly ranges: readonly string[];
+  /** Addresses of the range, of both families, that `weave-ipam` gave to the interfaces of other plugins. */
+  readonly delegated: readonly string[];
+  /** By the name of a bridge: the interfaces and networks that may connect to its containers (`isOrigin`). */
+  readonly origins: Readonly<Record<string, readonly string[]>>;
+  /** Bridges whose containers have this host as their gateway, and so reach it at its other addresses too. */
+  readonly gateways: readonly string[];
+  /** The IPv4 destinations of this host's routes, and the part of them that may connect to containers. */
+  readonly announced: readonly Interval[];
+  readonly twoWay: readonly Interval[];
+}
+
+/** Whether the text is an address, a network without host bits, or the name of an interface outside the mesh. */
+export function isOrigin(text: string): boolean {
+  return isNetwork(text) || (interfaceNamePattern.test(text) && /[a-z]/i.test(text) && !text.startsWith(overlayBridge));
+}
+
+function isNetwork(text: string): boolean {
+  return (parseIpv4(text) ?? parseCidr(text)) !== undefined || parseAllowedAddress(text)?.kind === "ipv6";
+}
+
+const fromMesh = match("iifname", "==", anyBridge);
+const isOutside = match("iifname", "!=", anyBridge);
+const isReply = match("ct state", "==", ["established", "related"]);
+const isTranslated = match("ct status", "==", "dnat");
+/** RFC 3704. Before Linux 5.19 only the hook `prerouting` can check the reverse path. */
+const hasNoWayBack = match("fib saddr . iif oif", "==", 0);
+const refuse = [counter, drop];
+
+const protocolOf = (address: string) => (familyOf(address) === "IPv4" ? "ip" : "ip6");
+const isFrom = (network: string) => match(`${protocolOf(network)} saddr`, "==", network);
+const isTo = (network: string) => match(`${protocolOf(network)} daddr`, "==", network);
+const isFromOrigin = (origin: string) => (isNetwork(origin) ? isFrom(origin) : match("iifname", "==", origin));
+
+/** Before connection tracking: the answer to a forged packet would count as that of a connection, and enter the mesh. */
+function arrivingRules(guard: EntranceGuard): readonly Rule[] {
+  const named = Object.values(guard.origins).flat().filter(isNetwork);
+  const toLocal = match("fib daddr type", "==", "local");
+  return [
+    [fromMesh, accept],
+    [match("iifname", "==", "lo"), accept],
+    ...guard.ranges.flatMap((range) =>
+      guard.delegated.length === 0
+        ? [[isFrom(range), hasNoWayBack, ...refuse]]
+        : // With br_netfilter, the frames of other plugins' bridges pass here too, and need no route.
+          [
+            [isFrom(range), toLocal, hasNoWayBack, ...refuse],
+            [isFrom(range), hasNoWayBack, notrack],
+          ],
+    ),
+    // The mark tells the next chain that the packet came by its plugin's interface.
+    ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
+      match(`${protocol} saddr`, "==", addresses),
+      match("fib saddr . iif oif", "!=", 0),
+      addToMark(sleeveMark),
+    ]),
+    ...guard.ranges.flatMap((range) =>
+      named
+        .filter((network) => protocolOf(network) === protocolOf(range))
+        .map((network) => [isFrom(network), isTo(range), hasNoWayBack, ...refuse]),
+    ),
+  ];
+}
+
+function forwardedRules(guard: EntranceGuard): readonly Rule[] {
+  const delegatedIn = (range: string) => guard.delegated.filter((one) => protocolOf(one) === protocolOf(range));
+  return [
+    [fromMesh, accept],
+    [match("oifname", "!=", anyBridge), accept],
+    ...guard.ranges.flatMap((range) =>
+      delegatedIn(range).length === 0
+        ? [[isFrom(range), ...refuse]]
+        : [
+            [isFrom(range), match(`${protocolOf(range)} saddr`, "!=", delegatedIn(range)), ...refuse],
+            [isFrom(range), match("meta mark &", "!=", sleeveMark), ...refuse],
+          ],
+    ),
+    // Neighbour discovery is never routed (RFC 4861).
+    [match("icmpv6 type", "==", { from: "nd-router-solicit", to: "nd-redirect" }), ...refuse],
+    [addToMark(sleeveMark)],
+    [isReply, accept],
+    [isTranslated, accept],
+    ...Object.entries(guard.origins).flatMap(([bridge, origins]) =>
+      origins.map((origin) => [match("oifname", "==", bridge), isFromOrigin(origin), accept]),
+    ),
+    // route-guard.ts has checked their reverse path.
+    ...guard.twoWay.map((network) => [match("oifname", "==", overlayBridge), match("ip saddr", "==", network), accept]),
+    refuse,
+  ];
+}
+
+/** Linux accepts a packet for any of its addresses on any interface (RFC 1122, 3.3.4.2). */
+function deliveredRules(guard: EntranceGuard): readonly Rule[] {
+  return [
+    [isReply, accept],
+    [isTranslated, accept],
+    [match("iifname", "==", "lo"), accept],
+    // spoof-rules.ts has dropped all but DNS.
+    [isTo(linkLocalAddress), accept],
+    [match("fib daddr . iif type", "==", ["local", "broadcast", "multicast"]), accept],
+    ...Object.values(guard.origins)
+      .flat()
+      .map((origin) => [isOutside, isFromOrigin(origin), accept]),
+    ...guard.twoWay.map((network) => [isOutside, match("ip saddr", "==", network), accept]),
+    ...guard.ranges.map((range) => [isTo(range), ...refuse]),
+    [isOutside, accept],
+    ...guard.gateways.map((bridge) => [match("iifname", "==", bridge), accept]),
+    ...guard.announced.map((network) => [
+      match("iifname", "==", overlayBridge),
+      match("ip daddr", "==", network),
+      accept,
+    ]),
+    refuse,
+  ];
+}
+
+/** Writes the table unless it has these rules. False if it had them. @throws HOST_NFTABLES_REFUSED */
+export async function guardEntrances(guard: EntranceGuard, netns?: string): Promise<boolean> {
+  // The chains' names say which rules they have, so the number of the rules shows whether all are there.
+  const version = createHash("sha256").update(JSON.stringify(guard)).digest("hex").slice(0, 8);
+  const chain = (hook: Hook["hook"], priority: number, rules: readonly Rule[]) => ({
+    name: `${hook}_${version}`,
+    hook: { type: "filter", hook, priority } as const,
+    rules,
+  });
+  const chains = [
+    chain("prerouting", -300, arrivingRules(guard)),
+    // Before route-guard.ts, policies and iptables.
+    chain("forward", -30, forwardedRules(guard)),
+    chain("input", -30, deliveredRules(guard)),
+  ];
+  const present = Map.groupBy(await listRules(entrancesTable, netns), (rule) => rule.chain);
+  if (chains.every(({ name, rules }) => present.get(name)?.length === rules.length)) return false;
+  const to = new Transaction(entrancesTable.family, entrancesTable.name);
+  to.replaceTable();
+  for (const { name, hook, rules } of chains) {
+    to.addChain(name, hook);
+    to.replaceRules(name, rules);
+  }
+  await commit(to, netns);
+  return true;
+}

@@ -1,0 +1,122 @@
+/** Keeps the guard of features/containers/entrance-rules.ts in step with the host's addresses on the mesh, its routes, and `weave expose --from`. */
+import { apiError } from "../../api/error.ts";
+import { type Cidr, formatIpv4 } from "../../base/address.ts";
+import { utf8Encode } from "../../base/bytes.ts";
+import { jsonIn } from "../../base/fields.ts";
+import { ipv6Of } from "../../base/ipv6.ts";
+import type { SqliteStore } from "../../base/store.ts";
+import { overlayBridge } from "../../host/bridge.ts";
+import { allAddresses } from "../../host/link.ts";
+import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
+import { hasTable } from "../../host/nftables/listing.ts";
+import { removeTable } from "../../host/nftables/remove-table.ts";
+import type { Task } from "../../host/periodic.ts";
+import { protecting, recordProtection } from "../../host/protections.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { type EntranceGuard, entrancesTable, guardEntrances, isOrigin } from "./entrance-rules.ts";
+import { cniPrefix, gatewayOwner, hostsPrefix } from "./owners.ts";
+import { rangesOf } from "./placement.ts";
+
+export interface EntrancesPorts {
+  readonly store: SqliteStore;
+  readonly networks: Pick<Networks, "here">;
+  ipam(): IpamStatus;
+  routes(): Promise<Pick<EntranceGuard, "announced" | "twoWay">>;
+}
+
+export interface EntrancesOptions {
+  /** Until the mesh has a ring. */
+  readonly range: Cidr;
+  /** `weave launch --expose-from`, for the default network. */
+  readonly origins: readonly string[];
+}
+
+const keyPrefix = "expose/from/";
+const originsMax = 64;
+const protection = "the guard of its entrances to the mesh";
+const checkEveryMs = 2_000;
+
+export class Entrances {
+  readonly name = "entrances";
+  readonly tasks: readonly Task[] = [
+    { everyMs: checkEveryMs, run: async ({ rules }) => (rules && this.#isNeeded ? this.apply() : undefined) },
+  ];
+  readonly #ports: EntrancesPorts;
+  readonly #options: EntrancesOptions;
+  #isNeeded = true;
+
+  constructor(ports: EntrancesPorts, options: EntrancesOptions) {
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  begin(): Promise<void> {
+    return this.apply();
+  }
+
+  /** Call it before a bridge gets an address, and after it lost one. @throws HOST_NFTABLES_REFUSED */
+  readonly apply = sharedTurns(async () => {
+    const ipam = this.#ports.ipam();
+    const own = ipam.allocations.filter(
+      ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
+    );
+    this.#isNeeded = own.length > 0 && ipam.mode !== "routed";
+    if (!this.#isNeeded) {
+      recordProtection(protection, undefined);
+      return this.#removeUnlessAddressed();
+    }
+    const { range = this.#options.range, ipv6Prefix } = ipam;
+    const delegated = ipam.allocations.flatMap((one) =>
+      one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
+    );
+    const guard = {
+      ranges: rangesOf({ range, ipv6Prefix }),
+      delegated: delegated.flatMap((cidr) => [
+        formatIpv4(cidr.address),
+        ...(ipv6Prefix ? ipv6Of(ipv6Prefix, cidr).split("/", 1) : []),
+      ]),
+      origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
+      gateways: own.flatMap(({ owner }) => (owner.container === gatewayOwner ? owner.interface : [])),
+      ...(await this.#ports.routes()),
+    };
+    await protecting(protection, () => guardEntrances(guard));
+  });
+
+  warnings(): readonly string[] {
+    if (this.#options.origins.length === 0 || this.#ports.ipam().mode !== "routed") return [];
+    return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
+  }
+
+  /** The interfaces and networks that may connect to the containers of a bridge. */
+  originsOf(bridge: string): readonly string[] {
+    const stored = jsonIn(this.#ports.store.get(keyPrefix + bridge));
+    const named = Array.isArray(stored) ? stored.map(String).filter(isOrigin) : [];
+    return [...new Set([...(bridge === overlayBridge ? this.#options.origins : []), ...named])];
+  }
+
+  /** Replaces the stored origins of a bridge; `apply` puts them in force. */
+  setOrigins(bridge: string, origins: readonly string[]): void {
+    const value = origins.length === 0 ? undefined : utf8Encode(JSON.stringify(origins));
+    this.#ports.store.write([{ key: keyPrefix + bridge, value }]);
+  }
+
+  /** A router that lost its state does not know the addresses that the bridges still have. */
+  async #removeUnlessAddressed(): Promise<void> {
+    if (!(await hasTable(entrancesTable))) return;
+    for (const network of this.#ports.networks.here()) if ((await allAddresses(bridgeOf(network))).length > 0) return;
+    await removeTable(entrancesTable);
+  }
+}
+
+/** @throws API_REQUEST_INVALID */
+export function assertOrigins(origins: readonly string[]): void {
+  const wrong = origins.find((text) => !isOrigin(text));
+  if (wrong === undefined && origins.length <= originsMax) return;
+  const text =
+    wrong === undefined
+      ? `--from is given more than ${originsMax} times. Name an interface or a larger network`
+      : `${JSON.stringify(wrong)} is not valid for --from. Use an interface outside the mesh such as eth1, or a network without host bits such as 192.168.5.0/24`;
+  throw apiError("API_REQUEST_INVALID", text, { field: "from" });
+}

@@ -1,0 +1,355 @@
+/**
+ * Addresses of the host itself on the mesh: `weave expose`, and the gateways of CNI networks. Address management stores
+ * them: the bridge gets all addresses of these two owners again after a restart, a reboot, or when another program
+ * removed them. `features/containers/gateway.ts` describes the translations. Exposed subnets are translated in both directions;
+ * subnets of CNI networks with `ipMasq` only towards the outside, so that services see the containers' addresses.
+ *
+ * The owners' interface is the bridge of a network. An exposed address keeps a separate network on this host. A gateway does
+ * not: its address waits for the bridge, and is released when the mesh no longer has the network.
+ */
+
+import type { AddressRequest } from "../../api/address-notation.ts";
+import type { ExposeRequest } from "../../api/containers.ts";
+import { apiError } from "../../api/error.ts";
+import type { Parsed } from "../../api/schema.ts";
+import { type Cidr, cidrContains, formatCidr, subnetOf } from "../../base/address.ts";
+import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { overlayBridge } from "../../host/bridge.ts";
+import { allowForwarding, separateBridges } from "../../host/firewall.ts";
+import { sameAddress } from "../../host/inside.ts";
+import type { KernelChanges } from "../../host/kernel-watch.ts";
+import { allAddresses, ipv4Addresses } from "../../host/link.ts";
+import { anyBridge, bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import { routesOverlapping } from "../../host/route.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, type Network } from "../networks/network.ts";
+import { addressRequestsOf, granted, type RequestIpam } from "./address-requests.ts";
+import { assertOrigins, type Entrances } from "./entrances.ts";
+import {
+  addBridgeAddresses,
+  ensureTranslation,
+  forwardsIpv6,
+  removeBridgeAddresses,
+  setForwarding,
+  type TranslatedSubnet,
+} from "./gateway.ts";
+import { gatewayOwner } from "./owners.ts";
+import { assertOutsideOthers, requestIn } from "./placement.ts";
+
+export interface ExposurePorts {
+  readonly request: RequestIpam;
+  readonly networks: Networks;
+  readonly entrances: Pick<Entrances, "apply" | "originsOf" | "setOrigins">;
+  ipam(): IpamStatus;
+  event(event: EventOutput): void;
+  /** The bridge lost addresses, and with the last one all its routes. */
+  hidden(): Promise<void>;
+  /** The host may hold other addresses now. */
+  changed(): Promise<void>;
+}
+
+/** An address of the host's own, as containers of its subnet use it. */
+export interface Gateway {
+  readonly ipv4: Cidr;
+  /** With prefix length; undefined when the host does not forward IPv6. */
+  readonly ipv6: string | undefined;
+}
+
+export interface Exposure {
+  readonly name: string;
+  readonly tasks: readonly Task[];
+  /**
+   * Gives the host addresses as users write them (`net:default` when none); repeats give the same. `from` replaces the
+   * interfaces and networks that may connect to containers through this host; absent: no change.
+   */
+  expose(
+    request: Parsed<typeof ExposeRequest>,
+    signal?: AbortSignal,
+  ): Promise<{ readonly addresses: readonly Cidr[]; readonly from: readonly string[] }>;
+  /** Takes them away again: those given, or all; without `network` in all networks. */
+  hide(texts: readonly string[], network?: string): Promise<readonly Cidr[]>;
+  /** The host's address for containers; `masquerade`: what they send beyond the mesh bears the host's address. */
+  gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<Gateway>;
+  /** All addresses that the host itself has on the default network, with prefix length. */
+  addresses(): Promise<readonly string[]>;
+  /** Restores the host's addresses and translations. A failure is reported and left to the next sweep. */
+  begin(attached: readonly Attachment[]): Promise<void>;
+  /** Shared values changed, so a network may be gone. */
+  update(): void;
+}
+
+const exposed = "weave:expose";
+const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
+const passFirewalls = (bridge: string) => allowForwarding(bridge === overlayBridge ? bridge : separateBridges);
+const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
+const sweepEveryMs: Millis = 20_000;
+/** A launch may wait long for a ring; the claims wait with it. */
+const claimTimeoutMs: Millis = 3_600_000;
+
+interface Held {
+  readonly owner: AddressOwner;
+  readonly network: number;
+  readonly cidr: Cidr;
+}
+
+export interface ExposureOptions {
+  readonly mtu: number;
+  /** The bridge's. */
+  readonly mac: string;
+  readonly range: Cidr;
+}
+
+export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Exposure {
+  /** For a packet that it forwards, Linux sends neighbour solicitations from a link-local address or not at all. */
+  const linkLocal = `${linkLocalOfMac(options.mac)}/64`;
+  /** Subnets of CNI containers whose traffic leaves with the host's address, by their text. */
+  const masqueraded = new Map<string, Cidr>();
+  /** Gateways that stand, by what was asked; forgotten when something in the kernel changed. */
+  const ready = new Map<string, Promise<Gateway>>();
+  const inTurn = oneAtATime();
+  let translates = false;
+
+  /** The separate networks in which this host has a gateway. */
+  let withGateway = new Set<number>();
+
+  const held = (): readonly Held[] =>
+    ports.ipam().allocations.flatMap(({ owner, addresses }) => {
+      const network = [exposed, gatewayOwner].includes(owner.container) ? networkOfBridge(owner.interface) : undefined;
+      return network === undefined ? [] : addresses.map((cidr) => ({ owner, network, cidr }));
+    });
+  const heldIn = (network: number) => held().flatMap((one) => (one.network === network ? [one.cidr] : []));
+  const heldBy = (container: string) => held().filter(({ owner }) => owner.container === container);
+
+  async function ipv6For(addresses: readonly Cidr[]): Promise<readonly string[]> {
+    const prefix = ports.ipam().ipv6Prefix;
+    if (prefix === undefined || !(await forwardsIpv6(options.mtu))) return [];
+    return addresses.map((cidr) => ipv6Of(prefix, cidr));
+  }
+
+  /** True when an address was missing. */
+  async function addAddresses(bridge: string, wanted: readonly Cidr[]): Promise<boolean> {
+    const present = await allAddresses(bridge);
+    const isMissing = (address: string) => !present.some((one) => sameAddress(one, address));
+    const missing = wanted.filter((cidr) => isMissing(formatCidr(cidr)));
+    // Apart: the host may forward IPv6 since a moment ago only.
+    const ipv6 = await ipv6For(wanted);
+    const missingIpv6 = (ipv6.length === 0 ? [] : [linkLocal, ...ipv6]).filter(isMissing);
+    const isIncomplete = missing.length + missingIpv6.length > 0;
+    await addBridgeAddresses(bridge, missing, missingIpv6);
+    // Past other people's firewalls; what stands in the way still is the next look's to tell.
+    if (isIncomplete) await passFirewalls(bridge);
+    return isIncomplete;
+  }
+
+  /** Makes bridges and table those of what is held now; true when something was missing. */
+  async function apply(): Promise<boolean> {
+    withGateway = new Set(heldBy(gatewayOwner).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
+    const all = held().filter(({ network }) => ports.networks.here().includes(network));
+    await ports.entrances.apply();
+    await setForwarding(all.length > 0);
+    await ports.changed();
+    let isIncomplete = false;
+    for (const network of new Set(all.map((one) => one.network)))
+      if (await addAddresses(bridgeOf(network), heldIn(network))) isIncomplete = true;
+    const entering = distinctSubnets(heldBy(exposed).map(({ cidr }) => cidr));
+    const leaving = distinctSubnets([...entering, ...masqueraded.values()]);
+    if (leaving.length === 0 && !translates) return isIncomplete;
+    translates = leaving.length > 0;
+    const translated = async (subnet: Cidr): Promise<TranslatedSubnet> => ({
+      ipv4: subnet,
+      ipv6: (await ipv6For([subnet]))[0],
+    });
+    const changed = await ensureTranslation(anyBridge, {
+      range: await translated(ports.ipam().range ?? options.range),
+      leaving: await Promise.all(leaving.map(translated)),
+      entering: await Promise.all(entering.map(translated)),
+    });
+    return changed || isIncomplete;
+  }
+
+  /** There the guard keeps containers from the host, and from using it as a router (datapath/kernel/routed-rules.ts). */
+  const isRouted = () => ports.ipam().mode === "routed";
+
+  async function take(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {
+    if (isRouted()) {
+      throw apiError("EXPOSE_REFUSED", "a host cannot have an address on a routed mesh (--mode routed)");
+    }
+    if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, ports.ipam().range ?? options.range);
+    const [address] = await granted(ports.request, owner, requested, signal);
+    return address as Cidr;
+  }
+
+  async function standing(requested: AddressRequest, masquerade: boolean, network: Network): Promise<Gateway> {
+    // Many wait for it at once: that one of them gives up ends nothing.
+    const ipv4 = await take(ownerIn(network.number, gatewayOwner), requestIn(network, requested), undefined);
+    const subnet = subnetOf(ipv4);
+    if (masquerade) masqueraded.set(formatCidr(subnet), subnet);
+    await inTurn(apply);
+    return { ipv4, ipv6: (await ipv6For([ipv4]))[0] };
+  }
+
+  const notBegun = ({ message }: Error) => ports.event(event("warn", "exposure-not-begun", { reason: message }));
+
+  async function restore(attached: readonly Attachment[]): Promise<void> {
+    if (isRouted()) return;
+    for (const { addresses, masquerade } of attached) {
+      if (masquerade !== true) continue;
+      for (const subnet of distinctSubnets(addresses)) masqueraded.set(formatCidr(subnet), subnet);
+    }
+    for (const network of new Set(heldBy(exposed).map((one) => one.network)))
+      await hold(ports.networks.find(network)).catch(notBegun);
+    for (const network of ports.networks.here()) await claimGateways(network);
+    await inTurn(apply);
+  }
+
+  async function hold(network: Network | undefined): Promise<void> {
+    if (network !== undefined) await ports.networks.hold(network.name, holderOf(network));
+  }
+
+  async function releaseIfHidden(network: Network | undefined): Promise<void> {
+    if (network === undefined || heldBy(exposed).some((one) => one.network === network.number)) return;
+    await ports.networks.release(holderOf(network));
+  }
+
+  async function releaseOrphanedGateways(): Promise<void> {
+    for (const network of withGateway) {
+      if (ports.networks.find(network) !== undefined || ports.networks.here().includes(network)) continue;
+      withGateway.delete(network);
+      ready.clear();
+      await ports.request({ kind: "release", owner: ownerIn(network, gatewayOwner), address: undefined });
+    }
+  }
+
+  /** For a router that lost its state: containers have the bridge's addresses as their gateway. */
+  async function claimGateways(network: number): Promise<void> {
+    const known = new Set(heldIn(network).map(formatCidr));
+    for (const address of await ipv4Addresses(bridgeOf(network))) {
+      // A single address is not the gateway of a subnet. It is the address for routes (features/subnet-routes/gateway-routes.ts).
+      if (address.prefixLength === 32) continue;
+      if (known.has(formatCidr(address)) || !cidrContains(ports.ipam().range ?? options.range, address.address))
+        continue;
+      ports
+        .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
+        .catch((error: Error) =>
+          ports.event(
+            event("warn", "claim-refused", {
+              container: gatewayOwner,
+              address: formatCidr(address),
+              reason: error.message,
+            }),
+          ),
+        );
+    }
+  }
+
+  async function sweep({ interfaces, rules }: KernelChanges): Promise<void> {
+    if (isRouted() || (!interfaces && !rules)) return;
+    ready.clear();
+    if (await inTurn(apply)) ports.event(event("warn", "exposure-restored", {}));
+  }
+
+  ports.networks.watch(async () => void (await inTurn(apply)));
+
+  return {
+    name: "exposure",
+    tasks: [{ everyMs: sweepEveryMs, run: sweep }],
+
+    update: () =>
+      void releaseOrphanedGateways().catch(({ message }: Error) =>
+        ports.event(event("warn", "gateway-not-released", { reason: message })),
+      ),
+
+    async expose({ addresses: texts, network: name, from }, signal) {
+      assertOrigins(from ?? []);
+      const network = ports.networks.get(name ?? defaultNetworkName);
+      const addressRequests = addressRequestsOf(texts).map((requested) => requestIn(network, requested));
+      for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
+      const taken: Cidr[] = [];
+      await hold(network);
+      try {
+        for (const requested of addressRequests)
+          taken.push(await take(ownerIn(network.number, exposed), requested, signal));
+      } finally {
+        await releaseIfHidden(network);
+      }
+      if (from !== undefined) ports.entrances.setOrigins(bridgeOf(network.number), from);
+      await inTurn(apply);
+      return { addresses: taken, from: ports.entrances.originsOf(bridgeOf(network.number)) };
+    },
+
+    async hide(texts, name) {
+      const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
+      const only = name === undefined ? undefined : ports.networks.get(name);
+      const { subnet } = only ?? ports.networks.get(defaultNetworkName);
+      const isMeant = (cidr: Cidr) =>
+        addressRequests === undefined ||
+        addressRequests.some((requested) =>
+          requested.kind === "exact"
+            ? requested.address.address === cidr.address
+            : formatCidr(subnetOf(cidr)) === formatCidr(requested.kind === "subnet" ? requested.subnet : subnet),
+        );
+      const hidden = heldBy(exposed).filter(
+        ({ network, cidr }) => network === (only?.number ?? network) && isMeant(cidr),
+      );
+      await inTurn(async () => {
+        for (const { owner, network, cidr } of hidden) {
+          const isLast = heldIn(network).length === 1;
+          const addresses = [formatCidr(cidr), ...(await ipv6For([cidr])), ...(isLast ? [linkLocal] : [])];
+          if (ports.networks.here().includes(network)) await removeBridgeAddresses(owner.interface, addresses);
+          await ports.request({ kind: "release", owner, address: cidr.address });
+          if (!heldBy(exposed).some((one) => one.network === network)) ports.entrances.setOrigins(owner.interface, []);
+        }
+        await apply();
+        await ports.hidden();
+        // Without an address here the host is no way out any more.
+        for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
+      });
+      for (const { network } of hidden) await releaseIfHidden(ports.networks.find(network));
+      return hidden.map(({ cidr }) => cidr);
+    },
+
+    async gateway(requested, masquerade, name) {
+      const network = ports.networks.get(name ?? defaultNetworkName);
+      // The kernel does not report that the host began to forward IPv6.
+      const hasIpv6 = await forwardsIpv6(options.mtu);
+      const key = JSON.stringify([requested, masquerade, hasIpv6, network.number, network.subnet]);
+      const known = ready.get(key) ?? standing(requested, masquerade, network);
+      ready.set(key, known);
+      // The next caller tries again.
+      known.catch(() => ready.delete(key));
+      return known;
+    },
+
+    async addresses() {
+      const own = heldIn(defaultNetwork);
+      return [...own.map(formatCidr), ...(await ipv6For(own))];
+    },
+
+    begin: (attached) => restore(attached).catch(notBegun),
+  };
+}
+
+/**
+ * On the bridge an address of another interface's network would cut the host off from that network, after each launch
+ * again. Routes wider than the mesh are no reason: its range was chosen in spite of them
+ * (router/config/first-boot-options.ts).
+ */
+async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {
+  const longerThan = cidrContains(range, wanted.address) ? range.prefixLength - 1 : 0;
+  const routes = await routesOverlapping({ address: wanted.address, prefixLength: 32 });
+  const taken = routes.find(({ destination }) => Number(destination.split("/")[1]) > longerThan);
+  if (taken === undefined) return;
+  const { destination, device } = taken;
+  const text = `${formatCidr(wanted)} lies in ${destination}, which this host reaches by ${device}; choose an address that is free`;
+  throw apiError("EXPOSE_REFUSED", text, { address: formatCidr(wanted), destination, device });
+}
+
+function distinctSubnets(addresses: readonly Cidr[]): readonly Cidr[] {
+  return [...new Map(addresses.map(subnetOf).map((subnet) => [formatCidr(subnet), subnet])).values()];
+}

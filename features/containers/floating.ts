@@ -1,0 +1,182 @@
+/**
+ * Floating addresses: addresses of the mesh's range that containers of several hosts may take in turn (`--allow-address`). The
+ * first host that needs one reserves it in the ring, so that no container is assigned it. Each host that needs it *borrows* it,
+ * and other hosts then accept its packets (decision 0065). The reservation ends when no host borrows the address.
+ */
+
+import { apiError } from "../../api/error.ts";
+import { formatIpv4, type Ipv4, networkHas, parseIpv4 } from "../../base/address.ts";
+import { formatIpv6Prefix, ipv6Groups } from "../../base/ipv6.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import { parseAllowedAddress } from "../../host/allowed-address.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import type { Task } from "../../host/periodic.ts";
+import { atMost, oneAtATime } from "../../host/turns.ts";
+import { givable } from "../../ipam-crdt/address-checks.ts";
+import type { AddressUsers } from "../../ipam-crdt/address-users.ts";
+import { floatingOwner, type IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { type Range, within } from "../../ipam-crdt/range.ts";
+import { loansMax } from "../../ipam-crdt/record.ts";
+import { heldBy, type RequestIpam } from "./address-requests.ts";
+import { isKept } from "./owners.ts";
+
+export interface FloatingPorts {
+  readonly request: RequestIpam;
+  ipam(): IpamStatus;
+  addressUsers(): AddressUsers | undefined;
+  event(event: EventOutput): void;
+}
+
+type Interface = Pick<Attachment, "containerId" | "interface">;
+type Container = Interface & Pick<Attachment, "allowed" | "addresses">;
+
+/** The other loans of a usage record are for virtual machines. */
+const floatingMax = loansMax / 2;
+const claimsAtOnce = 16;
+const reconcileEveryMs = 5_000;
+
+export class FloatingAddresses {
+  readonly name = "floating addresses";
+  readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
+  readonly #ports: FloatingPorts;
+  /** The containers that may use further addresses, by interface. */
+  readonly #containers = new Map<string, Container>();
+  readonly #inTurn = oneAtATime();
+  readonly #claims = atMost(claimsAtOnce);
+  /** As the ring has them from this host; undefined: not known since the launch. */
+  #borrowed: string | undefined;
+  #failure: string | undefined;
+
+  constructor(ports: FloatingPorts) {
+    this.#ports = ports;
+  }
+
+  begin(attached: readonly Attachment[]): void {
+    for (const container of attached) this.#note(container);
+  }
+
+  /** Call it before the container may use the addresses. @throws IPAM_ADDRESS_IN_USE and the other errors of a claim */
+  async admit(container: Container, signal?: AbortSignal): Promise<void> {
+    if (!container.allowed?.length) return this.dismiss(container);
+    await this.#inTurn(async () => {
+      const own = floatingIn(container, this.#ports.ipam());
+      if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
+        const text = `this host's containers would have more than ${floatingMax} floating addresses. Allow fewer`;
+        throw apiError("API_REQUEST_INVALID", text, { field: "allowedAddresses" });
+      }
+      await this.#reserve(own, signal);
+      this.#note(container);
+      await this.#borrow().catch((error) => {
+        this.dismiss(container);
+        throw error;
+      });
+    });
+  }
+
+  dismiss(container: Interface): void {
+    this.#containers.delete(keyOf(container));
+  }
+
+  warnings(): readonly string[] {
+    return this.#failure === undefined
+      ? []
+      : [`cannot reserve a floating address of --allow-address: ${this.#failure}`];
+  }
+
+  #note(container: Container): void {
+    if (container.allowed?.length) this.#containers.set(keyOf(container), container);
+  }
+
+  #wanted(): readonly Ipv4[] {
+    const ipam = this.#ports.ipam();
+    const all = [...this.#containers.values()].flatMap((container) => floatingIn(container, ipam));
+    return [...new Set(all)].toSorted((a, b) => a - b);
+  }
+
+  /** Also takes over a reservation that ended with its host. */
+  async #reconcile(): Promise<void> {
+    const users = this.#ports.addressUsers();
+    if (users === undefined || (users.floating.size + this.#containers.size === 0 && this.#borrowed === "")) return;
+    await this.#inTurn(async () => {
+      await this.#borrow();
+      await this.#releaseUnused();
+      try {
+        await this.#reserve(this.#wanted());
+        this.#failure = undefined;
+      } catch (error) {
+        const reason = (error as Error).message;
+        if (reason !== this.#failure) this.#ports.event(event("warn", "floating-address-not-reserved", { reason }));
+        this.#failure = reason;
+      }
+    });
+  }
+
+  async #reserve(addresses: readonly Ipv4[], signal?: AbortSignal): Promise<void> {
+    const missing = addresses.filter((address) => this.#ports.addressUsers()?.floating.has(address) !== true);
+    if (missing.length === 0) return;
+    // A caller of the API may have reserved an address for its container itself.
+    const kept = this.#ports.ipam().allocations.flatMap((one) => (isKept(one.owner) ? one.addresses : []));
+    const claim = (address: Ipv4) => () =>
+      this.#ports.request(
+        { kind: "claim", owner: floatingOwner, address: { address, prefixLength: 32 }, move: "expect" },
+        undefined,
+        signal,
+      );
+    const unheld = missing.filter((address) => !kept.some((one) => one.address === address));
+    await Promise.all(unheld.map((address) => this.#claims(claim(address))));
+  }
+
+  async #borrow(): Promise<void> {
+    const addresses = this.#wanted();
+    if (addresses.join() !== this.#borrowed) await this.#ports.request({ kind: "borrow", addresses });
+    this.#borrowed = addresses.join();
+  }
+
+  async #releaseUnused(): Promise<void> {
+    const { request } = this.#ports;
+    const wanted = new Set(this.#wanted());
+    for (const { address } of await heldBy(request, floatingOwner)) {
+      if (wanted.has(address) || this.#ports.addressUsers()?.floating.get(address)?.length !== 0) continue;
+      await request({ kind: "release", owner: floatingOwner, address });
+    }
+  }
+}
+
+/** The parts of the range that a container may use by one entry of `allowed`, in either family. */
+function allowedRanges(
+  { allowed = [] }: Pick<Container, "allowed">,
+  { range, ipv6Prefix }: IpamStatus,
+): readonly Range[] {
+  const ipv4Of = (text: string) => {
+    const [high = 0, low = 0] = ipv6Groups(text)?.slice(6) ?? [];
+    const isOfMesh = ipv6Prefix !== undefined && networkHas(formatIpv6Prefix(ipv6Prefix), text);
+    return isOfMesh ? high * 65_536 + low : parseIpv4(text);
+  };
+  return allowed.flatMap((text) => {
+    const network = parseAllowedAddress(text);
+    const [start, last] = network && network.kind !== "mac" ? [ipv4Of(network.from), ipv4Of(network.to)] : [];
+    if (range === undefined || start === undefined || last === undefined) return [];
+    // A container that may use all addresses is a DHCP server or a router to other networks.
+    return start === 0 ? [] : within([{ start, end: last + 1 }], givable(range));
+  });
+}
+
+function floatingIn(container: Container, ipam: IpamStatus): readonly Ipv4[] {
+  return allowedRanges(container, ipam)
+    .flatMap(({ start, end }) => (end - start === 1 ? start : []))
+    .filter((address) => !container.addresses.some((own) => own.address === address));
+}
+
+/** For a container that may send from a network of the range: only single addresses float. */
+export function routingWarnings(container: Pick<Container, "allowed">, ipam: IpamStatus): readonly string[] {
+  return allowedRanges(container, ipam)
+    .filter(({ start, end }) => end - start > 1)
+    .map(
+      ({ start, end }) =>
+        `other hosts accept this container's packets from ${formatIpv4(start)} to ${formatIpv4(end - 1)} only after an admin has run weave route approve SUBNET HOST`,
+    );
+}
+
+function keyOf(container: Interface): string {
+  return `${container.containerId}\0${container.interface}`;
+}

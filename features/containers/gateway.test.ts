@@ -1,0 +1,53 @@
+/** The host's addresses among its containers, and the translations, in real namespaces. */
+import { expect, test } from "vitest";
+import { parseAddressWithPrefix, parseCidr } from "../../base/address.ts";
+import { ensureBridge } from "../../host/bridge.ts";
+import { ipv4Addresses } from "../../host/link.ts";
+import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import {
+  addBridgeAddresses,
+  ensureTranslation,
+  removeBridgeAddresses,
+  setForwarding,
+  type Translation,
+} from "./gateway.ts";
+
+const subnet = (text: string) => ({ ipv4: parseCidr(text)!, ipv6: undefined });
+const address = parseAddressWithPrefix("10.32.0.1/12")!;
+
+test("addresses are added beside those that are there, and taken away alone", async () => {
+  await using host = await scratchNamespace("host");
+  await ensureBridge({ name: "weave", mac: "02:00:00:00:00:01", mtu: 1376, gsoMaxSize: 62_400 }, host.path);
+  await host.run("ip", "address", "add", "192.0.2.1/24", "dev", "weave");
+  for (let time = 0; time < 2; time++) await addBridgeAddresses("weave", [address], [], host.path);
+  expect(await ipv4Addresses("weave", host.path)).toEqual([parseAddressWithPrefix("192.0.2.1/24"), address]);
+  await setForwarding(true, host.path);
+  expect((await host.run("sysctl", "-n", "net.ipv4.ip_forward")).stdout).toBe("1\n");
+  for (let time = 0; time < 2; time++) await removeBridgeAddresses("weave", ["10.32.0.1/12"], host.path);
+  expect(await ipv4Addresses("weave", host.path)).toHaveLength(1);
+});
+
+test("the bridge gets IPv6 addresses also where the host has IPv6 switched off for new interfaces", async () => {
+  await using host = await scratchNamespace("host");
+  await host.run("sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1");
+  await ensureBridge({ name: "weave", mac: "02:00:00:00:00:01", mtu: 1376, gsoMaxSize: 62_400 }, host.path);
+  await addBridgeAddresses("weave", [], ["fd00::a20:1/108"], host.path);
+  expect((await host.run("ip", "-6", "address", "show", "dev", "weave")).stdout).toContain("fd00::a20:1/108");
+});
+
+test("translations are written when they are missing, changed or flushed, and only then", async () => {
+  await using host = await scratchNamespace("host");
+  const wanted: Translation = { range: subnet("10.32.0.0/12"), leaving: [subnet("10.32.0.0/12")], entering: [] };
+  const ensure = (translation: Translation) => ensureTranslation("weave", translation, host.path);
+  expect([await ensure(wanted), await ensure(wanted)]).toEqual([true, false]);
+  const more = { ...wanted, entering: [subnet("10.33.0.0/16")] };
+  expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
+  const { stdout } = await host.run("nft", "list", "table", "inet", "weave_nat");
+  expect(stdout.match(/masquerade/g)).toHaveLength(3);
+  await host.run("nft", "flush", "table", "inet", "weave_nat");
+  expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
+  await host.run("nft", "flush", "ruleset");
+  expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
+  const none = { ...wanted, leaving: [] };
+  expect([await ensure(none), await ensure(none)]).toEqual([true, false]);
+});

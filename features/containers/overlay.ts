@@ -1,0 +1,126 @@
+/** What the runtimes' plugins, here and in `features/docker/`, need of the router that answers for them. */
+
+import type { AddressRequest } from "../../api/address-notation.ts";
+import type { ReadyView } from "../../api/readiness.ts";
+import type { Cidr } from "../../base/address.ts";
+import { ipv6Of } from "../../base/ipv6.ts";
+import { type Attachment, listAttached } from "../../host/attachment.ts";
+import { carriesIpv6 } from "../../host/sysctl.ts";
+import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName } from "../networks/network.ts";
+import { granted, type RequestIpam } from "./address-requests.ts";
+import type { Containers, Joining } from "./attach.ts";
+import type { Exposure } from "./exposure.ts";
+import type { Machines } from "./machines.ts";
+
+/** An address in both families; `ipv6` has its prefix length and is undefined where there is none. */
+export interface DualAddress {
+  readonly ipv4: Cidr;
+  readonly ipv6: string | undefined;
+}
+
+export interface Overlay {
+  readonly machines: Pick<Machines, "podOf">;
+  readonly networks: Networks;
+  /** Of containers' interfaces when the network names none. */
+  readonly mtu: number;
+  /** The bridge's. */
+  readonly mac: string;
+  /** Where addresses come from when the network names none. */
+  subnet(): Cidr;
+  /** Of all addresses of the mesh. */
+  range(): Cidr;
+  /**
+   * Creates a separate network unless it exists, and returns its subnet. For the default network, which is also `undefined`, `subnet`
+   * is the part of the range to use.
+   * @throws NETWORK_INVALID, NETWORK_REFUSED
+   */
+  ensureNetwork(name: string | undefined, subnet: Cidr | undefined, signal: AbortSignal): Promise<Cidr>;
+  /** Containers on different hosts share no segment. */
+  isRouted(): boolean;
+  join(joining: Joining, signal: AbortSignal): Promise<Attachment>;
+  /** Returns when the DNS server knows which networks each container is on. `join` includes it. */
+  recordsChanged(): Promise<void>;
+  /** The runtime gave the interface another MAC. One that another container of this host has is refused. */
+  takeMac(owner: AddressOwner, mac: string): Promise<void>;
+  /** One interface and its addresses; that nothing is there is no error. */
+  leave(owner: AddressOwner): Promise<void>;
+  /** The interface only. */
+  unplug(owner: AddressOwner): Promise<void>;
+  /** Releases the addresses of a container that has no interface any more. */
+  releaseIfGone(owner: AddressOwner): Promise<void>;
+  /** All that hangs on the bridge. */
+  attachments(): Promise<readonly Attachment[]>;
+  /** An address of the host's own; `masquerade`: what containers send beyond the mesh bears the host's address. */
+  gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<DualAddress>;
+  /** Addresses without an interface. Repeats give the same. */
+  allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal): Promise<DualAddress>;
+  release(owner: AddressOwner): Promise<void>;
+  held(): readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
+  /** Has other people's firewalls let containers' frames pass now, instead of within seconds. */
+  assurePassage(): Promise<void>;
+  ready(): Promise<ReadyView>;
+}
+
+export interface OverlayParts {
+  readonly containers: Containers;
+  readonly machines: Machines;
+  readonly exposure: Exposure;
+  readonly networks: Networks;
+  readonly request: RequestIpam;
+  ipam(): IpamStatus;
+  ready(): Promise<ReadyView>;
+  readonly mtu: number;
+  readonly mac: string;
+  /** These two before a ring tells. */
+  readonly subnet: Cidr;
+  readonly range: Cidr;
+  recordsChanged(): Promise<void>;
+  assurePassage(): Promise<void>;
+  /** Addresses without an interface of ours were given or released. */
+  delegationsChanged(): Promise<void>;
+}
+
+export function overlayOfRouter(parts: OverlayParts): Overlay {
+  const { containers, exposure, request, mtu } = parts;
+  return {
+    mtu,
+    mac: parts.mac,
+    networks: parts.networks,
+    machines: parts.machines,
+    subnet: () => parts.ipam().defaultSubnet ?? parts.subnet,
+    range: () => parts.ipam().range ?? parts.range,
+    async ensureNetwork(name = defaultNetworkName, subnet, signal) {
+      if (name === defaultNetworkName) return subnet ?? parts.networks.get(name).subnet;
+      return (await parts.networks.create(name, subnet, signal)).subnet;
+    },
+    isRouted: () => parts.ipam().mode === "routed",
+    async join(joining, signal) {
+      const attachment = await containers.join(joining, signal);
+      await parts.recordsChanged();
+      return attachment;
+    },
+    recordsChanged: () => parts.recordsChanged(),
+    takeMac: (owner, mac) => containers.takeMac(owner, mac),
+    leave: (owner) => containers.leave(owner),
+    unplug: (owner) => containers.unplug(owner),
+    releaseIfGone: (owner) => containers.releaseIfGone(owner),
+    attachments: () => listAttached(),
+    gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
+    async allocate(owner, requested, signal) {
+      const [first] = await granted(request, owner, requested, signal);
+      await parts.delegationsChanged();
+      const ipv4 = first as Cidr;
+      const prefix = parts.ipam().ipv6Prefix;
+      return { ipv4, ipv6: prefix === undefined || !carriesIpv6(mtu) ? undefined : ipv6Of(prefix, ipv4) };
+    },
+    async release(owner) {
+      await request({ kind: "release", owner, address: undefined });
+      await parts.delegationsChanged();
+    },
+    held: () => parts.ipam().allocations,
+    assurePassage: () => parts.assurePassage(),
+    ready: () => parts.ready(),
+  };
+}

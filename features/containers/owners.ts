@@ -1,0 +1,43 @@
+/** Owners of addresses that are not a container's interface: a prefix of the container's id tells them apart. */
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+
+export type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+
+/** Callers of the API that keep an address without an interface. */
+const callersPrefix = "api:";
+/** This host itself: `weave expose`, and gateways. */
+export const hostsPrefix = "weave:";
+/** The host as the gateway of the containers of CNI and podman. */
+export const gatewayOwner = `${hostsPrefix}gateway`;
+/** Networks of other CNI plugins that take addresses from `weave-ipam`. */
+export const cniPrefix = "cni:";
+/** Docker asks for an address before it names the container. No container's id starts like this. */
+export const dockersPrefix = "+docker:";
+
+/** Virtual machines, whose pods share an address. */
+const machinesPrefix = "vm:";
+/** The pod's interface on the cluster's own network, whose address the API server reports. */
+export const machineInterface = "eth0";
+
+/** `machine`: `namespace/uid`. */
+export function machineOwner(machine: string): AddressOwner {
+  return { container: machinesPrefix + machine, interface: machineInterface };
+}
+
+export function isMachine({ container }: AddressOwner): boolean {
+  return container.startsWith(machinesPrefix);
+}
+
+/** The owner of an address that a caller of the API keeps. */
+export function addressOwner(container: string, interfaceName: string): AddressOwner {
+  return { container: callersPrefix + container, interface: interfaceName };
+}
+
+/** Addresses of these owners are kept without an interface. */
+export function isKept({ container }: AddressOwner): boolean {
+  return [callersPrefix, hostsPrefix, cniPrefix, machinesPrefix].some((prefix) => container.startsWith(prefix));
+}
+
+export function isDockers({ container }: Pick<AddressOwner, "container">): boolean {
+  return container.startsWith(dockersPrefix);
+}

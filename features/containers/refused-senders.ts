@@ -1,0 +1,98 @@
+/**
+ * Containers that send from a MAC or an address that they were not given, which anti-spoofing drops (host/spoof.ts): a
+ * floating address, another MAC, or an attack. The kernel is asked when status is, and every `lookMs` for the log.
+ */
+import { formatCidr } from "../../base/address.ts";
+import { linkLocalOfMac } from "../../base/ipv6.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import { isAllowed } from "../../host/allowed-address.ts";
+import { containerInterface } from "../../host/attach.ts";
+import { type Attachment, listAttached } from "../../host/attachment.ts";
+import { sameAddress } from "../../host/inside.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import { type RefusedSender, readPortDrops } from "../../host/spoof.ts";
+import { isDockers } from "./owners.ts";
+
+/** Shorter than the kernel remembers them. */
+const lookMs: Millis = 60_000;
+
+export interface Refusal {
+  readonly container: string;
+  readonly interface: string;
+  /** What it sent from. */
+  readonly mac: string;
+  readonly address: string;
+  /** Its MAC is refused, so nothing that it sends arrives. */
+  readonly isCutOff: boolean;
+  /** A sentence for people, with the remedy. */
+  readonly text: string;
+}
+
+export function refusalsAmong(attached: readonly Attachment[], refused: readonly RefusedSender[]): readonly Refusal[] {
+  return refused.flatMap(({ port, mac, address }) => {
+    const attachment = attached.find(({ hostInterface }) => hostInterface === port);
+    // Gone meanwhile, or an interface that has no address yet.
+    if (attachment === undefined || address === "0.0.0.0" || address === "::") return [];
+    const { containerId: container, interface: name, allowed = [] } = attachment;
+    const isCutOff = mac !== attachment.mac && !isAllowed(allowed, mac);
+    // Allowed since.
+    if (!isCutOff && (mac !== attachment.mac || isAllowed(allowed, address))) return [];
+    const text = `container ${container} ${textOf(attachment, { mac, address, isCutOff })}`;
+    return [{ container, interface: name, mac, address, isCutOff, text }];
+  });
+}
+
+function textOf(
+  attachment: Attachment,
+  { mac, address, isCutOff }: Pick<Refusal, "mac" | "address" | "isCutOff">,
+): string {
+  if (isCutOff)
+    return `sends from MAC ${mac} instead of ${attachment.mac}, so this host drops all its packets${remedy(attachment, mac)}`;
+  if (!isOwn(attachment, address))
+    return `sends from ${address}, which is not assigned to it, so this host drops these packets${remedy(attachment, address)}`;
+  const everything = address.includes(":") ? "::/0" : "0.0.0.0/0";
+  return `sends packets that only a router or a DHCP server may send, and this host drops them${remedy(attachment, everything)}`;
+}
+
+function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
+  return [linkLocalOfMac(mac), ...addresses.map(formatCidr), ...ipv6].some((own) =>
+    sameAddress(own.split("/")[0] as string, address),
+  );
+}
+
+function remedy({ containerId, interface: name, tag, network }: Attachment, allowed: string): string {
+  if (isDockers({ container: containerId })) return "";
+  if (tag !== undefined) return `. To allow them, add "allowAddresses": ["${allowed}"] to its network's configuration`;
+  const where = network === defaultNetwork ? "" : " --network NAME";
+  const flag = where + (name === containerInterface ? "" : ` --interface ${name}`);
+  return `. To allow them: weave attach --allow-address ${allowed}${flag} ${containerId}`;
+}
+
+/** Logs each container and address once. */
+export class RefusedSenders {
+  readonly name = "refused senders";
+  readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: () => this.#look() }];
+  readonly #event: (event: EventOutput) => void;
+  #told: ReadonlySet<string> = new Set();
+
+  constructor(tell: (event: EventOutput) => void) {
+    this.#event = tell;
+  }
+
+  /** For the log alone. */
+  async #look(): Promise<void> {
+    await this.refusals((await readPortDrops()).refused);
+  }
+
+  /** Reads the host's interfaces only when there is something to say. */
+  async refusals(refused: readonly RefusedSender[]): Promise<readonly Refusal[]> {
+    const refusals = refused.length === 0 ? [] : refusalsAmong(await listAttached(), refused);
+    for (const { container, interface: name, mac, address, text } of refusals)
+      if (!this.#told.has(text))
+        this.#event(event("warn", "sender-refused", { container, interface: name, mac, address }));
+    this.#told = new Set(refusals.map(({ text }) => text));
+    return refusals;
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * What the names of the mesh answer to a question, as records; or that other servers are to be asked. The mesh alone answers for names of
+ * its domain and for addresses that have a name here. Other servers are asked for everything else, and for a name without a dot
+ * that the mesh does not have.
+ */
+import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
+import { parseIpv4 } from "../../base/address.ts";
+import { formatIpv6Groups } from "../../base/ipv6.ts";
+import { type Random, shuffled } from "../../base/random.ts";
+import { type Holding, type Names, recordsMax } from "./directory.ts";
+
+export interface Zone {
+  /** In lower case, without a dot at the end. */
+  readonly domain: string;
+  /** Seconds for which others may keep an answer, also that there is none. */
+  readonly ttl: number;
+}
+
+export interface OwnAnswer {
+  /** False: NXDOMAIN. */
+  readonly isName: boolean;
+  readonly answers: readonly Answer[];
+  /** Addresses of what the answers name. */
+  readonly additionals: readonly Answer[];
+  /** Other servers may have the name. */
+  readonly mayBeElsewhere?: boolean;
+}
+
+/** Undefined: ask others. Several records come in any order, so that those who take the first share them. */
+export function answerTo(
+  { name: asked, type }: Question,
+  directory: Names,
+  zone: Zone,
+  random: Random,
+): OwnAnswer | undefined {
+  const name = asked.toLowerCase();
+  const address = type === "PTR" ? reversedAddress(name) : undefined;
+  if (address !== undefined) {
+    const names = directory.at(address);
+    const answers = names.map((data): Answer => ({ type: "PTR", name: asked, ttl: zone.ttl, data }));
+    return names.length === 0 ? undefined : { isName: true, answers, additionals: [] };
+  }
+  // A resolver without a search list asks for what people typed.
+  const isShort = !name.includes(".") && name !== "" && (type === "A" || type === "AAAA");
+  const whole = isShort ? `${name}.${zone.domain}` : name;
+  if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) return undefined;
+  if (type === "SRV") return serviceAnswer(asked, whole, directory, zone, random);
+  const holdings = whole === zone.domain ? (directory.named(whole) ?? []) : directory.named(whole);
+  if (holdings === undefined) return { isName: false, answers: [], additionals: [], mayBeElsewhere: isShort };
+  const isStart = whole === zone.domain && type === "SOA";
+  const answers = shuffled(random, addressRecords(asked, holdings, zone)).filter((answer) => answer.type === type);
+  return { isName: true, answers: isStart ? [authorityOf(zone)] : answers, additionals: [] };
+}
+
+/** What says for how long others may remember that there is nothing (RFC 2308). */
+export function authorityOf({ domain, ttl }: Zone): Answer {
+  const data = {
+    mname: `ns.${domain}`,
+    rname: `hostmaster.${domain}`,
+    serial: 1,
+    refresh: 3_600,
+    retry: 600,
+    expire: 86_400,
+    minimum: ttl,
+  };
+  return { type: "SOA", name: domain, ttl, data };
+}
+
+/** `_http._tcp.web.weave.local`: the port, and the addresses of `web.weave.local` with it. */
+function serviceAnswer(asked: string, whole: string, directory: Names, zone: Zone, random: Random): OwnAnswer {
+  const [first = "", second = "", ...rest] = whole.split(".");
+  const [service, target] = [`${first}.${second}`, rest.join(".")];
+  const holdings = directory.named(target)?.filter(({ services }) => services[service] !== undefined) ?? [];
+  if (holdings.length === 0) return { isName: directory.named(whole) !== undefined, answers: [], additionals: [] };
+  const ports = new Set(holdings.map(({ services }) => services[service] as number));
+  const answers = [...ports].map((port): SrvAnswer => {
+    return { type: "SRV", name: asked, ttl: zone.ttl, data: { priority: 0, weight: 0, port, target } };
+  });
+  return { isName: true, answers, additionals: shuffled(random, addressRecords(target, holdings, zone)) };
+}
+
+function addressRecords(name: string, holdings: readonly Holding[], { ttl }: Zone): readonly StringAnswer[] {
+  const addresses = new Set<string>();
+  for (const holding of holdings) {
+    if (addresses.size >= recordsMax) break;
+    for (const address of holding.addresses) addresses.add(address);
+  }
+  return [...addresses].map((data) => ({ type: data.includes(":") ? "AAAA" : "A", name, ttl, data }));
+}
+
+/** `1.0.32.10.in-addr.arpa` is 10.32.0.1; and the same of `ip6.arpa`, which has digits. */
+export function reversedAddress(name: string): string | undefined {
+  const labels = name.split(".").toReversed();
+  if (labels[0] !== "arpa") return undefined;
+  const parts = labels.slice(2);
+  if (labels[1] === "in-addr") {
+    const text = parts.join(".");
+    return parseIpv4(text) === undefined ? undefined : text;
+  }
+  if (labels[1] !== "ip6" || parts.length !== 32 || !parts.every((digit) => /^[0-9a-f]$/.test(digit))) return undefined;
+  const groups = Array.from({ length: 8 }, (_, at) => Number.parseInt(parts.slice(4 * at, 4 * at + 4).join(""), 16));
+  return formatIpv6Groups(groups);
+}

@@ -1,0 +1,72 @@
+/**
+ * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, or an address outside
+ * the mesh, needs an admin: the host is one, or an admin has written the shared value `name/KEY/NAME`.
+ */
+import { apiError } from "../../api/error.ts";
+import { utf8Encode } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import { nameOf, type Registration } from "./registration.ts";
+
+/** What the mesh knows about the host that publishes a name. */
+export interface Publisher {
+  /** Undefined: the address is outside the mesh. */
+  owns(address: string): boolean | undefined;
+  /** The host is an admin, or an admin has approved the name for it. */
+  isApproved(name: string): boolean;
+}
+
+/** The content of an approval. Only its existence counts. */
+export const approval = utf8Encode("{}");
+
+/** The name of a shared value cannot contain `*`, and a DNS name cannot contain `:`. */
+export function approvalName(host: PeerKey, name: string): string {
+  return `name/${host}/${name.replace("*", ":")}`;
+}
+
+/** Undefined: the shared value is not an approval. */
+export function readApprovalName(valueName: string): { readonly host: PeerKey; readonly name: string } | undefined {
+  const [, host, text = ""] = /^name\/([0-9a-f]{64})\/(.+)$/.exec(valueName) ?? [];
+  const name = nameOf(text.replace(":", "*"));
+  return name === undefined ? undefined : { host: host as PeerKey, name };
+}
+
+/**
+ * The registrations that a DNS server uses, each with the addresses that count; the same array if all do. A wildcard for the whole domain
+ * never counts: it would answer for each name that programs look up in the mesh first, such as `www.example.com.weave.local`.
+ */
+export function countedNames(
+  shared: readonly Registration[],
+  domain: string,
+  publisher: Publisher,
+): readonly Registration[] {
+  const counted = shared.flatMap((one) => {
+    if (!one.name.endsWith(`.${domain}`) || one.name === `*.${domain}`) return [];
+    if (isWildcard(one.name) && !publisher.isApproved(one.name)) return [];
+    const addresses = one.addresses.filter((address) => publisher.owns(address) ?? publisher.isApproved(one.name));
+    if (addresses.length === 0) return [];
+    return addresses.length === one.addresses.length ? one : { ...one, addresses };
+  });
+  return counted.length === shared.length && counted.every((one, at) => one === shared[at]) ? shared : counted;
+}
+
+/** Why DNS servers would ignore this name or one of its addresses; undefined: they would not. `host`: the publisher's name. */
+export function refusalOf(
+  { name, addresses }: Pick<Registration, "name" | "addresses">,
+  publisher: Publisher,
+  host: string,
+): Error | undefined {
+  const foreign = addresses.find((address) => publisher.owns(address) === false);
+  if (foreign !== undefined) {
+    const text = `cannot give ${foreign} the name ${name}: this host does not own the address. Run the command on its owner, which weave trace ${foreign} shows`;
+    return apiError("NAME_REFUSED", text, { name, address: foreign });
+  }
+  const outside = addresses.find((address) => publisher.owns(address) === undefined);
+  if ((outside === undefined && !isWildcard(name)) || publisher.isApproved(name)) return undefined;
+  const reason = isWildcard(name) ? "it is a wildcard" : `${outside} is outside the mesh`;
+  const text = `the name ${name} needs an admin's approval, because ${reason}. First run this on an admin: weave dns-approve '${name}' ${host}`;
+  return apiError("NAME_REFUSED", text, { name });
+}
+
+function isWildcard(name: string): boolean {
+  return name.startsWith("*");
+}

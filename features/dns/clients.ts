@@ -1,0 +1,47 @@
+/**
+ * Which networks' names a client of the DNS server may see. The server knows a client by its source address, which the
+ * anti-spoofing rules bind to its container, and features/networks/network-isolation.ts to its network.
+ */
+import { formatIpv4, networkHas } from "../../base/address.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { checkedAddress } from "./user-input.ts";
+
+/** Of a separate network, in one family: `10.44.0.0/24`. */
+export interface Subnet {
+  readonly network: number;
+  readonly range: string;
+}
+
+export interface Clients {
+  /** By address, the networks of the container that has it; first the one that the address is on. */
+  readonly containers: ReadonlyMap<string, readonly number[]>;
+  /** For other clients: devices behind a LAN port, and floating addresses. */
+  readonly subnets: readonly Subnet[];
+}
+
+export const noClients: Clients = { containers: new Map(), subnets: [] };
+export const defaultNetworkOnly: readonly number[] = [defaultNetwork];
+
+export function clientsOf(attached: readonly Attachment[], subnets: readonly Subnet[]): Clients {
+  const containers = new Map<string, readonly number[]>();
+  for (const interfaces of Map.groupBy(attached, (one) => one.sandbox ?? one.containerId).values()) {
+    const all = interfaces.map(({ network }) => network);
+    for (const one of interfaces)
+      for (const address of addressesOn(one)) containers.set(address, [...new Set([one.network, ...all])]);
+  }
+  return { containers, subnets };
+}
+
+/** Never empty. The first is the network that the address is on. */
+export function networksOf({ containers, subnets }: Clients, address: string): readonly number[] {
+  const known = containers.get(address);
+  if (known !== undefined) return known;
+  const subnet = subnets.find(({ range }) => networkHas(range, address));
+  return subnet === undefined ? defaultNetworkOnly : [subnet.network];
+}
+
+/** As `Registration.addresses` has them. */
+export function addressesOn({ addresses, ipv6 }: Attachment): readonly string[] {
+  return [...addresses.map(({ address }) => formatIpv4(address)), ...ipv6.map(checkedAddress)];
+}

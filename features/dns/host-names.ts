@@ -1,0 +1,452 @@
+/**
+ * Names of this host's containers, which it shares with the mesh, and those of all other hosts, for the name server. A host's names are
+ * shared values of its own: they outlast its router, and no other host can change them. They come in pages; one that changed is read,
+ * and no other. `approval.ts` decides which names count. The records for that may arrive after the name, so a change of owners,
+ * admins or approvals is a reason to look again.
+ */
+
+import { apiError } from "../../api/error.ts";
+import type { NamesView, RegisteredName } from "../../api/names.ts";
+import { type Cidr, formatCidr } from "../../base/address.ts";
+import { ignoring } from "../../base/error.ts";
+import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Millis } from "../../base/time.ts";
+import { isShareable, type SharedValuesView } from "../../gossip/shared-values.ts";
+import { type Attachment, listAttached } from "../../host/attachment.ts";
+import type { Container } from "../../host/container.ts";
+import type { KernelChanges } from "../../host/kernel-watch.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import { resolvConf } from "../../host/resolv-conf.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import { approval, approvalName, countedNames, type Publisher, readApprovalName, refusalOf } from "./approval.ts";
+import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
+import type { Segment } from "./dns-address.ts";
+import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax } from "./registration.ts";
+import { RegistrationPages } from "./registration-pages.ts";
+import { NameService } from "./service.ts";
+import { checkedName, invalid } from "./user-input.ts";
+
+export interface NamesOptions {
+  /** In lower case, without a dot at the end. */
+  readonly domain: string;
+  readonly ttl: number;
+  /** Addresses of the DNS server. Empty: there is none. */
+  readonly listenAt: readonly string[];
+}
+
+export interface NamesPorts {
+  readonly values: SharedValuesView;
+  /** Durable when it returns; without a value it is withdrawn. */
+  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+  readonly self: PeerKey;
+  /** The mesh's addresses; undefined before the mesh has a ring. */
+  ipam(): {
+    readonly range: Cidr | undefined;
+    readonly ipv6Prefix: Uint8Array | undefined;
+    /** The same object until an address has another owner. `isOwner`: undefined for addresses that are not of the mesh. */
+    readonly addressOwners: { isOwner(host: PeerKey, address: string): boolean | undefined } | undefined;
+  };
+  /** Undefined: the mesh has forgotten it. */
+  host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  /** True for all hosts of a mesh without admins. */
+  isAdmin(host: PeerKey): boolean;
+  /** The separate networks that have a bridge on this host. */
+  separateNetworks(): readonly Segment[];
+  /** Undefined: the mesh has no network of this number. */
+  networkName(network: number): string | undefined;
+  warn(what: string, facts: Readonly<Record<string, string>>): void;
+}
+
+type AddressOwners = ReturnType<NamesPorts["ipam"]>["addressOwners"];
+
+/** Names that a host shares. */
+interface HostPages {
+  readonly pages: Map<string, readonly Registration[]>;
+  /** When the name server learned them; undefined: the mesh had forgotten the host. */
+  isAway: boolean | undefined;
+  /** At the same moment. */
+  isAdmin: boolean;
+}
+
+/** Whose names stay when no container has them. */
+const hostsOwn = "weave:";
+const port = 53;
+/** A container that ends has no name after as long. */
+const lookMs: Millis = 2_000;
+const pageName = /^([0-9a-f]{64})\/names\/\d+$/;
+
+export class HostNames {
+  readonly name = "names";
+  readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: (changed) => this.#look(changed) }];
+  readonly #options: NamesOptions;
+  readonly #ports: NamesPorts;
+  readonly #service: NameService;
+  readonly #own = new RegistrationPages();
+  /** Owners that got a name since somebody began to look who is here. */
+  readonly #fresh = new Set<string>();
+  /** Addresses of each container when somebody last looked. */
+  #here = new Map<string, ReadonlySet<string>>();
+  readonly #hosts = new Map<PeerKey, HostPages>();
+  /** The shared values that approve a name. */
+  readonly #approvals = new Set<string>();
+  /** As of the last `#review`. */
+  #addressOwners: AddressOwners;
+  /** Own pages as they were shared last, and those that changed since `recall` read them. */
+  readonly #shared = new Map<string, Uint8Array | undefined>();
+  readonly #toRecall = new Set<string>();
+  #sharing: Promise<void> = Promise.resolve();
+  #failures = "";
+  #started: Promise<void> | undefined;
+
+  constructor(options: NamesOptions, ports: NamesPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    const zone = { domain: options.domain, ttl: options.ttl };
+    this.#service = new NameService(
+      { zone, port, resolvConf },
+      { failed: (reason) => ports.warn("name-server-restarts", { reason }) },
+    );
+  }
+
+  /** With the containers that are here; names of others that were are withdrawn. */
+  async begin(attached: readonly Attachment[]): Promise<void> {
+    for (const one of attached) this.#saw(one.containerId, addressesOn(one));
+    this.update(Array.from(this.#ports.values.all(), ([name]) => name));
+    // A refused page must not stop the launch. The periodic task tries it again, and reports the failure.
+    await this.recall().catch(ignoring("ROUTER_FENCED")).catch(ignoring("SHARED_VALUES_FULL"));
+    await this.keep(async () => attached);
+    await this.readClients();
+    this.#review();
+  }
+
+  async #look({ ports, host }: KernelChanges): Promise<void> {
+    if (ports || host) await Promise.all([this.keep(() => listAttached()), this.readClients()]);
+    this.#review();
+    // A router with a twin publishes nothing.
+    await this.recall().catch(ignoring("ROUTER_FENCED"));
+  }
+
+  /** Tells the name server which networks each container is on. Without separate networks it does not ask the kernel. */
+  readonly readClients = sharedTurns(async () => {
+    const { ipv6Prefix } = this.#ports.ipam();
+    const subnets = this.#ports
+      .separateNetworks()
+      .flatMap(({ number, subnet }) => [
+        { network: number, range: formatCidr(subnet) },
+        ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
+      ]);
+    this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await listAttached(), subnets));
+  });
+
+  /** The network that an address is on. Addresses outside the mesh count as the default network's. */
+  networkAt(address: string): number {
+    return networksOf(this.#service.clients, address)[0] as number;
+  }
+
+  /**
+   * What this host told before it began; and later, if its disk was put back to an earlier day, what it told since, which the mesh
+   * remembers. Of containers that are here that is taken over where nobody here knows better; the rest is withdrawn.
+   */
+  async recall(): Promise<void> {
+    const changed = [...this.#toRecall];
+    this.#toRecall.clear();
+    for (const name of changed) {
+      const value = this.#ports.values.get(name);
+      if (isSame(value, this.#shared.get(name))) continue;
+      for (const one of readPage(value)) {
+        const isHere = one.owner.startsWith(hostsOwn) || this.#here.has(one.owner);
+        if (isHere && this.#own.get(one) === undefined) this.#own.set(one);
+      }
+      this.#own.recall(Number(name.slice(this.#prefix.length)));
+    }
+    await this.#share();
+  }
+
+  /**
+   * Gives an attached container the `wanted` names, or else those that it has in its runtime. Returns warnings for the user.
+   * @throws NAME_INVALID
+   */
+  async greet(
+    container: Container,
+    attachment: Attachment,
+    wanted: readonly string[] | undefined,
+  ): Promise<readonly string[]> {
+    const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
+    const addresses = addressesOn(attachment);
+    this.#saw(container.id, addresses);
+    await this.readClients();
+    const { network } = attachment;
+    for (const name of new Set(names)) await this.add({ owner: container.id, name, network, addresses, services: {} });
+    const refusals = names.flatMap((name) => this.refusalOf({ name, addresses })?.message ?? []);
+    const [name] = names;
+    if (wanted !== undefined || name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`))
+      return refusals;
+    return [
+      ...refusals,
+      `${container.name} is not a valid DNS name: the container is found as ${name}; --name NAME gives it another name`,
+    ];
+  }
+
+  /** Names that a runtime gave an interface, whether DNS can have them or not. `former`: one that it took away. */
+  async publish(attachment: Attachment, names: readonly string[], former: string | undefined): Promise<void> {
+    const { domain } = this.#options;
+    const [{ containerId: owner, network }, addresses] = [attachment, addressesOn(attachment)];
+    this.#saw(owner, addresses);
+    if (former !== undefined) await this.remove((one) => one.owner === owner && one.name === nameFor(former, domain));
+    for (const name of names) await this.add({ owner, name: nameFor(name, domain), network, addresses, services: {} });
+  }
+
+  /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
+  refusalOf(registration: Pick<Registration, "name" | "addresses">): Error | undefined {
+    const { self } = this.#ports;
+    const publisher = this.#publisher(self, this.#ports.ipam().addressOwners);
+    return refusalOf(registration, publisher, this.#ports.host(self)?.name ?? "HOST");
+  }
+
+  /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
+  async approve(host: PeerKey, name: string): Promise<void> {
+    await this.#ports.share(approvalName(host, name), approval);
+  }
+
+  /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
+  async revoke(host: PeerKey, name: string): Promise<void> {
+    if (this.#ports.values.get(approvalName(host, name)) === undefined)
+      throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave status dns`, { name });
+    await this.#ports.share(approvalName(host, name), undefined);
+  }
+
+  /** A name more, or addresses and services more for one that its owner has. @throws NAME_INVALID */
+  async add(registration: Registration): Promise<Registration> {
+    this.#fresh.add(registration.owner);
+    const before = this.#own.get(registration);
+    const merged = {
+      ...registration,
+      addresses: [...new Set([...(before?.addresses ?? []), ...registration.addresses])],
+      services: { ...before?.services, ...registration.services },
+    };
+    if (merged.addresses.length > addressesMax || Object.keys(merged.services).length > servicesMax)
+      throw invalid(merged.name, `a name has at most ${addressesMax} addresses and ${servicesMax} services`);
+    this.#own.set(merged);
+    try {
+      await this.#share();
+    } catch (error) {
+      if (before === undefined) this.#own.delete(registration);
+      else this.#own.set(before);
+      throw error;
+    }
+    return merged;
+  }
+
+  /** What this host has told and `isMeant` picks, or these addresses of it; returns how many names changed. */
+  async remove(isMeant: (registration: Registration) => boolean, addresses: readonly string[] = []): Promise<number> {
+    const meant = [...this.#own.values()].filter(
+      (one) => isMeant(one) && (addresses.length === 0 || one.addresses.some((address) => addresses.includes(address))),
+    );
+    for (const one of meant) {
+      const left = addresses.length === 0 ? [] : one.addresses.filter((address) => !addresses.includes(address));
+      if (left.length === 0) this.#own.delete(one);
+      else this.#own.set({ ...one, addresses: left });
+    }
+    if (meant.length > 0) await this.#share();
+    return meant.length;
+  }
+
+  /** Names of containers that are here no more go, and so do the addresses of interfaces that a container had. */
+  async keep(list: () => Promise<readonly Attachment[]>): Promise<void> {
+    this.#fresh.clear();
+    const attached = (await list()).filter(({ waits }) => waits !== true);
+    const before = this.#here;
+    this.#here = new Map();
+    for (const one of attached) this.#saw(one.containerId, addressesOn(one));
+    // Who came while the list was made may not be on it.
+    for (const owner of this.#fresh) this.#saw(owner, before.get(owner) ?? []);
+    await this.remove(({ owner }) => !owner.startsWith(hostsOwn) && !this.#here.has(owner));
+    for (const [owner, addresses] of before) {
+      const lost = [...addresses].filter((address) => this.#here.get(owner)?.has(address) === false);
+      if (lost.length > 0) await this.remove((one) => one.owner === owner, lost);
+    }
+  }
+
+  /** Reads these values, which changed. */
+  update(names: Iterable<string>): void {
+    const { addressOwners } = this.#ports.ipam();
+    const approved = new Set<PeerKey>();
+    for (const name of names) {
+      const approvedHost = readApprovalName(name)?.host;
+      if (approvedHost !== undefined) {
+        approved.add(approvedHost);
+        if (this.#ports.values.get(name) === undefined) this.#approvals.delete(name);
+        else this.#approvals.add(name);
+      }
+      const host = pageName.exec(name)?.[1] as PeerKey | undefined;
+      if (host === undefined) continue;
+      if (host === this.#ports.self) this.#toRecall.add(name);
+      const known = this.#hosts.get(host) ?? { pages: new Map(), isAway: undefined, isAdmin: false };
+      this.#hosts.set(host, known);
+      known.pages.set(name, readPage(this.#ports.values.get(name)));
+      this.#serve(host, known, [name], addressOwners);
+    }
+    for (const host of approved) {
+      const known = this.#hosts.get(host);
+      if (known !== undefined) this.#serve(host, known, [...known.pages.keys()], addressOwners);
+    }
+  }
+
+  /** Looks which addresses have other owners, and which hosts came and went. */
+  ownersChanged(): void {
+    const { addressOwners } = this.#ports.ipam();
+    const hasNewOwners = addressOwners !== this.#addressOwners;
+    this.#addressOwners = addressOwners;
+    for (const [host, known] of this.#hosts)
+      this.#serve(host, known, hasNewOwners ? known.pages.keys() : [], addressOwners);
+    // The first ring brings the ranges of reverse lookups.
+    if (hasNewOwners && this.#started) void this.#listen();
+  }
+
+  #review(): void {
+    this.ownersChanged();
+    const listening = this.#listen();
+    this.#started ??= listening;
+    this.#warn();
+  }
+
+  /** Tells the name server about pages that may have changed; about all of a host that came, went, or changed its role. */
+  #serve(host: PeerKey, known: HostPages, changed: Iterable<string>, owners: AddressOwners): void {
+    const isAway = this.#ports.host(host)?.isAway;
+    const isAdmin = this.#ports.isAdmin(host);
+    const pages = isAway === known.isAway && isAdmin === known.isAdmin ? changed : [...known.pages.keys()];
+    known.isAway = isAway;
+    known.isAdmin = isAdmin;
+    const { domain } = this.#options;
+    for (const page of pages) {
+      const shared = known.pages.get(page) ?? [];
+      if (shared.length === 0) known.pages.delete(page);
+      const registrations = countedNames(shared, domain, this.#publisher(host, owners));
+      // A host that the mesh has forgotten has no names.
+      const isGone = registrations.length === 0 || isAway === undefined;
+      this.#service.set(page, isGone ? undefined : { registrations, isAway });
+    }
+  }
+
+  #publisher(host: PeerKey, owners: AddressOwners): Publisher {
+    return {
+      owns: (address) => owners?.isOwner(host, address),
+      isApproved: (name) => this.#ports.isAdmin(host) || this.#ports.values.get(approvalName(host, name)) !== undefined,
+    };
+  }
+
+  /** Returns when the DNS server has tried its addresses for the first time. The launch does not wait for that. */
+  async started(): Promise<void> {
+    await this.#started;
+  }
+
+  async #listen(): Promise<void> {
+    const { range, ipv6Prefix } = this.#ports.ipam();
+    const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
+    await this.#service
+      .listen(this.#options.listenAt, ranges)
+      .catch(({ message }: Error) => this.#ports.warn("name-server-restarts", { reason: message }));
+  }
+
+  /** `db`, or `db.weave.local`, as everybody then finds it. @throws NAME_INVALID */
+  whole(text: string): string {
+    return checkedName(text, this.#options.domain);
+  }
+
+  /** Undefined: this host has no DNS server. */
+  servedDomain(): string | undefined {
+    return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
+  }
+
+  viewOf({ network, ...registration }: Registration): RegisteredName {
+    if (network === defaultNetwork) return registration;
+    return { ...registration, network: this.#ports.networkName(network) ?? String(network) };
+  }
+
+  status(): NamesView {
+    const { addresses, failures, counts, upstream } = this.#service.state;
+    const names = [...this.#service.pages].flatMap(([page, { registrations, isAway }]) => {
+      const host = this.#hostView(page.split("/")[0] as PeerKey);
+      return registrations.map((registration) => ({
+        ...this.viewOf(registration),
+        host,
+        away: isAway,
+      }));
+    });
+    const approvals = [...this.#approvals].flatMap((value) => readApprovalName(value) ?? []);
+    return {
+      approvals: approvals.map(({ name, host }) => ({ name, host: this.#hostView(host) })),
+      domain: this.#options.domain,
+      ttl: this.#options.ttl,
+      listening: addresses,
+      failures,
+      upstream,
+      questions: counts,
+      names: names.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    };
+  }
+
+  #hostView(key: PeerKey): { readonly name: string; readonly nickname: string } {
+    const { name = "", nickname = "" } = this.#ports.host(key) ?? {};
+    return { name, nickname };
+  }
+
+  close(): void {
+    this.#service.end();
+  }
+
+  #saw(owner: string, addresses: Iterable<string>): void {
+    this.#here.set(owner, new Set([...(this.#here.get(owner) ?? []), ...addresses]));
+  }
+
+  get #prefix(): string {
+    return `${this.#ports.self}/names/`;
+  }
+
+  /** That of its runtime, and its host name if that is in the mesh's domain. A process has no name. */
+  #namesOf({ name, hostname = "", runtime }: Container): readonly string[] {
+    const { domain } = this.#options;
+    const own = nameOf(hostname);
+    return [
+      ...(runtime === "process" ? [] : [nameFor(name, domain)]),
+      ...(own?.endsWith(`.${domain}`) === true ? [own] : []),
+    ];
+  }
+
+  /** One after the other, so that of two changes the later one is told last. @throws NAME_INVALID */
+  async #share(): Promise<void> {
+    const pages = this.#own.takeChanged();
+    const sharing = this.#sharing.then(async () => {
+      let failure: Error | undefined;
+      for (const [page, value] of pages)
+        await this.#sharePage(`${this.#prefix}${page}`, value).catch((error: Error) => {
+          // The next call tries it again. The other pages may withdraw names, and must not wait for that.
+          this.#own.recall(page);
+          failure ??= error;
+        });
+      if (failure) throw failure;
+    });
+    this.#sharing = sharing.catch(() => {});
+    return sharing;
+  }
+
+  async #sharePage(name: string, value: Uint8Array | undefined): Promise<void> {
+    if (!isShareable(name, value)) throw invalid("", "this host's names and addresses exceed the limit of 128 KiB");
+    this.#shared.set(name, value);
+    if (!isSame(this.#ports.values.get(name), value)) await this.#ports.share(name, value);
+  }
+
+  #warn(): void {
+    const { failures } = this.#service.state;
+    const told = JSON.stringify(failures);
+    if (told === this.#failures) return;
+    this.#failures = told;
+    for (const [address, reason] of Object.entries(failures)) this.#ports.warn("names-not-served", { address, reason });
+  }
+}
+
+function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === b || (a !== undefined && b !== undefined && Buffer.compare(a, b) === 0);
+}

@@ -1,0 +1,82 @@
+/**
+ * This host's registrations, in the pages that it shares with the mesh: after one change among thousands it shares a few dozen of them
+ * again, not all.
+ */
+import { hashOf } from "../../base/bytes.ts";
+import { type Registration, writePage } from "./registration.ts";
+
+type Identity = Pick<Registration, "owner" | "name" | "network">;
+
+/** What a page is meant to hold: six kilobytes or so. */
+const pageSize = 64;
+
+export class RegistrationPages {
+  /** Always a power of two; each by owner, name and network. */
+  #pages: Map<string, Registration>[] = [new Map()];
+  readonly #changed = new Set<number>();
+  #size = 0;
+
+  get(registration: Identity): Registration | undefined {
+    const key = keyOf(registration);
+    return this.#pages[this.#pageOf(key)]?.get(key);
+  }
+
+  *values(): Iterable<Registration> {
+    for (const page of this.#pages) yield* page.values();
+  }
+
+  set(registration: Registration): void {
+    this.delete(registration);
+    this.#put(registration);
+    if (this.#size > pageSize * this.#pages.length) this.#divide(2 * this.#pages.length);
+  }
+
+  delete(registration: Identity): void {
+    const key = keyOf(registration);
+    const page = this.#pageOf(key);
+    if (this.#pages[page]?.delete(key) !== true) return;
+    this.#changed.add(page);
+    this.#size--;
+    // Not as soon as they would fit: a few that come and go are no reason to say all again.
+    if (4 * this.#size < pageSize * this.#pages.length && this.#pages.length > 1) this.#divide(this.#pages.length / 2);
+  }
+
+  /** A page that was told before, and of which the next call shall say what has become. */
+  recall(number: number): void {
+    this.#changed.add(number);
+  }
+
+  /** By number, those that changed since the last call; undefined: it is empty. */
+  takeChanged(): ReadonlyMap<number, Uint8Array | undefined> {
+    const changed = [...this.#changed].map((number): [number, Uint8Array | undefined] => {
+      const page = [...(this.#pages[number]?.values() ?? [])];
+      return [number, page.length === 0 ? undefined : writePage(page)];
+    });
+    this.#changed.clear();
+    return new Map(changed);
+  }
+
+  #put(registration: Registration): void {
+    const key = keyOf(registration);
+    const page = this.#pageOf(key);
+    this.#pages[page]?.set(key, registration);
+    this.#changed.add(page);
+    this.#size++;
+  }
+
+  #divide(pages: number): void {
+    const all = [...this.values()];
+    for (let page = 0; page < Math.max(pages, this.#pages.length); page++) this.#changed.add(page);
+    this.#pages = Array.from({ length: pages }, () => new Map());
+    this.#size = 0;
+    for (const one of all) this.#put(one);
+  }
+
+  #pageOf(key: string): number {
+    return hashOf(key) % this.#pages.length;
+  }
+}
+
+function keyOf({ owner, name, network }: Identity): string {
+  return `${owner} ${name} ${network}`;
+}

@@ -1,0 +1,215 @@
+/** A datagram in, its answer out: what resolvers of all sorts ask. */
+import {
+  type Answer,
+  type DecodedPacket,
+  decode,
+  encode,
+  type OptAnswer,
+  type Packet,
+  type PacketOpt,
+  type RecordType,
+} from "dns-packet";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { seededRandom } from "../../base/random.ts";
+import { Directory } from "./directory.ts";
+import { passedOn } from "./question.ts";
+import type { Registration } from "./registration.ts";
+import { failure, Responder } from "./responder.ts";
+
+const directory = new Directory((address) => !address.startsWith("192.0.2."));
+const registered = (name: string, addresses: readonly string[], services = {}): Registration => ({
+  owner: "o",
+  name: `${name}.weave.local`,
+  network: 0,
+  addresses,
+  services,
+});
+const many = Array.from({ length: 50 }, (_, at) => `10.32.1.${at}`);
+const all = [
+  registered("db", ["10.32.0.1", "fd00::1"], { "_http._tcp": 80 }),
+  registered("*.apps", ["10.32.0.2"]),
+  registered("many", many),
+  registered("elsewhere", ["192.0.2.1"]),
+];
+directory.set("p", all, false);
+const responder = new Responder(directory, { domain: "weave.local", ttl: 7 }, seededRandom(1));
+
+const queryFor = (name: string, type: RecordType, more: Packet = {}) =>
+  encode({ type: "query", id: 4_711, flags: 256, questions: [{ name, type }], ...more });
+
+function answerTo(query: Buffer, isStream = false): DecodedPacket {
+  const response = responder.respond(query, isStream, [0]);
+  if (response.kind !== "answer") throw new Error(response.kind);
+  return decode(Buffer.from(response.bytes));
+}
+
+const rcode = ({ flags = 0 }: Packet) => flags & 15;
+const dataOf = ({ answers = [] }: Packet) => answers.map((answer) => (answer as Answer & { data: unknown }).data);
+
+test("a client gets the names of its networks only, also when the answer was kept for another client", () => {
+  const names = new Directory(() => true);
+  const on = (network: number, name: string) => ({ ...registered(name, [`10.${32 + network}.0.1`]), network });
+  names.set("p", [on(0, "db"), on(1, "db"), on(2, "db"), on(2, "*.apps"), on(1, "x.cache"), on(2, "cache")], false);
+  const server = new Responder(names, { domain: "weave.local", ttl: 7 }, seededRandom(1));
+  const found = (name: string, type: RecordType, networks: readonly number[]) => {
+    const response = server.respond(queryFor(name, type), false, networks);
+    return response.kind === "answer" ? dataOf(decode(Buffer.from(response.bytes))).join() : "";
+  };
+  const clients = [[0], [1], [2], [2, 1], [1, 2], [3]];
+  const addresses = (name: string) => clients.map((networks) => found(`${name}.weave.local`, "A", networks));
+  expect(addresses("db")).toEqual(["10.32.0.1", "10.33.0.1", "10.34.0.1", "10.34.0.1", "10.33.0.1", ""]);
+  for (const name of ["a.apps", "cache"])
+    expect(addresses(name)).toEqual(["", "", "10.34.0.1", "10.34.0.1", "10.34.0.1", ""]);
+  const reverse = clients.map((networks) => found("1.0.32.10.in-addr.arpa", "PTR", networks));
+  expect(reverse).toEqual(["db.weave.local", "", "", "", "", ""]);
+});
+
+describe("a question for", () => {
+  test.each([
+    ["db.weave.local", "A", ["10.32.0.1"]],
+    ["DB.Weave.Local", "AAAA", ["fd00::1"]],
+    ["db", "A", ["10.32.0.1"]],
+    ["x.y.apps.weave.local", "A", ["10.32.0.2"]],
+    ["db.weave.local", "MX", []],
+    ["apps.weave.local", "A", []],
+    ["weave.local", "A", []],
+    ["1.0.32.10.in-addr.arpa", "PTR", ["db.weave.local"]],
+    [`1.${"0.".repeat(27)}0.0.d.f.ip6.arpa`, "PTR", ["db.weave.local"]],
+  ] as const)("%s %s finds %j", (name, type, data) => {
+    const answer = answerTo(queryFor(name, type));
+    expect([answer.id, rcode(answer), answer.flag_aa, answer.flag_ra, answer.flag_rd]).toEqual([
+      4_711,
+      0,
+      true,
+      true,
+      true,
+    ]);
+    expect(dataOf(answer)).toEqual(data);
+    expect(answer.authorities?.map(({ type: kind }) => kind)).toEqual(data.length === 0 ? ["SOA"] : []);
+  });
+
+  test("an unknown name gets an answer with the time for which it is valid", () => {
+    const answer = answerTo(queryFor("unknown.weave.local", "A"));
+    expect([rcode(answer), answer.authorities?.[0]]).toMatchObject([3, { type: "SOA", data: { minimum: 7 } }]);
+  });
+
+  test("a name without a dot that the mesh does not have goes to other servers, and does not exist if they do not know", () => {
+    const response = responder.respond(queryFor("printer", "A"), false, [0]);
+    if (response.kind !== "forward") throw new Error(response.kind);
+    expect(rcode(decode(Buffer.from(response.otherwise ?? [])))).toBe(3);
+  });
+
+  test.each([
+    ["example.org", "A"],
+    ["org", "NS"],
+    [".", "NS"],
+    ["9.9.9.9.in-addr.arpa", "PTR"],
+    // It has a name here, but is not an address of the mesh.
+    ["1.2.0.192.in-addr.arpa", "PTR"],
+    ["myweave.local", "A"],
+  ] as const)("%s %s is others' business", (name, type) => {
+    expect(responder.respond(queryFor(name, type), false, [0]).kind).toBe("forward");
+  });
+
+  test("a service finds port and addresses", () => {
+    const answer = answerTo(queryFor("_http._tcp.db.weave.local", "SRV"));
+    expect(dataOf(answer)).toMatchObject([{ port: 80, target: "db.weave.local" }]);
+    expect(answer.additionals?.map(({ type }) => type).toSorted()).toEqual(["A", "AAAA"]);
+    expect(rcode(answerTo(queryFor("_ftp._tcp.db.weave.local", "SRV")))).toBe(3);
+  });
+});
+
+test("what does not fit is cut and said to be, and comes whole by TCP", () => {
+  const options: Omit<OptAnswer, "udpPayloadSize"> = {
+    type: "OPT",
+    name: ".",
+    extendedRcode: 0,
+    ednsVersion: 0,
+    flags: 0,
+    flag_do: false,
+    options: [],
+  };
+  const query = queryFor("many.weave.local", "A", { additionals: [{ ...options, udpPayloadSize: 700 }] });
+  const [plain, larger, stream] = [answerTo(queryFor("many.weave.local", "A")), answerTo(query), answerTo(query, true)];
+  expect([plain, larger, stream].map((answer) => answer.flag_tc)).toEqual([true, true, false]);
+  const counts = [plain, larger, stream].map((answer) => dataOf(answer).length);
+  expect(counts[0]).toBeGreaterThan(10);
+  expect(counts[1]).toBeGreaterThan(counts[0] as number);
+  expect(counts[2]).toBe(50);
+  const bytes = responder.respond(query, false, [0]);
+  expect(bytes.kind === "answer" && bytes.bytes.length).toBeLessThanOrEqual(700);
+});
+
+test("several addresses come in any order, so that those who take the first share them", () => {
+  const firsts = new Set(
+    Array.from({ length: 200 }, () => dataOf(answerTo(queryFor("many.weave.local", "A"), true))[0]),
+  );
+  expect(firsts.size).toBeGreaterThan(20);
+});
+
+test("an answer that was kept is given up with the name", () => {
+  const ask = () => dataOf(answerTo(queryFor("new.weave.local", "A")));
+  expect([ask(), ask()]).toEqual([[], []]);
+  directory.set("q", [registered("new", ["10.32.0.3"])], false);
+  expect([ask(), ask()]).toEqual([["10.32.0.3"], ["10.32.0.3"]]);
+  directory.set("q", [], false);
+  expect(ask()).toEqual([]);
+});
+
+test("nonsense is refused or ignored, and answers are never answered", () => {
+  const query = queryFor("db.weave.local", "A");
+  const isAnswer = Buffer.from(query);
+  isAnswer.writeUInt8(0x80, 2);
+  const isStatus = Buffer.from(query);
+  isStatus.writeUInt8(0x10, 2);
+  expect(responder.respond(isAnswer, false, [0]).kind).toBe("ignore");
+  expect(rcode(answerTo(isStatus))).toBe(4);
+  expect(rcode(answerTo(query.subarray(0, 20)))).toBe(1);
+  const failed = decode(Buffer.from(failure(query)));
+  expect([rcode(failed), failed.questions]).toEqual([2, decode(query).questions]);
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(40), (bytes, at) => {
+      const broken = Buffer.from(query);
+      broken.set(bytes.subarray(0, Math.max(0, broken.length - at)), Math.min(at, broken.length));
+      responder.respond(broken, false, [0]);
+      responder.respond(Buffer.from(bytes), true, [0]);
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+test("a message with more than a question and EDNS is refused, so that no chain of pointers is decoded", () => {
+  const record = { type: "A", name: "db.weave.local", data: "10.32.0.1" } as const;
+  const questions = [{ name: "db.weave.local", type: "A" } as const];
+  const refused = [
+    ...[{ answers: [record] }, { authorities: [record] }, { additionals: [record] }].map((more) =>
+      queryFor("db.weave.local", "A", more),
+    ),
+    queryFor("db.weave.local", "A", { questions: [...questions, ...questions] }),
+    queryFor(`${"a.".repeat(128)}weave.local`, "A"),
+    Buffer.concat([queryFor("db.weave.local", "A"), Buffer.alloc(2_000)]),
+  ];
+  expect(refused.map((query) => rcode(answerTo(query, true)))).toEqual(refused.map(() => 1));
+  // The longest valid name: 253 characters.
+  expect(rcode(answerTo(queryFor(`${"a.".repeat(121)}weave.local`, "A")))).toBe(3);
+});
+
+test("what is passed on has the question and the size, and no cookie", () => {
+  const cookie = { code: 10, data: Buffer.from("cookie!!") } as unknown as PacketOpt;
+  const options = {
+    type: "OPT",
+    name: ".",
+    udpPayloadSize: 1_400,
+    extendedRcode: 0,
+    ednsVersion: 0,
+    flags: 0x8000,
+  } as const;
+  const query = queryFor("example.org", "MX", { additionals: [{ ...options, flag_do: true, options: [cookie] }] });
+  const passed = decode(passedOn(query) as Buffer);
+  expect(passed.questions).toMatchObject([{ name: "example.org", type: "MX" }]);
+  expect(passed.additionals).toMatchObject([{ type: "OPT", udpPayloadSize: 1_400, flag_do: true, options: [] }]);
+  expect([passed.id, passed.flag_rd]).toEqual([4_711, true]);
+  expect(decode(passedOn(queryFor("example.org", "MX")) as Buffer).additionals).toEqual([]);
+  expect(passedOn(query.subarray(0, 20))).toBeUndefined();
+});

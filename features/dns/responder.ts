@@ -1,0 +1,156 @@
+/**
+ * From a datagram to its answer. What the mesh's names answer is kept as bytes until a name changes, since the same few
+ * questions come again and again; answers whose records are to be shuffled are made each time.
+ */
+import {
+  type Answer,
+  AUTHORITATIVE_ANSWER,
+  decode,
+  encode,
+  encodingLength,
+  type OptAnswer,
+  type Packet,
+  type Question,
+  RECURSION_AVAILABLE,
+  RECURSION_DESIRED,
+  TRUNCATED_RESPONSE,
+} from "dns-packet";
+import type { Random } from "../../base/random.ts";
+import { answerTo, authorityOf, type OwnAnswer, type Zone } from "./answer.ts";
+import type { Directory } from "./directory.ts";
+import { isPlainQuery, numberedAs, questionEnd } from "./question.ts";
+
+export type Response =
+  | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
+  /** Other servers may know. `otherwise`: what to answer when none of them does. */
+  | { readonly kind: "forward"; readonly otherwise?: Uint8Array }
+  /** Nothing that asks for an answer. */
+  | { readonly kind: "ignore" };
+
+const headerLength = 12;
+/** RFC 1035; a resolver that takes more says so (EDNS0, RFC 6891). */
+const plainBytesMax = 512;
+/** What every path carries in one piece; who wants more asks again by TCP. */
+const ednsBytesMax = 1_232;
+const keptMax = 16_384;
+const keptBytesMax = 256;
+const codes = { formatError: 1, serverFailure: 2, noName: 3, notImplemented: 4 } as const;
+
+export class Responder {
+  readonly #directory: Directory;
+  readonly #zone: Zone;
+  readonly #random: Random;
+  readonly #kept = new Map<string, Extract<Response, { readonly kind: "answer" }>>();
+  #keptRevision = 0;
+
+  constructor(directory: Directory, zone: Zone, random: Random) {
+    this.#directory = directory;
+    this.#zone = zone;
+    this.#random = random;
+  }
+
+  /** `networks`: those whose names the client may see. */
+  respond(query: Buffer, isStream: boolean, networks: readonly number[]): Response {
+    // An answer to an answer would begin a conversation without end.
+    if (query.length < headerLength || ((query[2] as number) & 0x80) !== 0) return { kind: "ignore" };
+    if ((((query[2] as number) >> 3) & 15) !== 0) return refusal(query, codes.notImplemented);
+    if (!isPlainQuery(query)) return refusal(query, codes.formatError);
+    const key = isStream ? undefined : `${networks.join()} ${query.toString("latin1", 2)}`;
+    const kept = key === undefined ? undefined : this.#find(key);
+    if (kept !== undefined) return { ...kept, bytes: numberedAs(query, kept.bytes) };
+    const packet = read(query);
+    const [question] = packet?.questions ?? [];
+    if (packet === undefined || question === undefined) return refusal(query, codes.formatError);
+    const answer = answerTo(question, this.#directory.seenFrom(networks), this.#zone, this.#random);
+    if (answer === undefined) return { kind: "forward" };
+    const bytes = this.#encode(packet, question, answer, isStream);
+    if (answer.mayBeElsewhere === true) return { kind: "forward", otherwise: bytes };
+    const response = { kind: "answer", bytes, isName: answer.isName } as const;
+    if (key !== undefined && answer.answers.length <= 1) this.#keep(key, response);
+    return response;
+  }
+
+  #find(key: string) {
+    if (this.#keptRevision !== this.#directory.revision) this.#kept.clear();
+    this.#keptRevision = this.#directory.revision;
+    return this.#kept.get(key);
+  }
+
+  #keep(key: string, response: Extract<Response, { readonly kind: "answer" }>): void {
+    if (response.bytes.length > keptBytesMax || key.length > keptBytesMax) return;
+    if (this.#kept.size >= keptMax) this.#kept.clear();
+    this.#kept.set(key, response);
+  }
+
+  #encode(query: Packet, question: Question, { isName, answers, additionals }: OwnAnswer, isStream: boolean): Buffer {
+    const edns = query.additionals?.find(({ type }) => type === "OPT") as OptAnswer | undefined;
+    const options = edns === undefined ? [] : [optionsRecord];
+    const told = Math.max(plainBytesMax, edns?.udpPayloadSize ?? 0);
+    const room = isStream ? 65_535 : Math.min(ednsBytesMax, told);
+    const authorities = answers.length === 0 ? [authorityOf(this.#zone)] : [];
+    const rest: Packet = { questions: [question], authorities, additionals: options };
+    const fitting = thatFit(answers, room - encodingLength(rest));
+    const isWhole = fitting.length === answers.length;
+    const helpful = isWhole ? thatFit(additionals, room - encodingLength({ ...rest, answers: [...fitting] })) : [];
+    return encode({
+      ...rest,
+      type: "response",
+      id: query.id,
+      flags:
+        AUTHORITATIVE_ANSWER |
+        RECURSION_AVAILABLE |
+        ((query.flags ?? 0) & RECURSION_DESIRED) |
+        (isWhole ? 0 : TRUNCATED_RESPONSE) |
+        (isName ? 0 : codes.noName),
+      answers: [...fitting],
+      additionals: [...helpful, ...options],
+    });
+  }
+}
+
+const optionsRecord: OptAnswer = {
+  type: "OPT",
+  name: ".",
+  udpPayloadSize: ednsBytesMax,
+  extendedRcode: 0,
+  ednsVersion: 0,
+  flags: 0,
+  flag_do: false,
+  options: [],
+};
+
+/** The answer to a question that no server answered. */
+export function failure(query: Buffer): Uint8Array {
+  return refusal(query, codes.serverFailure).bytes;
+}
+
+/** With the question, if it can be read: resolvers such as c-ares take no answer without it. */
+function refusal(query: Buffer, code: number) {
+  const end = questionEnd(query);
+  const isReadable = end <= query.length;
+  const bytes = Buffer.alloc(isReadable ? end : headerLength);
+  query.copy(bytes);
+  bytes.fill(0, 4, headerLength);
+  bytes[5] = isReadable ? 1 : 0;
+  // A response; operation code and whether recursion was wanted stay.
+  bytes[2] = 0x80 | ((query[2] as number) & 0x79);
+  bytes[3] = 0x80 | code;
+  return { kind: "answer", bytes, isName: true } as const;
+}
+
+function read(query: Buffer): Packet | undefined {
+  try {
+    return decode(query);
+  } catch {
+    return undefined;
+  }
+}
+
+function thatFit(answers: readonly Answer[], room: number): readonly Answer[] {
+  let left = room;
+  const end = answers.findIndex((answer) => {
+    left -= encodingLength({ answers: [answer] }) - headerLength;
+    return left < 0;
+  });
+  return end === -1 ? answers : answers.slice(0, end);
+}

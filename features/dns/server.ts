@@ -1,0 +1,184 @@
+/**
+ * Where questions come in, by UDP and TCP, on addresses that come and go. An exception costs the question that caused it and nothing
+ * else.
+ */
+import { once } from "node:events";
+import { createServer, type Server, type Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { oneAtATime } from "../../host/turns.ts";
+import { ClientQuota } from "./client-quota.ts";
+import { networksOf, noClients } from "./clients.ts";
+import { DatagramSocket } from "./datagram-socket.ts";
+import { failure, type Responder } from "./responder.ts";
+import { FrameReader, framed } from "./stream.ts";
+import { isRefusal, type Upstream } from "./upstream.ts";
+
+/** What became of questions. */
+export interface QuestionCounts {
+  /** By the mesh's names. */
+  answered: number;
+  /** Names that do not exist. */
+  unknown: number;
+  forwarded: number;
+  /** No server answered, or all refused. */
+  failed: number;
+}
+
+export interface Listening {
+  /** Addresses that are served. */
+  readonly addresses: readonly string[];
+  /** Why others are not, by address. */
+  readonly failures: Readonly<Record<string, string>>;
+}
+
+interface Sockets {
+  readonly udp: DatagramSocket;
+  readonly tcp: Server;
+}
+
+interface Asked {
+  readonly query: Buffer;
+  readonly isStream: boolean;
+  /** Its address. */
+  readonly client: string;
+  readonly send: (answer: Uint8Array) => void;
+}
+
+const idleMs = 10_000;
+/** Of all clients. */
+const connectionsMax = 256;
+/** A client that asks and does not read its answers is cut off. */
+const unreadBytesMax = 256 * 1024;
+
+export class DnsServer {
+  readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
+  clients = noClients;
+  readonly #port: number;
+  readonly #responder: Responder;
+  readonly #upstream: Upstream;
+  readonly #open = new Map<string, Sockets>();
+  readonly #connections = new ClientQuota(connectionsMax);
+  readonly #isOfMesh: (address: string) => boolean;
+  /** For the questions of all TCP connections. */
+  readonly #inTurn = oneAtATime();
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(port: number, responder: Responder, upstream: Upstream, isOfMesh: (address: string) => boolean) {
+    this.#isOfMesh = isOfMesh;
+    this.#port = port;
+    this.#responder = responder;
+    this.#upstream = upstream;
+  }
+
+  isAt(address: string): boolean {
+    return this.#open.has(address);
+  }
+
+  /** These addresses and no others. What fails may be tried again by another call. */
+  listen(addresses: readonly string[]): Promise<Listening> {
+    const listening = this.#turn.then(() => this.#listen(addresses));
+    this.#turn = listening;
+    return listening;
+  }
+
+  async #listen(addresses: readonly string[]): Promise<Listening> {
+    for (const [address, sockets] of this.#open) {
+      if (addresses.includes(address)) continue;
+      this.#open.delete(address);
+      close(sockets);
+    }
+    const failures: Record<string, string> = {};
+    for (const address of addresses) {
+      if (this.#open.has(address)) continue;
+      try {
+        this.#open.set(address, await this.#bind(address));
+      } catch (error) {
+        failures[address] = (error as Error).message;
+      }
+    }
+    return { addresses: [...this.#open.keys()], failures };
+  }
+
+  async #bind(address: string): Promise<Sockets> {
+    const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
+    const udp: DatagramSocket = new DatagramSocket(address, this.#port, {
+      message: (query, { port, address: client }) =>
+        this.#take({ query, isStream: false, client, send: (answer) => udp.send(answer, port, client) }),
+      // An address that goes away takes its sockets with it; the next call finds that.
+      failed: () => {
+        this.#open.delete(address);
+        tcp.close();
+      },
+    });
+    try {
+      await once(tcp.listen(this.#port, address), "listening");
+    } catch (error) {
+      close({ udp, tcp });
+      throw error;
+    }
+    // An accept that fails (no descriptors left) concerns that attempt only.
+    tcp.on("error", () => {});
+    return { udp, tcp };
+  }
+
+  #serve(connection: Socket): void {
+    const client = connection.remoteAddress ?? "";
+    const leave = this.#connections.take(this.#quotaKey(client));
+    if (leave === undefined) {
+      connection.destroy();
+      return;
+    }
+    connection.once("close", leave);
+    connection.setTimeout(idleMs, () => connection.destroy());
+    connection.on("error", () => connection.destroy());
+    this.#read(connection, client).catch(() => connection.destroy());
+  }
+
+  /** One read may hold thousands of questions. Connections take turns, and datagrams are answered between any two questions. */
+  async #read(connection: Socket, client: string): Promise<void> {
+    const reader = new FrameReader();
+    const send = (answer: Uint8Array) => {
+      if (connection.writableLength > unreadBytesMax) connection.destroy();
+      if (connection.writable) connection.write(framed(answer));
+    };
+    for await (const data of connection.iterator({ destroyOnReturn: false }))
+      for (const query of reader.take(data as Buffer)) {
+        await this.#inTurn(() => nextTurn());
+        if (connection.destroyed) return;
+        this.#take({ query, isStream: true, client, send });
+      }
+    connection.end();
+  }
+
+  /** Clients outside the mesh, such as those on Docker's bridges, can forge their addresses. So they share one quota. */
+  #quotaKey(client: string): string {
+    return this.#isOfMesh(client) || this.isAt(client) ? client : "foreign";
+  }
+
+  #take(asked: Asked): void {
+    this.#answer(asked).catch(() => this.counts.failed++);
+  }
+
+  async #answer({ query, isStream, client, send }: Asked): Promise<void> {
+    const response = this.#responder.respond(query, isStream, networksOf(this.clients, client));
+    if (response.kind === "ignore") return;
+    if (response.kind === "answer") {
+      this.counts[response.isName ? "answered" : "unknown"]++;
+      send(response.bytes);
+      return;
+    }
+    const answer = await this.#upstream.ask(query, isStream, this.#quotaKey(client));
+    if (answer !== undefined && !isRefusal(answer)) {
+      this.counts.forwarded++;
+      send(answer);
+    } else {
+      this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
+      send(response.otherwise ?? answer ?? failure(query));
+    }
+  }
+}
+
+function close({ udp, tcp }: Sockets): void {
+  udp.close();
+  tcp.close();
+}

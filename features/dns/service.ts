@@ -1,0 +1,117 @@
+/**
+ * The name server as the router has it: told names by pages, and where to listen. Its thread lives as long as there is an address to
+ * listen on, and is started again when it ends.
+ */
+
+import { Worker } from "node:worker_threads";
+import { programPath } from "../../host/program.ts";
+import { type Clients, noClients } from "./clients.ts";
+import type { Registration } from "./registration.ts";
+import type { FromThread, ThreadSettings, ToThread } from "./thread.ts";
+
+export interface Page {
+  readonly registrations: readonly Registration[];
+  /** Its host is not reached now. */
+  readonly isAway: boolean;
+}
+
+export interface ServicePorts {
+  /** Why the thread ended. */
+  failed(reason: string): void;
+}
+
+const nothing: FromThread = {
+  addresses: [],
+  failures: {},
+  counts: { answered: 0, unknown: 0, forwarded: 0, failed: 0 },
+  upstream: [],
+};
+
+export class NameService {
+  readonly #settings: ThreadSettings;
+  readonly #ports: ServicePorts;
+  readonly #pages = new Map<string, Page>();
+  #clients = noClients;
+  #thread: Worker | undefined;
+  /** Calls of `listen` that the thread has not answered yet, the oldest first. */
+  #waiting: (() => void)[] = [];
+  /** As its thread said last. */
+  state: FromThread = nothing;
+
+  constructor(settings: ThreadSettings, ports: ServicePorts) {
+    this.#settings = settings;
+    this.#ports = ports;
+  }
+
+  get pages(): ReadonlyMap<string, Page> {
+    return this.#pages;
+  }
+
+  get clients(): Clients {
+    return this.#clients;
+  }
+
+  setClients(clients: Clients): void {
+    if (clients === this.#clients) return;
+    this.#clients = clients;
+    this.#say({ kind: "clients", clients });
+  }
+
+  /** In place of what the page had; undefined: nothing. */
+  set(name: string, page: Page | undefined): void {
+    const before = this.#pages.get(name);
+    if (before?.registrations === page?.registrations && before?.isAway === page?.isAway) return;
+    if (page === undefined) this.#pages.delete(name);
+    else this.#pages.set(name, page);
+    this.#say({ kind: "page", page: name, ...(page ?? { registrations: [], isAway: false }) });
+  }
+
+  /**
+   * Returns when `state` has what came of it. To be repeated now and then: it tries again where it failed. `ranges`: of the mesh,
+   * `10.32.0.0/12`; the names of other addresses are not told.
+   */
+  async listen(addresses: readonly string[], ranges: readonly string[]): Promise<void> {
+    if (addresses.length === 0) {
+      this.end();
+      return;
+    }
+    if (this.#thread === undefined) this.#start();
+    const answered = new Promise<void>((resolve) => this.#waiting.push(resolve));
+    this.#say({ kind: "listen", addresses, ranges });
+    await answered;
+  }
+
+  end(): void {
+    const thread = this.#thread;
+    this.#thread = undefined;
+    this.state = nothing;
+    for (const answered of this.#waiting.splice(0)) answered();
+    void thread?.terminate();
+  }
+
+  #start(): void {
+    const thread = new Worker(programPath("features/dns/thread"), {
+      workerData: this.#settings,
+    });
+    // The router's end is its end.
+    thread.unref();
+    this.#thread = thread;
+    thread.on("message", (state: FromThread) => {
+      if (this.#thread !== thread) return;
+      this.state = state;
+      this.#waiting.shift()?.();
+    });
+    thread.on("error", (error: Error) => {
+      if (this.#thread !== thread) return;
+      this.end();
+      this.#ports.failed(error.message);
+    });
+    this.#say({ kind: "clients", clients: this.#clients });
+    for (const [page, { registrations, isAway }] of this.#pages)
+      this.#say({ kind: "page", page, registrations, isAway });
+  }
+
+  #say(message: ToThread): void {
+    this.#thread?.postMessage(message);
+  }
+}

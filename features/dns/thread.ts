@@ -1,0 +1,79 @@
+/**
+ * The thread that answers questions, so that neither a flood of them nor a slow answer keeps the router from its work, nor the
+ * router them.
+ */
+import { randomBytes } from "node:crypto";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { networkHas } from "../../base/address.ts";
+import type { Random } from "../../base/random.ts";
+import type { Zone } from "./answer.ts";
+import type { Clients } from "./clients.ts";
+import { Directory } from "./directory.ts";
+import type { Registration } from "./registration.ts";
+import { Responder } from "./responder.ts";
+import { DnsServer, type Listening, type QuestionCounts } from "./server.ts";
+import { Upstream } from "./upstream.ts";
+
+export interface ThreadSettings {
+  readonly zone: Zone;
+  readonly port: number;
+  /** Who is asked what the mesh does not know. */
+  readonly resolvConf: string;
+}
+
+export type ToThread =
+  | {
+      readonly kind: "page";
+      readonly page: string;
+      readonly registrations: readonly Registration[];
+      readonly isAway: boolean;
+    }
+  | { readonly kind: "clients"; readonly clients: Clients }
+  | { readonly kind: "listen"; readonly addresses: readonly string[]; readonly ranges: readonly string[] };
+
+export interface FromThread extends Listening {
+  readonly counts: QuestionCounts;
+  readonly upstream: readonly string[];
+}
+
+/** For the order of records. Drawn in advance, since each draw costs. */
+function systemOrder(): Random {
+  let drawn = Buffer.alloc(0);
+  const bytes = (length: number) => {
+    if (drawn.length < length) drawn = randomBytes(Math.max(length, 4_096));
+    const taken = drawn.subarray(0, length);
+    drawn = drawn.subarray(length);
+    return taken;
+  };
+  return { bytes, uint32: () => bytes(4).readUInt32BE() };
+}
+
+function serve(router: MessagePort, { zone, port, resolvConf }: ThreadSettings): void {
+  let ranges: readonly string[] = [];
+  const isOfMesh = (address: string) => ranges.some((range) => networkHas(range, address));
+  const directory = new Directory(isOfMesh);
+  const upstream = new Upstream(resolvConf, (address) => server.isAt(address));
+  const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream, isOfMesh);
+
+  router.on("message", (message: ToThread) => {
+    if (message.kind === "page") {
+      directory.set(message.page, message.registrations, message.isAway);
+      return;
+    }
+    if (message.kind === "clients") {
+      server.clients = message.clients;
+      return;
+    }
+    ranges = message.ranges;
+    void server.listen(message.addresses).then((listening) =>
+      router.postMessage({
+        ...listening,
+        counts: server.counts,
+        upstream: upstream.servers,
+      } satisfies FromThread),
+    );
+  });
+}
+
+// The installation of a clone imports this file to compile it.
+if (parentPort !== null) serve(parentPort, workerData as ThreadSettings);

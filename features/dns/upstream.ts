@@ -1,0 +1,145 @@
+/**
+ * Passes questions on to the servers of the host's resolv.conf, as they came and by the same transport. The same question goes out once
+ * however many clients wait for it: so a server that asks us back what we ask it waits with the rest, and nothing runs in
+ * circles.
+ */
+import { randomInt } from "node:crypto";
+import { createSocket } from "node:dgram";
+import { connect } from "node:net";
+import { serversIn } from "../../host/resolv-conf.ts";
+import { ClientQuota } from "./client-quota.ts";
+import { numberedAs, passedOn, questionEnd } from "./question.ts";
+import { FrameReader, framed } from "./stream.ts";
+
+const port = 53;
+const patienceMs = 2_000;
+const rereadMs = 5_000;
+/** Questions that wait for an answer, of all clients. */
+const questionsMax = 1_024;
+const headerLength = 12;
+/** SERVFAIL, NOTIMP and REFUSED: the next server may answer. The C library asks it after the same codes. */
+const refusals = [2, 4, 5];
+
+export class Upstream {
+  readonly #file: string;
+  readonly #isOwn: (address: string) => boolean;
+  readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
+  readonly #quota = new ClientQuota(questionsMax);
+  #servers: readonly string[] = [];
+  #readAt = Number.NEGATIVE_INFINITY;
+  /** Who answered last comes first. */
+  #first: string | undefined;
+
+  /** `isOwn`: whether we are asked there. */
+  constructor(file: string, isOwn: (address: string) => boolean) {
+    this.#file = file;
+    this.#isOwn = isOwn;
+  }
+
+  /** `client`: the key of its quota. Undefined: no server answered in time, or the client waits for too many answers already. */
+  async ask(query: Buffer, isStream: boolean, client: string): Promise<Buffer | undefined> {
+    const leave = this.#quota.take(client);
+    if (leave === undefined) return undefined;
+    try {
+      const question = passedOn(query);
+      const answer = question && (await this.#askOnce(question, isStream));
+      return answer && numberedAs(query, answer);
+    } finally {
+      leave();
+    }
+  }
+
+  get servers(): readonly string[] {
+    const now = performance.now();
+    if (now >= this.#readAt + rereadMs) {
+      this.#readAt = now;
+      this.#servers = serversIn(this.#file).filter((address) => !this.#isOwn(address));
+    }
+    return this.#servers;
+  }
+
+  /** A question that is under way already is not sent again. */
+  #askOnce(question: Buffer, isStream: boolean): Promise<Buffer | undefined> {
+    const key = `${isStream} ${question.toString("latin1", 2)}`;
+    const asked = this.#underWay.get(key) ?? this.#askAll(question, isStream).finally(() => this.#underWay.delete(key));
+    this.#underWay.set(key, asked);
+    return asked;
+  }
+
+  /** The first answer that is not a refusal, or else the last refusal. */
+  async #askAll(query: Buffer, isStream: boolean): Promise<Buffer | undefined> {
+    const ask = isStream ? askByTcp : askByUdp;
+    let refusal: Buffer | undefined;
+    for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
+      // Without a socket left there is no answer either.
+      const answer = await ask(server, query).catch(() => undefined);
+      if (answer === undefined) continue;
+      if (!isRefusal(answer)) {
+        this.#first = server;
+        return answer;
+      }
+      refusal = answer;
+    }
+    return refusal;
+  }
+}
+
+export function isRefusal(answer: Buffer): boolean {
+  return refusals.includes((answer[3] as number) & 15);
+}
+
+/** From a port and with a number of its own, so that an attacker cannot guess what an answer must look like. */
+function askByUdp(server: string, query: Buffer): Promise<Buffer | undefined> {
+  return new Promise((resolve) => {
+    const socket = createSocket(server.includes(":") ? "udp6" : "udp4");
+    const asked = Buffer.from(query);
+    asked.writeUInt16BE(randomInt(65_536));
+    let isOver = false;
+    const end = (answer: Buffer | undefined) => {
+      if (isOver) return;
+      isOver = true;
+      clearTimeout(timer);
+      socket.close();
+      resolve(answer);
+    };
+    const timer = setTimeout(() => end(undefined), patienceMs);
+    socket.on("error", () => end(undefined));
+    socket.on("message", (answer) => {
+      if (answers(answer, asked)) end(answer);
+    });
+    socket.once("connect", () => socket.send(asked));
+    socket.connect(port, server);
+  });
+}
+
+function askByTcp(server: string, query: Buffer): Promise<Buffer | undefined> {
+  return new Promise((resolve) => {
+    const socket = connect(port, server);
+    const reader = new FrameReader();
+    const end = (answer: Buffer | undefined) => {
+      socket.destroy();
+      resolve(answer);
+    };
+    socket.setTimeout(patienceMs, () => end(undefined));
+    socket.on("error", () => end(undefined));
+    socket.once("close", () => end(undefined));
+    socket.on("data", (data: Buffer) => {
+      const [answer] = reader.take(data);
+      if (answer !== undefined) end(answers(answer, query) ? answer : undefined);
+    });
+    socket.write(framed(query));
+  });
+}
+
+/** A response with the number and the question of what was asked; the question's letters may differ in case. */
+function answers(answer: Buffer, asked: Buffer): boolean {
+  if (answer.length < headerLength || ((answer[2] as number) & 0x80) === 0) return false;
+  if (answer.readUInt16BE() !== asked.readUInt16BE()) return false;
+  const end = questionEnd(asked);
+  // Some refuse with a header alone.
+  if (answer.readUInt16BE(4) === 0) return answer.length === headerLength;
+  return (
+    answer.toString("latin1", headerLength, end).toLowerCase() ===
+    asked.toString("latin1", headerLength, end).toLowerCase()
+  );
+}

@@ -1,0 +1,58 @@
+/**
+ * What Docker asks of the plugin `weave` (libnetwork's remote drivers): `POST /NetworkDriver.Join` and the like, with a JSON
+ * object, answered by one. What cannot be done is told under the key `Err` to Docker's networks, `Error` to its addresses.
+ */
+import { WeaveError } from "../../base/error.ts";
+import { type Fields, isFields } from "../../base/fields.ts";
+import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
+import { createEndpoint, createNetwork, deleteEndpoint, endpointInfo, joinEndpoint } from "./endpoints.ts";
+import type { DockerOverlay } from "./network-names.ts";
+
+type Answer = (request: Fields, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
+
+const nothing: Answer = () => ({});
+
+const answers: Readonly<Record<string, Answer>> = {
+  "Plugin.Activate": () => ({ Implements: ["NetworkDriver", "IpamDriver"] }),
+  // Each Docker keeps its own list of networks; containers of other hosts are reached all the same.
+  "NetworkDriver.GetCapabilities": () => ({ Scope: "local", ConnectivityScope: "global" }),
+  "NetworkDriver.CreateNetwork": createNetwork,
+  // The mesh keeps the network: Docker on other hosts may use it.
+  "NetworkDriver.DeleteNetwork": nothing,
+  "NetworkDriver.CreateEndpoint": createEndpoint,
+  "NetworkDriver.EndpointOperInfo": endpointInfo,
+  "NetworkDriver.Join": joinEndpoint,
+  // Docker brings the interface back to the host, and has the endpoint deleted.
+  "NetworkDriver.Leave": nothing,
+  "NetworkDriver.DeleteEndpoint": deleteEndpoint,
+  "NetworkDriver.ProgramExternalConnectivity": nothing,
+  "NetworkDriver.RevokeExternalConnectivity": nothing,
+  "NetworkDriver.DiscoverNew": nothing,
+  "NetworkDriver.DiscoverDelete": nothing,
+  "IpamDriver.GetCapabilities": () => ({ RequiresMACAddress: false, RequiresRequestReplay: false }),
+  "IpamDriver.GetDefaultAddressSpaces": () => ({
+    LocalDefaultAddressSpace: addressSpace,
+    GlobalDefaultAddressSpace: addressSpace,
+  }),
+  "IpamDriver.RequestPool": requestPool,
+  "IpamDriver.ReleasePool": nothing,
+  "IpamDriver.RequestAddress": requestAddress,
+  "IpamDriver.ReleaseAddress": releaseAddress,
+};
+
+/** Undefined when Docker has no such call, or a newer one. @throws what is no operating error */
+export async function answerDocker(
+  call: string,
+  request: unknown,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<object | undefined> {
+  const answer = Object.hasOwn(answers, call) ? answers[call] : undefined;
+  if (answer === undefined) return undefined;
+  try {
+    return await answer(isFields(request) ? request : {}, overlay, signal);
+  } catch (error) {
+    if (error instanceof WeaveError) return { Err: error.message, Error: error.message };
+    throw error;
+  }
+}

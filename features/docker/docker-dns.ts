@@ -1,0 +1,85 @@
+/**
+ * Redirects the DNS questions of Docker's containers to this host's DNS server, if they may be about the mesh: names without
+ * a dot, and names of its domain. All other questions never depend on the router (decision 0038).
+ *
+ * Docker's resolver answers what it knows, and forwards the rest by UDP to the host's name servers. It does that from the
+ * container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.
+ */
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { parseIpv4 } from "../../base/address.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { removeTable } from "../../host/nftables/remove-table.ts";
+import { fromCgroup, goto, match, type Rule, translateTo, transportHas } from "../../host/nftables/rules.ts";
+import { type Table, Transaction } from "../../host/nftables/transaction.ts";
+import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
+
+export interface DockerDns {
+  readonly domain: string;
+  readonly bridges: readonly string[];
+  /** The host's, in IPv4 and without loopback addresses. Empty: Docker chooses public ones. */
+  readonly servers: readonly string[];
+  /** Id of dockerd's control group; undefined: it has none of its own. */
+  readonly cgroup: number | undefined;
+}
+
+const table: Table = { family: "ip", name: "weave_docker_dns" };
+/** Docker reads it for its default bridge where systemd-resolved runs. */
+const resolvedConf = "/run/systemd/resolve/resolv.conf";
+/** Bytes before a question's name: UDP's header and that of DNS (RFC 1035, 4.1). */
+const nameAt = 8 + 12;
+const labelLengths = Array.from({ length: 63 }, (_, at) => at + 1);
+/** Kernels count levels from different roots in a cgroup namespace. An id is unique, so it can be sought at each. */
+const cgroupLevels = [1, 2, 3, 4, 5, 6, 7, 8];
+
+/** Reads a few small files. `pid`: of dockerd. */
+export function readDockerDns(domain: string, pid: number): DockerDns {
+  const created = readFileSync("/proc/self/net/dev", "utf8").match(/\bbr-[0-9a-f]{12}(?=:)/g) ?? [];
+  const servers = [resolvConf, resolvedConf]
+    .flatMap(serversIn)
+    .filter((server) => parseIpv4(server) !== undefined && !server.startsWith("127."));
+  const bridges = ["docker0", "docker_gwbridge", ...created];
+  return { domain, bridges, servers: [...new Set(servers)], cgroup: ownCgroupOf(pid) };
+}
+
+/** A group that contains the router would also match the router's own questions, and those of other programs. */
+function ownCgroupOf(pid: number): number | undefined {
+  const pathOf = (process: number | "self") =>
+    /^0::(.*?)\/?$/m.exec(readFileSync(`/proc/${process}/cgroup`, "utf8"))?.[1];
+  const path = pathOf(pid);
+  if (path === undefined || `${pathOf("self")}/`.startsWith(`${path}/`)) return undefined;
+  const root = existsSync("/sys/fs/cgroup/cgroup.controllers") ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified";
+  return statSync(root + path, { throwIfNoEntry: false })?.ino;
+}
+
+/** Replaces the rules in one transaction. @throws HOST_NFTABLES_REFUSED */
+export async function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns): Promise<void> {
+  const isDns = match("udp dport", "==", 53);
+  // A container with `--dns` keeps its server.
+  const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
+  const to = new Transaction(table.family, table.name);
+  to.replaceTable();
+  to.addChain("names");
+  to.replaceRules("names", nameRules(domain));
+  to.addChain("containers", { type: "nat", hook: "prerouting", priority: -101 });
+  to.addRule("containers", [isDns, match("iifname", "==", bridges), ...toHostsServers, goto("names")]);
+  if (cgroup !== undefined) {
+    to.addChain("dockerd", { type: "nat", hook: "output", priority: -101 });
+    for (const level of cgroupLevels) to.addRule("dockerd", [isDns, fromCgroup(cgroup, level), goto("names")]);
+  }
+  await commit(to);
+}
+
+/** nftables reads bytes at fixed offsets only, so there are rules for each length of what precedes the domain. */
+function nameRules(domain: string): readonly Rule[] {
+  const suffix = [...domain.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
+  const redirect = translateTo(linkLocalAddress);
+  return labelLengths.flatMap((length) => [
+    [transportHas(nameAt, [length]), transportHas(nameAt + 1 + length, [0]), redirect],
+    [transportHas(nameAt + 1 + length, suffix), redirect],
+  ]);
+}
+
+export async function removeDockerDns(): Promise<void> {
+  await removeTable(table);
+}

@@ -1,0 +1,172 @@
+/**
+ * Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface: Docker has it made
+ * before the container has a network namespace, and takes it there itself, with the addresses, when that is there.
+ * Nothing is remembered here: an interface's record tells whose endpoint it is. A network has the same name in Docker and in the mesh
+ * (decision 0043).
+ */
+import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
+import { type Fields, fieldsAt, isFields, textAt, wrong } from "../../base/fields.ts";
+import { writeRecord } from "../../host/attach.ts";
+import { type Attachment, recordTag } from "../../host/attachment.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import type { Overlay } from "../containers/overlay.ts";
+import type { AddressOwner } from "../containers/owners.ts";
+import { isDockers } from "../containers/owners.ts";
+import { addressSpace, interfacePrefix, ownerFor, ownerOf } from "./addresses.ts";
+import { dockerError, unsupported, wrongIpam } from "./error.ts";
+import type { DockerOverlay } from "./network-names.ts";
+
+/** Also Weave Net's. */
+const multicastOption = "works.weave.multicast";
+/** Of `--ipam-driver null`. */
+const noAddressSpace = "null";
+/** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
+const ranks = Array.from({ length: 16 }, (_, rank) => rank);
+const hostsNetns = "/proc/self/ns/net";
+
+/** @throws DOCKER_MESH_ROUTED, DOCKER_OPTION_UNSUPPORTED */
+export function createNetwork(request: Fields, overlay: Overlay): object {
+  if (overlay.isRouted()) {
+    const text = "this mesh routes, and Docker's networks are segments: attach containers by weave attach";
+    throw dockerError("DOCKER_MESH_ROUTED", text);
+  }
+  const [pool = {}] = Array.isArray(request["IPv4Data"]) ? request["IPv4Data"].filter(isFields) : [];
+  if (![addressSpace, noAddressSpace].includes(textAt(pool, "AddressSpace") ?? ""))
+    throw wrongIpam("Docker would assign the same addresses on each host");
+  const generic = fieldsAt(fieldsAt(request, "Options"), "com.docker.network.generic");
+  for (const [option, value] of Object.entries(generic))
+    if (option !== multicastOption || !["", "true", "1"].includes(String(value)))
+      throw unsupported(`--opt ${option}`, "a network of the mesh has no such option");
+  return {};
+}
+
+/** @throws FIELD_INVALID, DOCKER_ENDPOINT_UNKNOWN, DOCKER_NETWORK_UNKNOWN, NETWORK_REFUSED */
+export async function createEndpoint(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
+  const wanted = fieldsAt(request, "Interface");
+  const address = addressOf(wanted);
+  const owner = address === undefined ? ownerByEndpoint(request) : ownerOf(address.address, overlay);
+  if (owner === undefined) {
+    const text = textAt(wanted, "Address");
+    throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `${text} was not asked for, or is given back`, { address: text });
+  }
+  const network = await networkOf(request, address && subnetOf(address), overlay, signal);
+  // Docker may have started after us, and drops traffic that no rule accepts.
+  await overlay.assurePassage();
+  const mac = textAt(wanted, "MacAddress");
+  const attachment = await overlay.join(
+    {
+      id: owner.container,
+      netns: hostsNetns,
+      interface: owner.interface,
+      network,
+      addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
+      extras: {
+        tag: recordTag(endpointOf(request)),
+        waitsAs: waitingName(owner),
+        mac: mac?.toLowerCase(),
+      },
+    },
+    signal,
+  );
+  const [[ipv4], [ipv6]] = [attachment.addresses, attachment.ipv6];
+  // Only what it did not say itself.
+  return {
+    Interface: {
+      ...(mac === undefined && { MacAddress: attachment.mac }),
+      ...(address === undefined && ipv4 !== undefined && { Address: formatCidr(ipv4) }),
+      ...(ipv6 !== undefined && { AddressIPv6: ipv6 }),
+    },
+  };
+}
+
+/** Undefined: the network has `--ipam-driver null`, and the driver assigns the address. @throws FIELD_INVALID */
+function addressOf(wanted: Fields): Cidr | undefined {
+  const text = textAt(wanted, "Address");
+  const address = text === undefined ? undefined : parseAddressWithPrefix(text);
+  if (text !== undefined && address === undefined) throw wrong("Interface.Address", text, "an address with its prefix");
+  return address;
+}
+
+/** The name of the mesh's network, which is created if it is missing. Undefined: the default network. */
+async function networkOf(
+  request: Fields,
+  subnet: Cidr | undefined,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (subnet !== undefined && formatCidr(subnet) === formatCidr(overlay.subnet())) return undefined;
+  const name = await overlay.dockerNetworks.nameOf(textAt(request, "NetworkID") ?? "");
+  await overlay.ensureNetwork(name, subnet, signal);
+  return name;
+}
+
+/** @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_TOO_MANY_NETWORKS */
+export async function joinEndpoint(request: Fields, overlay: Overlay): Promise<object> {
+  const attached = await overlay.attachments();
+  const attachment = attachmentOf(request, attached);
+  if (attachment === undefined) {
+    const endpoint = endpointOf(request);
+    throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `there is no interface for endpoint ${endpoint}`, { endpoint });
+  }
+  const sandbox = recordTag(textAt(request, "SandboxKey") ?? "");
+  const siblings = attached.filter((one) => one.sandbox === sandbox && one !== attachment);
+  const rank = ranks.find((free) => !siblings.some((one) => one.rank === free));
+  if (rank === undefined)
+    throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
+  await writeRecord({ ...attachment, sandbox, rank });
+  await overlay.recordsChanged();
+  return {
+    InterfaceName: { SrcName: waitingName(ownerBy(attachment)), DstPrefix: interfacePrefix },
+    StaticRoutes: onLinkRoutes(rank).map((Destination) => ({ Destination, RouteType: 1 })),
+  };
+}
+
+/**
+ * To the DNS server, and for multicast. Docker fails if a container has two routes to one destination. So each rank has another prefix
+ * around the server's address, and the container keeps a route whichever network it leaves.
+ */
+function onLinkRoutes(rank: number): readonly string[] {
+  const toServer = subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank });
+  return [formatCidr(toServer), ...(rank === 0 ? ["224.0.0.0/4"] : [])];
+}
+
+/** An address of the address plugin stays until Docker releases it. A missing interface is no error: it ended with the container. */
+export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise<object> {
+  const attachment = attachmentOf(request, await overlay.attachments());
+  const own = ownerByEndpoint(request);
+  if (attachment === undefined || attachment.containerId === own.container) await overlay.leave(own);
+  else await overlay.unplug(ownerBy(attachment));
+  return {};
+}
+
+/** What `docker network inspect` shows of an endpoint beside its own. */
+export async function endpointInfo(request: Fields, overlay: Overlay): Promise<object> {
+  const attachment = attachmentOf(request, await overlay.attachments());
+  const addresses = attachment?.addresses.map(formatCidr).join(" ");
+  return { Value: attachment === undefined ? {} : { "works.weave.interface": attachment.hostInterface, addresses } };
+}
+
+function attachmentOf(request: Fields, attached: readonly Attachment[]): Attachment | undefined {
+  const tag = recordTag(endpointOf(request));
+  return attached.find((one) => one.tag === tag && isDockers(ownerBy(one)));
+}
+
+/** Docker may repeat a call that failed without its body, which must not look done. @throws CNI_CONFIG_INVALID */
+function endpointOf(request: Fields): string {
+  const endpoint = textAt(request, "EndpointID");
+  if (endpoint === undefined) throw wrong("EndpointID", "", "an endpoint's id");
+  return endpoint;
+}
+
+/** Of an address that the driver assigns. */
+const ownerByEndpoint = (request: Fields) => ownerFor(endpointOf(request).slice(0, 12));
+
+const ownerBy = ({ containerId, interface: name }: Attachment): AddressOwner => ({
+  container: containerId,
+  interface: name,
+});
+
+/** In the host's namespace, until Docker takes it: 15 characters at most, not like those of interfaces on the bridge. */
+function waitingName({ container }: AddressOwner): string {
+  return `we${container.slice(-12)}`;
+}

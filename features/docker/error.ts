@@ -1,0 +1,29 @@
+/** The text that Docker shows after `Error response from daemon:`. Docker's protocol has no error codes. */
+import { type Facts, WeaveError } from "../../base/error.ts";
+
+export type DockerErrorCode =
+  /** A flag of `docker network create` that means nothing here. Facts: option. */
+  | "DOCKER_OPTION_UNSUPPORTED"
+  /** No interface was made for the endpoint, or it is gone. Facts: endpoint. */
+  | "DOCKER_ENDPOINT_UNKNOWN"
+  /** Docker's API does not list the network, or does not answer. Facts: network. */
+  | "DOCKER_NETWORK_UNKNOWN"
+  /** The container is on too many networks of the mesh. */
+  | "DOCKER_TOO_MANY_NETWORKS"
+  /** The mesh routes. */
+  | "DOCKER_MESH_ROUTED";
+
+export function dockerError(code: DockerErrorCode, message: string, facts: Facts = {}): WeaveError {
+  return new WeaveError(code, message, facts);
+}
+
+/** For a network whose addresses the mesh would not assign. */
+export function wrongIpam(why: string): Error {
+  const remedy =
+    'Run `docker network create -d weave --ipam-driver null NAME`. In Compose, add `ipam: { driver: "null" }`';
+  return dockerError("DOCKER_OPTION_UNSUPPORTED", `${why}. ${remedy}`, { option: "--ipam-driver" });
+}
+
+export function unsupported(option: string, why: string): Error {
+  return dockerError("DOCKER_OPTION_UNSUPPORTED", `${why}: leave ${option} out`, { option });
+}

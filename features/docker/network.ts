@@ -1,0 +1,29 @@
+/** Keeps Docker's network `weave` in existence wherever Docker runs: `docker system prune` removes it, for example. */
+import type { Millis } from "../../base/time.ts";
+import { ensureDockerNetwork, installDockerPlugin } from "../../host/docker-network.ts";
+
+const retryMs: Millis = 10_000;
+
+export class DockerNetworkKeeper {
+  /** What the user must do, as a sentence; undefined: nothing. */
+  trouble: string | undefined;
+  /** The subnet of the last attempt, and when another one is due. */
+  #tried: { readonly subnet: string; readonly againAt: Millis } | undefined;
+
+  /** Docker has started, or has removed a network. */
+  doubt(): void {
+    this.#tried = undefined;
+  }
+
+  /** Asks Docker only when there is a reason. Returns true if it created the network. */
+  async keep(subnet: string, socket: string): Promise<boolean> {
+    if (this.#tried?.subnet === subnet && performance.now() < this.#tried.againAt) return false;
+    const tried = { subnet, againAt: performance.now() + retryMs };
+    this.#tried = tried;
+    installDockerPlugin(socket);
+    const found = await ensureDockerNetwork(subnet);
+    this.trouble = found.state === "refused" ? found.why : undefined;
+    if (found.state === "there" || found.state === "made") tried.againAt = Number.POSITIVE_INFINITY;
+    return found.state === "made";
+  }
+}

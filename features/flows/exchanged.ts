@@ -1,0 +1,35 @@
+/**
+ * Bytes between this host and others, as flows tell: in a mesh that routes the kernel counts nothing by peer. Of IPv4, which alone
+ * is routed. Cost: O(log parts) a flow, of which there may be tens of thousands.
+ */
+import { type Ipv4, parseIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
+import { firstEndingAfter } from "../../ipam-crdt/range.ts";
+import type { Flow } from "./flow-table.ts";
+
+export type Exchanged = ReadonlyMap<PeerKey, { readonly bytesIn: number; readonly bytesOut: number }>;
+
+/** `parts`: all of the range, in order. */
+export function exchangedIn(flows: readonly Flow[], parts: readonly RingPart[]): Exchanged {
+  const exchanged = new Map<PeerKey, { bytesIn: number; bytesOut: number }>();
+  const add = (text: string, bytesIn: number, bytesOut: number) => {
+    const address = parseIpv4(text);
+    const owner = address === undefined ? undefined : ownerOf(address, parts);
+    if (owner === undefined) return;
+    const sum = exchanged.get(owner) ?? { bytesIn: 0, bytesOut: 0 };
+    sum.bytesIn += bytesIn;
+    sum.bytesOut += bytesOut;
+    exchanged.set(owner, sum);
+  };
+  for (const flow of flows) {
+    add(flow.client, flow.out.bytes, flow.in.bytes);
+    add(flow.server, flow.in.bytes, flow.out.bytes);
+  }
+  return exchanged;
+}
+
+function ownerOf(address: Ipv4, parts: readonly RingPart[]): PeerKey | undefined {
+  const part = parts[firstEndingAfter(parts, address)];
+  return part !== undefined && part.start <= address ? part.owner : undefined;
+}

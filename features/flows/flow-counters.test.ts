@@ -1,0 +1,95 @@
+/** The kernel counts what containers on a bridge, and the host, say to each other: who began, what came back, and for how long. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { beginCountingFlows, type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
+
+let host: ScratchNamespace;
+let [a, b]: ScratchNamespace[] = [];
+
+beforeAll(async () => {
+  host = await scratchNamespace("host");
+  await host.run("ip", "link", "add", "weave", "type", "bridge", "mcast_snooping", "0");
+  await host.run("ip", "address", "add", "10.32.0.9/24", "dev", "weave");
+  await host.run("ip", "link", "set", "weave", "up");
+  [a, b] = await Promise.all(["a", "b"].map((name) => scratchNamespace(name)));
+  for (const [at, container] of [a!, b!].entries()) {
+    const port = `port${at + 1}`;
+    await host.run("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", container.path);
+    await host.run("ip", "link", "set", port, "master", "weave", "up");
+    await container.run("ip", "address", "add", `10.32.0.${at + 1}/24`, "dev", "eth0");
+    await container.run("ip", "address", "add", `fd00::${at + 1}/64`, "dev", "eth0", "nodad");
+    await container.run("ip", "link", "set", "eth0", "up");
+    await container.run("ip", "route", "add", "default", "dev", "eth0");
+  }
+});
+afterAll(async () => {
+  for (const namespace of [a, b, host]) await namespace?.[Symbol.asyncDispose]();
+});
+
+/** Datagrams of 72 bytes with their headers, from a port of a container to one of the other's. */
+async function send(from: ScratchNamespace, port: number, to: string, toPort: number, count = 1): Promise<void> {
+  const family = to.includes(":") ? "AF_INET6" : "AF_INET";
+  const program = `import socket
+s=socket.socket(socket.${family},socket.SOCK_DGRAM);s.setsockopt(socket.SOL_SOCKET,socket.SO_REUSEADDR,1);s.bind(("",${port}))
+for _ in range(${count}): s.sendto(b"x"*44,("${to}",${toPort}))`;
+  const { status, stderr } = await from.run("python3", "-c", program);
+  expect([status, stderr]).toEqual([0, ""]);
+}
+
+const udp = async () => {
+  const text = ({ client, server, port, isReturn, packets, bytes }: CountedFlow) =>
+    `${client} ${isReturn ? "<-" : "->"} ${server} ${port}: ${packets} of ${bytes / packets}`;
+  const { flows } = (await countFlows(host.path))!;
+  return flows
+    .filter(({ protocol }) => protocol === 17)
+    .map(text)
+    .toSorted();
+};
+
+test("a flow belongs to the server's port, whichever end that is, and who began it is the client", async () => {
+  await beginCountingFlows(host.path);
+  await send(a!, 40_000, "10.32.0.2", 53, 2);
+  await send(b!, 53, "10.32.0.1", 40_000, 3);
+  // The ports do not tell which end is the server: it is the one that received the first packet.
+  await send(b!, 40_001, "10.32.0.1", 50_051);
+  await send(a!, 50_051, "10.32.0.2", 40_001);
+  await send(a!, 123, "10.32.0.2", 123);
+  await send(b!, 123, "10.32.0.1", 123);
+  await send(a!, 40_000, "fd00::2", 53);
+  await send(a!, 40_000, "239.1.1.1", 9);
+  expect(await udp()).toEqual([
+    "10.32.0.1 -> 10.32.0.2 123: 1 of 72",
+    "10.32.0.1 -> 10.32.0.2 53: 2 of 72",
+    "10.32.0.1 <- 10.32.0.2 123: 1 of 72",
+    "10.32.0.1 <- 10.32.0.2 53: 3 of 72",
+    "10.32.0.2 -> 10.32.0.1 50051: 1 of 72",
+    "10.32.0.2 <- 10.32.0.1 50051: 1 of 72",
+    "fd00::1 -> fd00::2 53: 1 of 92",
+  ]);
+});
+
+test("a ping's receiver is its server, and packets of the host itself count as well", async () => {
+  await beginCountingFlows(host.path);
+  expect((await a!.run("ping", "-c2", "-i0.1", "10.32.0.2")).status).toBe(0);
+  expect((await host.run("ping", "-c1", "10.32.0.1")).status).toBe(0);
+  const { flows } = (await countFlows(host.path))!;
+  const pings = flows.filter(({ protocol }) => protocol === 1);
+  const shown = pings.map(({ client, server, isReturn, packets }) => [client, server, isReturn, packets].join(" "));
+  expect(shown.toSorted()).toEqual([
+    "10.32.0.1 10.32.0.2 false 2",
+    "10.32.0.1 10.32.0.2 true 2",
+    "10.32.0.9 10.32.0.1 false 1",
+    "10.32.0.9 10.32.0.1 true 1",
+  ]);
+});
+
+test("counting rests and goes on; and when nothing counts, that is known", async () => {
+  await beginCountingFlows(host.path);
+  for (const isCounting of [true, false, false, true, true]) {
+    await hookFlows(isCounting, host.path);
+    await send(a!, 40_000, "10.32.0.2", 53, 10);
+  }
+  expect(await udp()).toEqual(["10.32.0.1 -> 10.32.0.2 53: 30 of 72"]);
+  await endCountingFlows(host.path);
+  expect(await countFlows(host.path)).toBeUndefined();
+});

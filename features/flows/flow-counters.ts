@@ -1,0 +1,80 @@
+/**
+ * Which addresses communicate on this host, as the kernel counts it (`flow-rules.ts`). The table is ours alone, and
+ * without it packets pass as before.
+ */
+
+import { commit } from "../../host/nftables/kernel.ts";
+import { listCounters, listElements } from "../../host/nftables/listing.ts";
+import { removeTable } from "../../host/nftables/remove-table.ts";
+import { type FlowSet, flowRules, flowSets, flowTable, hookRules, timeoutMs } from "./flow-rules.ts";
+
+export interface FlowKey {
+  readonly client: string;
+  readonly server: string;
+  /** As in the IP header. */
+  readonly protocol: number;
+  /** The server's; undefined where the protocol has none, and for the later fragments of a packet. */
+  readonly port: number | undefined;
+}
+
+export interface CountedFlow extends FlowKey {
+  /** From server to client. */
+  readonly isReturn: boolean;
+  /** Where it is counted: at each place by itself. */
+  readonly place: string;
+  /** Since the kernel counts this flow there. */
+  readonly packets: number;
+  readonly bytes: number;
+  /** Since its last packet. */
+  readonly idleMs: number;
+}
+
+export interface FlowCounts {
+  readonly flows: readonly CountedFlow[];
+  /** Packets that were not counted, since a set was full. */
+  readonly missed: number;
+}
+
+/** From now on flows are counted, from nothing, and each packet of them. */
+export async function beginCountingFlows(netns?: string): Promise<void> {
+  await commit(flowRules(), netns);
+}
+
+/** Stops counting for a while, or goes on; what was counted stays. @throws HOST_NFTABLES_REFUSED when the table is gone */
+export async function hookFlows(isCounting: boolean, netns?: string): Promise<void> {
+  await commit(hookRules(isCounting), netns);
+}
+
+export async function endCountingFlows(netns?: string): Promise<void> {
+  await removeTable(flowTable, netns);
+}
+
+/** Undefined: nothing counts; others flush a host's rules. */
+export async function countFlows(netns?: string): Promise<FlowCounts | undefined> {
+  const counters = await listCounters(flowTable, netns);
+  if (counters === undefined) return undefined;
+  const counted = (await Promise.all(flowSets.map((set) => flowsIn(set, netns)))).flat();
+  const nameOf = ({ client, server, protocol, port, isReturn }: CountedFlow) =>
+    `${client} ${server} ${protocol} ${port} ${isReturn}`;
+  const arriving = new Set(counted.flatMap((flow) => (flow.place === "arriving" ? nameOf(flow) : [])));
+  return {
+    // In a mesh that routes the host hands on what its own containers send each other.
+    flows: counted.filter((flow) => flow.place === "arriving" || !arriving.has(nameOf(flow))),
+    missed: counters.get("missed")?.packets ?? 0,
+  };
+}
+
+async function flowsIn(set: FlowSet, netns: string | undefined): Promise<readonly CountedFlow[]> {
+  const elements = (await listElements(flowTable, set, netns)) ?? [];
+  return elements.flatMap(({ key, counts, remainingMs = 0 }) => {
+    const [client, server, protocol, port] = key as readonly [string, string, number, number?];
+    if (counts === undefined || isGroup(server)) return [];
+    const idleMs = Math.max(0, timeoutMs - remainingMs);
+    return { client, server, protocol, port, isReturn: set.isReturn, place: set.place, ...counts, idleMs };
+  });
+}
+
+/** Multicast and broadcast, which have no single receiver. */
+function isGroup(address: string): boolean {
+  return /^(22[4-9]|23\d|255)\.|^ff[0-9a-f]{2}:/.test(address);
+}

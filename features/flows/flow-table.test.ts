@@ -1,0 +1,74 @@
+/** Counters that grow, end and begin anew become flows of the last hour. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { CountedFlow } from "./flow-counters.ts";
+import { FlowTable } from "./flow-table.ts";
+
+const counted = (packets: number, rest: Partial<CountedFlow> = {}): CountedFlow => ({
+  place: "arriving",
+  client: "10.32.0.1",
+  server: "10.32.0.2",
+  protocol: 6,
+  port: 80,
+  isReturn: false,
+  packets,
+  bytes: 100 * packets,
+  idleMs: 0,
+  ...rest,
+});
+const minute = 60_000;
+const counts = (...flows: readonly CountedFlow[]) => ({ flows, missed: 0 });
+
+test("both directions are one flow, and what was counted once counts once", () => {
+  const table = new FlowTable();
+  table.take(0, counts(), 1);
+  table.take(minute, counts(counted(2), counted(3, { isReturn: true, idleMs: 5_000 })), 1);
+  table.take(2 * minute, counts(counted(2), counted(3, { isReturn: true })), 1);
+  table.take(3 * minute, counts(counted(5)), 1);
+  expect(table.list(3 * minute)).toEqual([
+    {
+      client: "10.32.0.1",
+      server: "10.32.0.2",
+      protocol: 6,
+      port: 80,
+      out: { packets: 5, bytes: 500 },
+      in: { packets: 3, bytes: 300 },
+      firstAt: 0,
+      lastAt: 3 * minute,
+    },
+  ]);
+});
+
+test("all that was counted within the hour is told, whenever it was read, and nothing that is older", () => {
+  // How many packets pass in each minute; 0 ends the kernel's counter, which then begins anew.
+  fc.assert(
+    fc.property(fc.array(fc.nat(3), { minLength: 1, maxLength: 200 }), (passing) => {
+      const table = new FlowTable();
+      let counter = 0;
+      for (const [at, packets] of passing.entries()) {
+        counter = packets === 0 ? 0 : counter + packets;
+        table.take(at * minute, counter === 0 ? counts() : counts(counted(counter)), 1);
+      }
+      const sumOf = (minutes: number) => passing.slice(-minutes).reduce((sum, packets) => sum + packets, 0);
+      const told = table.list((passing.length - 1) * minute)[0]?.out.packets ?? 0;
+      expect(told).toBeGreaterThanOrEqual(sumOf(60));
+      expect(told).toBeLessThanOrEqual(sumOf(71));
+    }),
+  );
+});
+
+test("a flood of flows finds an end, and is counted", () => {
+  const table = new FlowTable();
+  table.take(0, counts(...Array.from({ length: 5_000 }, (_, port) => counted(1, { port }))), 1);
+  expect(table.list(0)).toHaveLength(4_096);
+  expect(table.missed).toBe(5_000 - 4_096);
+});
+
+test("of a sample each packet stands for as many as it was drawn from", () => {
+  const table = new FlowTable();
+  table.take(0, { flows: [counted(10)], missed: 1 }, 1);
+  table.take(minute, { flows: [counted(12)], missed: 3 }, 16);
+  table.take(2 * minute, { flows: [counted(13)], missed: 3 }, 1);
+  expect(table.list(2 * minute)[0]?.out).toEqual({ packets: 10 + 32 + 1, bytes: 4_300 });
+  expect(table.missed).toBe(1 + 32);
+});

@@ -1,0 +1,126 @@
+/** Connections of this host's containers. The kernel counts them (`features/flows/flow-counters.ts`). The router reads its counters once a minute, and for each request. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { apiError } from "../../api/error.ts";
+import type { FlowsView } from "../../api/mesh-map.ts";
+import { cached } from "../../base/cached.ts";
+import type { Millis } from "../../base/time.ts";
+import { countAttachedPackets } from "../../host/attachment.ts";
+import type { Task } from "../../host/periodic.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
+import { type Exchanged, exchangedIn } from "./exchanged.ts";
+import { beginCountingFlows, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
+import { FlowTable } from "./flow-table.ts";
+import { type FlowFacts, flowsView } from "./flow-view.ts";
+
+/** Well within the time for which the kernel remembers a flow. */
+const lookMs: Millis = 60_000;
+const paceMs: Millis = 2_000;
+const freshMs: Millis = 1_000;
+/** To count each of so many packets a second takes one processor in a hundred. */
+const allCountedMax = 20_000;
+/** Of every `paceMs` where more pass. */
+const sampleMs: Millis = 150;
+
+export class HostFlows {
+  readonly name = "flows";
+  readonly tasks: readonly Task[] = [
+    { everyMs: lookMs, run: () => this.#look() },
+    { everyMs: paceMs, run: () => this.#pace() },
+  ];
+  readonly #isCounting: boolean;
+  readonly #failed: (reason: string) => void;
+  readonly #table = new FlowTable();
+  readonly #inTurn = oneAtATime();
+  readonly #read = cached(
+    freshMs,
+    () => performance.now(),
+    () => this.#inTurn(() => this.#take()),
+  );
+  #isSampling = false;
+  /** When the last sample ended. */
+  #sampledAt: Millis = 0;
+  #passed: { readonly at: Millis; readonly packets: number } | undefined;
+  /** Why nothing is counted. */
+  #trouble = "the router is launched with --flows off";
+
+  /** `failed` is called when the kernel cannot count, once for each reason. */
+  constructor(isCounting: boolean, failed: (reason: string) => void) {
+    this.#isCounting = isCounting;
+    this.#failed = failed;
+  }
+
+  async begin(): Promise<void> {
+    await (this.#isCounting ? this.#begin() : endCountingFlows());
+  }
+
+  async #look(): Promise<void> {
+    if (this.#isCounting) await this.#read();
+  }
+
+  /** On a busy host, counts the packets of a short time, which stand for all (RFC 5475, 5.1). */
+  async #pace(): Promise<void> {
+    if (this.#trouble !== "") return;
+    const passed = { at: performance.now(), packets: countAttachedPackets() };
+    const before = this.#passed;
+    this.#passed = passed;
+    if (before === undefined) return;
+    const perSecond = (1_000 * (passed.packets - before.packets)) / (passed.at - before.at);
+    // So that it does not change at each look.
+    const isBusy = perSecond > (this.#isSampling ? allCountedMax / 2 : allCountedMax);
+    if (!isBusy && !this.#isSampling) return;
+    // Others flush all rules of a host.
+    await this.#inTurn(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
+  }
+
+  /** Of the last hour. @throws FLOWS_NOT_COUNTED */
+  async view(known: Pick<FlowFacts, "endOf" | "judge">): Promise<FlowsView> {
+    await this.#look();
+    if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
+    const now = performance.now();
+    return flowsView(this.#table.list(now), { ...known, now, missed: this.#table.missed });
+  }
+
+  /** Within the last hour; undefined where nothing is counted. */
+  async exchanged(parts: readonly RingPart[]): Promise<Exchanged | undefined> {
+    await this.#look();
+    return this.#trouble === "" ? exchangedIn(this.#table.list(performance.now()), parts) : undefined;
+  }
+
+  async #begin(): Promise<void> {
+    try {
+      await beginCountingFlows();
+      this.#isSampling = false;
+      this.#trouble = "";
+    } catch (error) {
+      const { message } = error as Error;
+      if (message !== this.#trouble) this.#failed(message);
+      this.#trouble = message;
+    }
+  }
+
+  async #countAll(): Promise<void> {
+    await hookFlows(true);
+    this.#isSampling = false;
+  }
+
+  async #sample(): Promise<void> {
+    if (this.#isSampling) await hookFlows(true);
+    else await this.#take();
+    const beganAt = performance.now();
+    await sleep(sampleMs);
+    await hookFlows(false);
+    const endedAt = performance.now();
+    const sinceMs = endedAt - (this.#isSampling ? this.#sampledAt : beganAt);
+    this.#isSampling = true;
+    this.#sampledAt = endedAt;
+    await this.#take(sinceMs / (endedAt - beganAt));
+  }
+
+  /** What was counted since the last time; each packet stands for `weight`. */
+  async #take(weight = 1): Promise<void> {
+    const counted = await countFlows();
+    if (counted === undefined) return this.#begin();
+    this.#table.take(performance.now(), counted, weight);
+  }
+}

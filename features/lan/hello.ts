@@ -1,0 +1,118 @@
+/**
+ * The frames that a LAN port sends by itself (docs/protocol-lan.md): its hellos, announcements of MACs, and multicast queries. Pure.
+ *
+ * A hello is a signed record (gossip/signed-record.ts) behind a header that the kernel's rules can read.
+ */
+import { concatBytes, fromHex, toHex, utf8Encode } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Identity } from "../../crypto/identity.ts";
+import { isSigned, openRecord, type SignatureDomain, signRecord } from "../../gossip/signed-record.ts";
+import { interfaceNamePattern } from "../../host/link.ts";
+import type { LanMac } from "./lan-macs.ts";
+import { helloEtherType, helloHeader, type LanRole, lanRoles } from "./lan-rules.ts";
+
+export interface Hello {
+  readonly host: PeerKey;
+  /** 32 random bits, new each time that the router starts to use the port. */
+  readonly session: number;
+  /** Grows with each hello of a session. */
+  readonly sequence: number;
+  readonly role: LanRole;
+  /** 0 to 65,535: the number of hosts that the host reaches, itself included; 0 if it reaches no other. */
+  readonly reach: number;
+  readonly network: number;
+  /** The interface's name. */
+  readonly port: string;
+  /** Of a port that forwards: a part of the MACs that it knows, at most `macsPerHelloMax`. */
+  readonly macs: readonly LanMac[];
+}
+
+/** A hello then has 1,191 bytes. */
+export const macsPerHelloMax = 149;
+
+const domain: SignatureDomain = { kind: "lan-hello", context: new Uint8Array(0) };
+/** A locally administered group address. */
+const helloGroup = "03:77:65:61:76:65";
+const headerAt = 14;
+const lengthAt = 18;
+const recordAt = 20;
+const nameBytes = 16;
+/** In the record's content: role, reach, network, name, number of MACs. */
+const macsAt = 1 + 2 + 2 + nameBytes + 1;
+const macBytes = 7;
+
+const bytesOfMac = (mac: string) => fromHex(mac.replaceAll(":", "")) ?? new Uint8Array(6);
+const bigEndian = (value: number) => Uint8Array.of(value >> 8, value);
+const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** `source`: the port's MAC. */
+export function encodeHello(
+  crypto: Crypto,
+  identity: Identity,
+  source: string,
+  hello: Omit<Hello, "host">,
+): Uint8Array {
+  const content = concatBytes(
+    Uint8Array.of(lanRoles.indexOf(hello.role)),
+    bigEndian(hello.reach),
+    bigEndian(hello.network),
+    utf8Encode(hello.port.padEnd(nameBytes, "\0")),
+    Uint8Array.of(hello.macs.length),
+    ...hello.macs.flatMap(({ mac, isDevice }) => [bytesOfMac(mac), Uint8Array.of(isDevice ? 1 : 0)]),
+  );
+  const { bytes } = signRecord(crypto, identity, domain, { epoch: hello.session, version: hello.sequence, content });
+  const header = new Uint8Array(4);
+  viewOf(header).setUint32(0, helloHeader(hello.role), true);
+  const ethernet = [bytesOfMac(helloGroup), bytesOfMac(source), bigEndian(helloEtherType)];
+  return concatBytes(...ethernet, header, bigEndian(bytes.length), bytes);
+}
+
+/** Undefined: not a valid hello of a host that `isKnown`. Bytes behind the MACs are for later versions. */
+export function decodeHello(
+  crypto: Crypto,
+  frame: Uint8Array,
+  isKnown: (host: PeerKey, network: number) => boolean,
+): Hello | undefined {
+  if (frame.length < recordAt) return undefined;
+  const record = openRecord(crypto, frame.subarray(recordAt, recordAt + viewOf(frame).getUint16(lengthAt)));
+  if (record === undefined || record.content.length < macsAt) return undefined;
+  const { author: host, epoch: session, version: sequence, content } = record;
+  const fields = viewOf(content);
+  const role = lanRoles[fields.getUint8(0)];
+  const port = String.fromCharCode(...content.subarray(5, 5 + nameBytes)).replace(/\0+$/, "");
+  const count = fields.getUint8(macsAt - 1);
+  if (role === undefined || viewOf(frame).getUint32(headerAt, true) !== helloHeader(role)) return undefined;
+  if (!interfaceNamePattern.test(port) || content.length < macsAt + count * macBytes) return undefined;
+  if (!isKnown(host, fields.getUint16(3)) || !isSigned(crypto, domain, record)) return undefined;
+  const macs = Array.from({ length: count }, (_, index) => macsAt + index * macBytes)
+    // A group address is not a source.
+    .filter((at) => (fields.getUint8(at) & 1) === 0)
+    .map((at) => ({
+      mac: toHex(content.subarray(at, at + 6)).replace(/..(?!$)/g, "$&:"),
+      isDevice: fields.getUint8(at + 6) === 1,
+    }));
+  return { host, session, sequence, role, reach: fields.getUint16(1), network: fields.getUint16(3), port, macs };
+}
+
+/** A broadcast from `mac` that teaches switches where it is, and that hosts ignore: a RARP request (RFC 903), as hypervisors send. */
+export function announcementOf(mac: string): Uint8Array {
+  const hardwareAndIp = concatBytes(bytesOfMac(mac), new Uint8Array(4));
+  const request = Uint8Array.of(0x80, 0x35, 0, 1, 0x08, 0, 6, 4, 0, 3);
+  const padding = new Uint8Array(18);
+  return concatBytes(new Uint8Array(6).fill(0xff), bytesOfMac(mac), request, hardwareAndIp, hardwareAndIp, padding);
+}
+
+/**
+ * General queries of IGMPv3 (RFC 3376) and MLDv2 (RFC 3810), to be answered within a second. They have the sender of the datapath's own
+ * queries (decision 0044), of which the next one may be two minutes away.
+ */
+export const groupQueries: readonly Uint8Array[] = [
+  // Ethernet, IP with a router alert, the query.
+  ["01005e000001 027765617665 0800", "46c00024000000000102441300000000e000000194040000", "110aeef50000000000000000"],
+  [
+    "ffffffffffff 027765617665 86dd",
+    "6000000000240001 fe80000000000000ffffffffffffffff ff020000000000000000000000000001 3a00050200000100",
+    "82007c3c03e800000000000000000000000000000000000000000000",
+  ],
+].map((parts) => fromHex(parts.join("").replaceAll(" ", "")) as Uint8Array);

@@ -1,0 +1,249 @@
+/** The LAN ports of this host: stores what `weave bridge` asks for, and keeps each port at work while its interface is usable. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { apiError } from "../../api/error.ts";
+import type { LanPortView } from "../../api/lan.ts";
+import type { Cidr } from "../../base/address.ts";
+import { event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import { interfaceNamePattern, showLink } from "../../host/link.ts";
+import { bridgeOf } from "../../host/network-devices.ts";
+import { commit } from "../../host/nftables/kernel.ts";
+import { listRules } from "../../host/nftables/listing.ts";
+import type { Task } from "../../host/periodic.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName } from "../networks/network.ts";
+import { helloEveryMs, silenceMs } from "./election.ts";
+import { isLanPort, refusalOf, releaseInterface, releaseLanPorts, takeInterface } from "./lan-interface.ts";
+import { isOpen, LanPort, type LanPortParts } from "./lan-port.ts";
+import { type LanFilter, lanMtu, lanRuleCount, lanRules, lanTableOf } from "./lan-rules.ts";
+import { decodeSettings, encodeSettings, lanPortsMax, type PortSetting, settingsName } from "./settings.ts";
+
+export interface HostLanParts extends Omit<LanPortParts, "isKnown" | "isOwnSession"> {
+  readonly values: SharedValuesView;
+  /** Durable when it returns. */
+  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+  readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
+  mesh(): { readonly isRouted: boolean; readonly range: Cidr; readonly ipv6Prefix: Uint8Array | undefined };
+  /** Undefined: the host is not in the topology. */
+  readonly nicknameOf: (host: PeerKey) => string | undefined;
+  mayUseNetwork(host: PeerKey, network: number): boolean;
+  /** Lets other hosts send packets of this size to this one; undefined: only of the containers' size. */
+  acceptMtu(mtu: number | undefined): void;
+}
+
+const lookEveryMs = 2_000;
+const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
+const holderOf = (port: string) => `LAN port ${port}`;
+
+export class HostLan {
+  readonly name = "LAN ports";
+  readonly tasks: readonly Task[] = [
+    {
+      everyMs: lookEveryMs,
+      run: ({ interfaces, routes, rules }) => this.#inTurn(() => this.#look(interfaces || routes || rules)),
+    },
+  ];
+  readonly #parts: HostLanParts;
+  readonly #inTurn = oneAtATime();
+  #settings: readonly PortSetting[];
+  readonly #working = new Map<string, LanPort>();
+  /** By port, why it does not work. */
+  readonly #unusable = new Map<string, string>();
+  /** By port, the JSON of the filter that its rules have. */
+  readonly #written = new Map<string, string>();
+  #isClosed = false;
+
+  constructor(parts: HostLanParts) {
+    this.#parts = parts;
+    this.#settings = decodeSettings(parts.values.get(settingsName(parts.identity.key)));
+  }
+
+  /** Also before the router's first handshake: devices would remember the smaller MTU of an ICMP error for minutes. */
+  announceMtu(): void {
+    this.#parts.acceptMtu(this.#settings.length > 0 ? lanMtu : undefined);
+  }
+
+  async begin(): Promise<void> {
+    // The router may have ended in the middle of `weave bridge` or `weave unbridge`.
+    await releaseLanPorts(this.#settings.map(({ port }) => port));
+    await this.#inTurn(() => this.#look(true));
+  }
+
+  /** The kernel goes on forwarding. */
+  close(): void {
+    this.#isClosed = true;
+    for (const port of this.#working.values()) void port.stop();
+  }
+
+  warnings(): readonly string[] {
+    return this.list().flatMap(({ port, network, reason, neighbours }) => [
+      ...(reason === null ? [] : [`the LAN port ${port} does not work: ${reason}`]),
+      ...neighbours
+        .filter((other) => other.network !== network)
+        .map(
+          (other) =>
+            `the LAN at ${port} is bridged to the network ${network} here, and to ${other.network} at ${other.host}:${other.port}. Only one port forwards. Remove one with weave unbridge`,
+        ),
+    ]);
+  }
+
+  /** Returns when the port forwards or stands by, or after some seconds. @throws LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN */
+  async bridge(wanted: Omit<PortSetting, "network"> & { readonly network?: string | undefined }): Promise<LanPortView> {
+    const setting = { port: wanted.port, network: wanted.network ?? defaultNetworkName, shareDhcp: wanted.shareDhcp };
+    await this.#inTurn(() => this.#add(setting));
+    const deadline = this.#parts.now() + 2 * silenceMs;
+    while (this.#viewOf(setting).state === "listening" && this.#parts.now() < deadline) await sleep(helloEveryMs);
+    return this.#viewOf(setting);
+  }
+
+  /** @throws LAN_PORT_UNKNOWN */
+  unbridge(port: string): Promise<void> {
+    return this.#inTurn(() => this.#remove(port));
+  }
+
+  list(): readonly LanPortView[] {
+    return this.#settings.map((setting) => this.#viewOf(setting));
+  }
+
+  #viewOf(setting: PortSetting): LanPortView {
+    const { nicknameOf, networks } = this.#parts;
+    const working = this.#working.get(setting.port);
+    return {
+      ...setting,
+      state: working?.state() ?? "unusable",
+      reason: this.#unusable.get(setting.port) ?? null,
+      neighbours: (working?.neighbours() ?? []).map(({ host, port, network, role }) => ({
+        host: nicknameOf(host) ?? host.slice(0, 12),
+        port,
+        network: networks.find(network)?.name ?? `number ${network}`,
+        forwards: role === "forwarding",
+      })),
+    };
+  }
+
+  async #add(setting: PortSetting): Promise<void> {
+    const { port, network } = setting;
+    const refused = (reason: string) => apiError("LAN_PORT_REFUSED", `cannot bridge ${port}: ${reason}`, { port });
+    if (!interfaceNamePattern.test(port) || (await showLink(port)) === undefined)
+      throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
+    this.#parts.networks.get(network);
+    const before = this.#settings.find((one) => one.port === port);
+    const others = this.#settings.filter((one) => one !== before);
+    if (before !== undefined && before.network !== network)
+      throw refused(`it is on the network ${before.network}. Run weave unbridge ${port} first`);
+    if (others.length >= lanPortsMax) throw refused(`a host has at most ${lanPortsMax} LAN ports`);
+    const reason = await this.#follow(setting);
+    if (reason !== undefined) throw refused(reason);
+    try {
+      await this.#store([...others, setting]);
+    } catch (error) {
+      await (before === undefined ? this.#release(port) : this.#follow(before));
+      throw error;
+    }
+  }
+
+  async #remove(port: string): Promise<void> {
+    const others = this.#settings.filter((one) => one.port !== port);
+    if (others.length === this.#settings.length)
+      throw apiError("LAN_PORT_UNKNOWN", `${port} is not a LAN port; weave bridge lists them`, { port });
+    await this.#release(port);
+    await this.#store(others);
+    this.#unusable.delete(port);
+  }
+
+  async #store(settings: readonly PortSetting[]): Promise<void> {
+    const sorted = settings.toSorted((a, b) => (a.port < b.port ? -1 : 1));
+    await this.#parts.share(settingsName(this.#parts.identity.key), encodeSettings(sorted));
+    this.#settings = sorted;
+    this.announceMtu();
+  }
+
+  async #look(hasKernelChanged: boolean): Promise<void> {
+    for (const setting of this.#settings) {
+      const { port } = setting;
+      const written = this.#written.get(port);
+      const isOutdated = written !== undefined && written !== JSON.stringify(this.#filterOf(setting));
+      if (this.#isClosed || !(hasKernelChanged || isOutdated)) continue;
+      const reason = await this.#follow(setting);
+      if (reason === undefined || reason === this.#unusable.get(port)) continue;
+      this.#unusable.set(port, reason);
+      this.#parts.event(event("warn", "lan-port-unusable", { port, reason }));
+    }
+  }
+
+  /** Puts the port to work, or releases it and returns why. */
+  async #follow(setting: PortSetting): Promise<string | undefined> {
+    const { port } = setting;
+    const reason = await this.#ensure(setting).catch((error: Error) => {
+      // A program that failed once is no reason to cut a LAN off.
+      if (this.#working.has(port)) throw error;
+      return error.message;
+    });
+    if (reason === undefined) this.#unusable.delete(port);
+    // An unusable port was released before.
+    else if (this.#written.has(port) || !this.#unusable.has(port)) await this.#release(port);
+    return reason;
+  }
+
+  async #ensure(setting: PortSetting): Promise<string | undefined> {
+    const { port } = setting;
+    if (this.#parts.mesh().isRouted) return routedRefusal;
+    const link = await showLink(port);
+    if (link === undefined) return "the interface is missing";
+    const refusal = await refusalOf(link);
+    if (refusal !== undefined) return refusal;
+    // An adapter that was plugged in again is a new interface with the old name.
+    if (this.#written.has(port) && !isLanPort(link)) await this.#release(port);
+    try {
+      await this.#writeRules(setting);
+    } catch (error) {
+      // Also a port that worked until now: without its rules, devices could use containers' addresses.
+      return `${(error as Error).message}. LAN ports need Linux 5.16`;
+    }
+    await takeInterface(link);
+    const working = this.#working.get(port);
+    if (working !== undefined) {
+      if (link.master === undefined) working.rejoin();
+      return undefined;
+    }
+    const { number } = await this.#parts.networks.hold(setting.network, holderOf(port));
+    const isForwarding = link.master === bridgeOf(number) && (await isOpen(port));
+    if (!this.#isClosed) this.#working.set(port, new LanPort(this.#portParts(), link, number, isForwarding));
+    return undefined;
+  }
+
+  async #writeRules(setting: PortSetting): Promise<void> {
+    const { port } = setting;
+    const filter = this.#filterOf(setting);
+    const isWritten = this.#written.get(port) === JSON.stringify(filter);
+    if (isWritten && (await listRules(lanTableOf(port))).length === lanRuleCount(filter)) return;
+    await commit(lanRules(port, filter));
+    this.#written.set(port, JSON.stringify(filter));
+  }
+
+  async #release(port: string): Promise<void> {
+    await this.#working.get(port)?.stop();
+    this.#working.delete(port);
+    this.#written.delete(port);
+    await releaseInterface(port);
+    await this.#parts.networks.release(holderOf(port));
+  }
+
+  #filterOf({ shareDhcp }: PortSetting): LanFilter {
+    const { range, ipv6Prefix } = this.#parts.mesh();
+    return { range, ipv6Prefix, sharesDhcp: shareDhcp };
+  }
+
+  #portParts(): LanPortParts {
+    const { values, nicknameOf } = this.#parts;
+    return {
+      ...this.#parts,
+      isKnown: (host, network) =>
+        this.#parts.mayUseNetwork(host, network) &&
+        (nicknameOf(host) !== undefined || values.get(settingsName(host)) !== undefined),
+      isOwnSession: (session) => [...this.#working.values()].some((port) => port.session === session),
+    };
+  }
+}

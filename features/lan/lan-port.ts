@@ -1,0 +1,170 @@
+/**
+ * A LAN port at work: ten times a second it reads the hellos of other ports, asks the election for its role, and sends a hello, which
+ * also opens or blocks the port (features/lan/lan-rules.ts). It is in the bridge only while it claims or forwards, so a standby port makes no
+ * loop when another program flushes the rules.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { LanPortView } from "../../api/lan.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Random } from "../../base/random.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Identity } from "../../crypto/identity.ts";
+import type { LinkRecord } from "../../host/link.ts";
+import { bridgeOf, tapOf } from "../../host/network-devices.ts";
+import { listElements } from "../../host/nftables/listing.ts";
+import { Election, helloEveryMs, type Neighbour, silenceMs } from "./election.ts";
+import { Handover } from "./handover.ts";
+import { decodeHello, encodeHello } from "./hello.ts";
+import { joinBridge, leaveBridge } from "./lan-interface.ts";
+import { type LanRole, lanSets, lanTableOf } from "./lan-rules.ts";
+import { LanSocket } from "./lan-socket.ts";
+
+export interface LanPortParts {
+  readonly crypto: Crypto;
+  readonly random: Random;
+  readonly identity: Identity;
+  now(): Millis;
+  event(event: EventOutput): void;
+  /** Whether the host's hellos count. */
+  isKnown(host: PeerKey, network: number): boolean;
+  /** Whether a port of this host has this session now. */
+  isOwnSession(session: number): boolean;
+  /** As `Hello.reach`. */
+  reach(): number;
+}
+
+/** Signatures that a port checks for each of its own hellos: a flood of forged ones takes a few percent of a processor. */
+const hellosMax = 32;
+const floodMax = 1_024;
+
+/** Whether the port's rules let frames pass. */
+export async function isOpen(port: string): Promise<boolean> {
+  return ((await listElements(lanTableOf(port), lanSets.open))?.length ?? 0) > 0;
+}
+
+export class LanPort {
+  readonly session: number;
+  readonly link: LinkRecord;
+  readonly network: number;
+  readonly #parts: LanPortParts;
+  readonly #socket: LanSocket;
+  readonly #election: Election;
+  readonly #handover: Handover;
+  readonly #running: Promise<void>;
+  /** Of the last hello. */
+  #role: LanRole;
+  #sequence = 0;
+  #hasCarrier = true;
+  #isInBridge: boolean;
+  #isStopped = false;
+
+  /** Starts at once. `isForwarding`: the port still forwards for an earlier router. @throws HOST_REQUIREMENT_MISSING */
+  constructor(parts: LanPortParts, link: LinkRecord, network: number, isForwarding: boolean) {
+    this.#parts = parts;
+    this.link = link;
+    this.network = network;
+    this.session = parts.random.uint32();
+    this.#socket = new LanSocket(link.ifindex);
+    this.#election = new Election(parts.now(), { host: parts.identity.key, session: this.session }, isForwarding);
+    this.#handover = new Handover(link.ifname);
+    this.#role = isForwarding ? "forwarding" : "standby";
+    this.#isInBridge = link.master !== undefined;
+    this.#running = this.#run();
+  }
+
+  state(): LanPortView["state"] {
+    if (!this.#hasCarrier) return "no-link";
+    if (this.#role === "forwarding") return "forwarding";
+    return this.neighbours().some(({ role }) => role === "forwarding") ? "standby" : "listening";
+  }
+
+  neighbours(): readonly Neighbour[] {
+    return this.#election.neighbours(this.#parts.now());
+  }
+
+  /** Another program may have taken the port out of the bridge. */
+  rejoin(): void {
+    if (this.#role === "forwarding") this.#isInBridge = false;
+  }
+
+  /** The kernel keeps the port as it is. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isStopped) {
+      const pauseMs = await this.#step().then(
+        () => helloEveryMs,
+        (error: Error) => {
+          this.#failed(error);
+          // Silent for so long that another port takes over.
+          this.#election.restart(this.#parts.now() + silenceMs);
+          return 2 * silenceMs;
+        },
+      );
+      for (let left = pauseMs; left > 0 && !this.#isStopped; left -= helloEveryMs) await sleep(helloEveryMs);
+    }
+    this.#socket.close();
+  }
+
+  async #step(): Promise<void> {
+    const { crypto, identity } = this.#parts;
+    const { ifname: port, address } = this.link;
+    const { session, network } = this;
+    const hasListeners = this.#role === "forwarding" && this.neighbours().length > 0;
+    const macs = hasListeners ? await this.#handover.nextPage(this.#parts.now()) : [];
+    // Before the socket is read: a delay after that must not count as silence.
+    const now = this.#parts.now();
+    this.#receive(now);
+    this.#hasCarrier = this.#socket.hasCarrier();
+    if (!this.#hasCarrier) this.#election.restart(now);
+    const reach = this.#parts.reach();
+    const role = this.#election.next(now, reach);
+    const hello = { session, sequence: ++this.#sequence, role, reach, network, port, macs };
+    const isSent = this.#socket.send(encodeHello(crypto, identity, address, hello));
+    // A claim that did not leave does not count. The rules drop the hello of a forwarder that they blocked.
+    if (!isSent && role !== "standby" && !(await isOpen(port))) this.#election.restart(now);
+    else await this.#follow(now, role);
+  }
+
+  #receive(now: Millis): void {
+    const { crypto, identity } = this.#parts;
+    const frames = this.#socket.take(floodMax);
+    if (frames.length > hellosMax) this.#election.distrustSilence(now);
+    for (const frame of frames.slice(-hellosMax)) {
+      const hello = decodeHello(
+        crypto,
+        frame,
+        (host, network) => host === identity.key || this.#parts.isKnown(host, network),
+      );
+      // A device may have recorded this host's hellos before a restart.
+      if (hello === undefined || (hello.host === identity.key && !this.#parts.isOwnSession(hello.session))) continue;
+      const isNew = this.#election.receive(now, hello);
+      if (isNew && hello.network === this.network) this.#handover.remember(now, hello.macs);
+    }
+  }
+
+  async #follow(now: Millis, role: LanRole): Promise<void> {
+    const port = this.link.ifname;
+    const [before, tap] = [this.#role, tapOf(this.network)];
+    this.#role = role;
+    if (role === "claiming" && before !== role) await this.#handover.prepare(now);
+    const belongsInBridge = role !== "standby";
+    if (belongsInBridge !== this.#isInBridge) {
+      await (belongsInBridge ? joinBridge(port, bridgeOf(this.network), tap) : leaveBridge(port));
+      this.#isInBridge = belongsInBridge;
+    }
+    if ((role === "forwarding") === (before === "forwarding")) return;
+    this.#parts.event(event("info", role === "forwarding" ? "lan-port-forwarding" : "lan-port-blocked", { port }));
+    const goesOn = () => this.#role === "forwarding" && !this.#isStopped;
+    if (goesOn()) this.#handover.announce(this.#socket, tap, goesOn).catch((error: Error) => this.#failed(error));
+  }
+
+  #failed(error: Error): void {
+    this.#parts.event(event("warn", "lan-port-failed", { port: this.link.ifname, reason: error.message }));
+  }
+}

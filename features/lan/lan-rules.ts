@@ -1,0 +1,213 @@
+/**
+ * The nftables rules of a LAN port (decision 0045): one table for each port, at its ingress and egress, so that no other packet pays
+ * for them.
+ *
+ * Frames pass only while the port is in the set `open`. The router's own hellos change this set as they leave, so the kernel never
+ * does anything else than what the port last told the LAN. They also renew a lease. Without a lease, which means without a router, the
+ * port goes on forwarding until it receives a hello that claims the LAN. With a lease the router decides, because only it can check
+ * the hello's signature.
+ */
+import { type Cidr, cidrSize, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { derivedMac } from "../../base/derived-mac.ts";
+import { formatIpv6Prefix, linkLocalOfMac } from "../../base/ipv6.ts";
+import { linkLocalAddress, sleeveMark } from "../../host/bridge.ts";
+import {
+  accept,
+  assign,
+  drop,
+  goto,
+  limitPerSecond,
+  match,
+  type NamedSet,
+  type Rule,
+  remove,
+  set,
+  transportHas,
+  update,
+  type Value,
+} from "../../host/nftables/rules.ts";
+import { type Table, Transaction } from "../../host/nftables/transaction.ts";
+
+/** Of Ethernet (RFC 894): what devices on a LAN expect. */
+export const lanMtu = 1_500;
+
+/** For local experiments (IEEE 802). Probes of the fast path have it too, so the datapath never sends it to another host. */
+export const helloEtherType = 0x88b5;
+
+/** What a port tells its LAN. */
+export const lanRoles = ["standby", "claiming", "forwarding"] as const;
+export type LanRole = (typeof lanRoles)[number];
+
+/** The first four bytes of a hello, as a little-endian number: `w`, `v`, the version 1, and the role. */
+export function helloHeader(role: LanRole): number {
+  return 0x01_76_77 | (lanRoles.indexOf(role) << 24);
+}
+
+/** Shorter than the silence after which another port claims the LAN (features/lan/election.ts). */
+export const leaseMs = 1_000;
+
+export const lanTablePrefix = "weave_lan_";
+
+export function lanTableOf(port: string): Table {
+  return { family: "netdev", name: lanTablePrefix + port };
+}
+
+/** Half of what other hosts learn of one host (datapath/native/mac_table.h). */
+export const lanMacsMax = 4_096;
+
+const seen = { key: "ether_addr", flags: ["dynamic", "timeout"], size: lanMacsMax, timeoutMs: 300_000 } as const;
+
+export const lanSets = {
+  open: { name: "open", key: "ifname", flags: ["dynamic"], size: 8 },
+  leased: { name: "leased", key: "ifname", flags: ["dynamic", "timeout"], size: 64, timeoutMs: leaseMs },
+  /** Source MACs of the frames that came from the LAN, and of those that went there. */
+  devices: { name: "devices", ...seen },
+  remotes: { name: "remotes", ...seen },
+  /** MACs that sent to the LAN from an address of the mesh. */
+  containers: { name: "containers", ...seen, size: 65_535, timeoutMs: 86_400_000 },
+} as const satisfies Record<string, NamedSet>;
+
+const { open, leased, devices, remotes, containers } = lanSets;
+
+export interface LanFilter {
+  /** The addresses of containers. */
+  readonly range: Cidr;
+  /** Undefined until the mesh has one. */
+  readonly ipv6Prefix: Uint8Array | undefined;
+  readonly sharesDhcp: boolean;
+}
+
+const dhcpServer = 67;
+const hopByHop = 0;
+
+const isHello = match("ether type", "==", helloEtherType);
+const says = (role: LanRole) => match("@ll,112,32", "==", helloHeader(role));
+
+/** What stays on its side, in both directions. */
+function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
+  const addressAssignment = [
+    [match("udp dport", "==", [67, 68, 546, 547]), drop],
+    [match("icmpv6 type", "==", "nd-router-advert"), drop],
+  ];
+  return [
+    // A VLAN tag would hide the packet from these rules and from policies. The last type switches the fast path.
+    [match("ether type", "==", [0x8100, 0x88a8, 0x88b6]), drop],
+    // Spanning tree, LACP, LLDP and 802.1X (IEEE 802.1Q, 8.6.3).
+    [match("ether daddr", "==", { from: "01:80:c2:00:00:00", to: "01:80:c2:00:00:0f" }), drop],
+    ...(["ip saddr", "ip daddr", "arp saddr ip", "arp daddr ip"] as const).map((field) => [
+      match(field, "==", linkLocalAddress),
+      drop,
+    ]),
+    ...(sharesDhcp ? [] : addressAssignment),
+  ];
+}
+
+/** The MACs and IPv6 addresses that follow from the addresses of the range. */
+function followingFrom({ range, ipv6Prefix }: LanFilter): Readonly<Record<"macs" | "ipv6", readonly Value[]>> {
+  if (ipv6Prefix === undefined) return { macs: [], ipv6: [] };
+  const from = derivedMac(ipv6Prefix, range.address);
+  const to = derivedMac(ipv6Prefix, range.address + cidrSize(range.prefixLength) - 1);
+  const linkLocal = { from: linkLocalOfMac(from), to: linkLocalOfMac(to) };
+  const mapped = `::ffff:${formatIpv4(range.address)}/${96 + range.prefixLength}`;
+  return { macs: [{ from, to }], ipv6: [formatIpv6Prefix(ipv6Prefix), linkLocal, mapped] };
+}
+
+function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> {
+  const range = formatCidr(filter.range);
+  const { macs, ipv6 } = followingFrom(filter);
+  const fromMesh = [
+    match("ip saddr", "==", range),
+    match("arp saddr ip", "==", range),
+    ...ipv6.map((addresses) => match("ip6 saddr", "==", addresses)),
+    ...macs.map((addresses) => match("ether saddr", "==", addresses)),
+  ];
+  const isUnaddressed = match("ip saddr", "==", "0.0.0.0");
+  const storm = limitPerSecond({ packets: 10_000, burst: 20_000, isOver: true });
+  return {
+    hello_received: [
+      [says("standby"), drop],
+      [match("iifname", "!=", set(leased.name)), remove(open.name, "iifname")],
+      [drop],
+    ],
+    hello_sent: [
+      // It came through the bridge.
+      [match("meta mark", "!=", sleeveMark), drop],
+      [says("standby"), remove(open.name, "oifname"), remove(leased.name, "oifname"), accept],
+      [says("claiming"), remove(open.name, "oifname"), update(leased.name, "oifname"), accept],
+      // A router that was delayed between its claim and this hello does not open the port.
+      [match("oifname", "==", set(leased.name)), update(open.name, "oifname"), update(leased.name, "oifname"), accept],
+      [match("oifname", "==", set(open.name)), update(leased.name, "oifname"), accept],
+      [drop],
+    ],
+    arriving: [
+      [isHello, goto("hello_received")],
+      [match("iifname", "!=", set(open.name)), drop],
+      ...localRules(filter),
+      [match("ether saddr", "==", set(containers.name)), drop],
+      ...fromMesh.map((isFromMesh) => [isFromMesh, drop]),
+      [match("meta protocol", "==", "ip6"), goto("ipv6")],
+      [match("meta l4proto", "==", "igmp"), goto("igmp")],
+      // This source passes the reverse-path filter, so a broadcast would reach the UDP services of all hosts.
+      [isUnaddressed, match("udp dport", "==", dhcpServer), goto("admitted")],
+      [isUnaddressed, drop],
+      [goto("admitted")],
+    ],
+    /** Accepts what it finds, because a first fragment may end before any field. */
+    ipv6: [
+      // The bridge would filter the containers' groups after a query (decision 0044). It also finds one behind this header.
+      [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop],
+      [match("meta l4proto", "!=", ["icmpv6", "udp"]), goto("admitted")],
+      [match("udp dport", "!=", 0), goto("admitted")],
+      [match("icmpv6 type", "!=", ["mld-listener-query", "nd-neighbor-advert"]), goto("admitted")],
+      [
+        match("icmpv6 type", "==", "nd-neighbor-advert"),
+        ...ipv6.map((addresses) => match("@th,64,128", "!=", addresses)),
+        goto("admitted"),
+      ],
+      [match("frag frag-off", "==", 0xfff8), goto("admitted")],
+      [drop],
+    ],
+    /** As for containers (spoof-rules.ts). A general query ends no membership, and a switch that snoops needs the answers. */
+    igmp: [
+      [match("meta pkttype", "==", "multicast"), match("igmp type", "!=", "membership-query"), goto("admitted")],
+      [match("igmp type", "==", "membership-query"), transportHas(4, [0, 0, 0, 0]), goto("admitted")],
+      [drop],
+    ],
+    admitted: [
+      [match("meta pkttype", "==", ["broadcast", "multicast"]), storm, drop],
+      [
+        update(devices.name, "ether saddr"),
+        remove(remotes.name, "ether saddr"),
+        assign("meta mark", sleeveMark),
+        accept,
+      ],
+      // The set of devices is full.
+      [drop],
+    ],
+    leaving: [
+      [isHello, goto("hello_sent")],
+      [match("oifname", "!=", set(open.name)), drop],
+      ...localRules(filter),
+      ...fromMesh.map((isFromMesh) => [isFromMesh, update(containers.name, "ether saddr")]),
+      [remove(devices.name, "ether saddr"), update(remotes.name, "ether saddr")],
+    ],
+  };
+}
+
+/** A table with fewer rules was damaged. */
+export function lanRuleCount(filter: LanFilter): number {
+  return Object.values(chainsOf(filter)).flat().length;
+}
+
+/** Writes all rules and keeps the sets: a port that forwards is not interrupted, and a new one is blocked. */
+export function lanRules(port: string, filter: LanFilter): Transaction {
+  const { family, name } = lanTableOf(port);
+  const to = new Transaction(family, name);
+  to.addTable();
+  for (const one of Object.values(lanSets)) to.addSet(one);
+  for (const chain of ["hello_received", "hello_sent", "ipv6", "igmp", "admitted"]) to.addChain(chain);
+  to.addChain("arriving", { type: "filter", hook: "ingress", priority: 0, device: port });
+  to.addChain("leaving", { type: "filter", hook: "egress", priority: 0, device: port });
+  for (const [chain, rules] of Object.entries(chainsOf(filter))) to.replaceRules(chain, rules);
+  return to;
+}

@@ -1,0 +1,40 @@
+/** The packet socket of a LAN port, for hellos and for announcements of MACs. No call waits. */
+import { closeSync } from "node:fs";
+import { getSystemErrorName } from "node:util";
+import { loadAddon } from "../../host/addon.ts";
+import { sleeveMark } from "../../host/bridge.ts";
+import { hostError } from "../../host/error.ts";
+import { helloEtherType } from "./lan-rules.ts";
+
+export class LanSocket {
+  readonly #port: number;
+  #descriptor: number;
+
+  /** `port`: the interface's index. @throws HOST_REQUIREMENT_MISSING */
+  constructor(port: number) {
+    this.#port = port;
+    this.#descriptor = loadAddon().openLanSocket(port, helloEtherType, sleeveMark);
+    if (this.#descriptor >= 0) return;
+    const text = `cannot open a packet socket (${getSystemErrorName(this.#descriptor)}). The router needs CAP_NET_RAW`;
+    throw hostError("HOST_REQUIREMENT_MISSING", text, { missing: "packet socket" });
+  }
+
+  hasCarrier(): boolean {
+    return loadAddon().hasCarrier(this.#descriptor, this.#port) === 1;
+  }
+
+  /** Untagged frames with the EtherType of hellos that arrived at the port, oldest first. */
+  take(count: number): readonly Uint8Array[] {
+    return loadAddon().takeFrames(this.#descriptor, count);
+  }
+
+  /** `device`: an interface's index. False: a rule dropped the frame, the queue is full, or the interface is down. */
+  send(frame: Uint8Array, device = this.#port): boolean {
+    return loadAddon().sendFrame(this.#descriptor, device, frame) === 0;
+  }
+
+  close(): void {
+    if (this.#descriptor >= 0) closeSync(this.#descriptor);
+    this.#descriptor = -1;
+  }
+}

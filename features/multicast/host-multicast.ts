@@ -1,0 +1,148 @@
+/**
+ * Multicast on this host: shares the groups that the datapath process finds here, and gives the process those of the other hosts.
+ * The process keeps both while no router runs.
+ */
+import type { MulticastView } from "../../api/multicast.ts";
+import { bytesEqual } from "../../base/bytes.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import { Pacing } from "../../base/pacing.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { FromProcess, NetworkGroups, PeerCounters, ToProcess } from "../../datapath/process-messages.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import { listAttached } from "../../host/attachment.ts";
+import type { PeerView } from "../../mesh/mesh-types.ts";
+import { listGroupPorts } from "./group-ports.ts";
+import { encodeMemberships, readMemberships, valueNameOf } from "./memberships.ts";
+import { type GroupRate, multicastView } from "./view.ts";
+
+export interface MulticastPorts {
+  readonly self: PeerKey;
+  readonly values: SharedValuesView;
+  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+  /** Of the topology, with this host. */
+  peers(): ReadonlyMap<PeerKey, PeerView> | undefined;
+  /** A routed mesh has no multicast between hosts. */
+  isRouted(): boolean;
+  /** The only networks that this host may use; undefined: all. */
+  ownNetworks(): readonly { readonly number: number }[] | undefined;
+  send(message: ToProcess): void;
+  event(event: EventOutput): void;
+}
+
+/** A value of the largest size each second takes less than half of the rate that other hosts accept (gossip/record-rates.ts). */
+const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
+/** The process reports rates every 1 to 1.5 s, and none while there is no traffic. */
+const ratesFreshMs = 2_000;
+
+export class HostMulticast {
+  readonly name = "multicast";
+  readonly #ports: MulticastPorts;
+  readonly #pacing = new Pacing(sharePacing);
+  #isOn = false;
+  /** Undefined: unknown, so this host needs all groups. */
+  #own: readonly NetworkGroups[] | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  /** By short id, the value from which the process has a peer's groups, and whether it was valid. */
+  #pushed = new Map<number, { readonly value: Uint8Array | undefined; readonly hasGroups: boolean }>();
+  #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
+
+  constructor(ports: MulticastPorts) {
+    this.#ports = ports;
+  }
+
+  /** For each event of the datapath process. */
+  take(message: FromProcess): void {
+    if (message.kind === "state") this.#connected();
+    else if (message.kind === "groups") this.#found(message.networks);
+    else if (message.kind === "counters") this.#reconcile(message.peers);
+    else if (message.kind === "group-rates") this.#rates = { at: performance.now(), rates: message.rates };
+  }
+
+  update(names: ReadonlySet<string>): void {
+    for (const name of names) {
+      const peer = this.#ports.peers()?.get(name.slice(0, name.indexOf("/")) as PeerKey);
+      if (peer === undefined || name !== valueNameOf(peer.key)) continue;
+      // An older value of ours may come back from other hosts.
+      if (peer.key === this.#ports.self && this.#own !== undefined) this.#shareSoon();
+      else if (this.#pushed.has(peer.shortId)) this.#push(peer);
+    }
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+  }
+
+  async view(networkName: (network: number) => string): Promise<MulticastView> {
+    const [groupPorts, attached] = await Promise.all([listGroupPorts(), listAttached()]);
+    const hosts = [...(this.#ports.isRouted() ? [] : (this.#ports.peers()?.values() ?? []))]
+      .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
+      .map(({ key, name, nickname }) => ({
+        name,
+        nickname,
+        networks: readMemberships(this.#ports.values.get(valueNameOf(key))),
+      }));
+    const rates =
+      this.#rates !== undefined && performance.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
+    return multicastView({ hosts, groupPorts, attached, rates }, networkName);
+  }
+
+  #connected(): void {
+    this.#isOn = !this.#ports.isRouted();
+    this.#pushed.clear();
+    if (this.#isOn) this.#ports.send({ kind: "start-multicast" });
+    else this.#found(undefined);
+  }
+
+  #found(own: readonly NetworkGroups[] | undefined): void {
+    this.#own = own;
+    this.#shareSoon();
+  }
+
+  #shareSoon(): void {
+    this.#timer ??= setTimeout(() => this.#share(), Math.max(0, this.#pacing.notBefore - performance.now()));
+  }
+
+  #share(): void {
+    this.#timer = undefined;
+    const name = valueNameOf(this.#ports.self);
+    const shared = this.#ports.values.get(name);
+    const allowed = this.#ports.ownNetworks();
+    // The process also reports the default network, whose bridge every host has.
+    const own = this.#own?.filter(({ network }) => allowed?.some(({ number }) => number === network) ?? true);
+    const value = own && encodeMemberships(own);
+    // A host without a value gets all groups anyway.
+    const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
+    if (shared === undefined ? !isKnown : value !== undefined && bytesEqual(shared, value)) return;
+    this.#pacing.took(performance.now(), this.#ports.peers()?.size);
+    const report = ({ message }: Error) =>
+      this.#ports.event(event("warn", "multicast-groups-not-shared", { reason: message }));
+    this.#ports.share(name, value).catch((error: Error) => {
+      report(error);
+      // An outdated list would keep new listeners from their groups. Without a list this host gets all groups.
+      if (shared !== undefined && value !== undefined) this.#ports.share(name, undefined).catch(report);
+    });
+  }
+
+  /**
+   * Gives new peers of the process their groups. A peer that is not in the topology keeps what it has: after a restart the
+   * process knows more peers than the router.
+   */
+  #reconcile(counters: readonly PeerCounters[]): void {
+    if (!this.#isOn) return;
+    const hasGroups = new Map(counters.map((one) => [one.peer, one.hasGroups === true]));
+    for (const shortId of this.#pushed.keys()) if (!hasGroups.has(shortId)) this.#pushed.delete(shortId);
+    for (const peer of this.#ports.peers()?.values() ?? []) {
+      if (!hasGroups.has(peer.shortId) || !(peer.reachable || peer.stale)) continue;
+      const pushed = this.#pushed.get(peer.shortId);
+      const isCurrent = pushed?.value === this.#ports.values.get(valueNameOf(peer.key));
+      if (!isCurrent || pushed?.hasGroups !== hasGroups.get(peer.shortId)) this.#push(peer);
+    }
+  }
+
+  #push({ key, shortId }: PeerView): void {
+    const value = this.#ports.values.get(valueNameOf(key));
+    const networks = readMemberships(value);
+    this.#pushed.set(shortId, { value, hasGroups: networks !== undefined });
+    this.#ports.send({ kind: "groups", peer: shortId, networks });
+  }
+}

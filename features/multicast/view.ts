@@ -1,0 +1,68 @@
+/** The answer of `weave status multicast`. Pure. */
+import type { MulticastView } from "../../api/multicast.ts";
+import type { NetworkGroups } from "../../datapath/process-messages.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import type { GroupPort } from "./group-ports.ts";
+
+/** Bytes a second. */
+export interface GroupRate {
+  readonly network: number;
+  readonly group: string;
+  readonly sent: number;
+  readonly received: number;
+}
+
+interface Host {
+  readonly name: string;
+  readonly nickname: string;
+}
+
+export interface MulticastFacts {
+  /** `networks`: as `readMemberships` returns them. */
+  readonly hosts: readonly (Host & { readonly networks: readonly NetworkGroups[] | undefined })[];
+  readonly groupPorts: readonly GroupPort[];
+  readonly attached: readonly Pick<Attachment, "hostInterface" | "containerId">[];
+  readonly rates: readonly GroupRate[];
+}
+
+export function multicastView(
+  { hosts, groupPorts, attached, rates }: MulticastFacts,
+  networkName: (network: number) => string,
+): MulticastView {
+  const rows = new Map<string, ReturnType<typeof emptyRow>>();
+  const rowOf = (network: number, group: string) => {
+    const row = rows.get(`${network} ${group}`) ?? emptyRow(networkName(network), group);
+    rows.set(`${network} ${group}`, row);
+    return row;
+  };
+  const unfiltered: MulticastView["unfiltered"][number][] = [];
+  for (const { networks, ...host } of hosts) {
+    if (networks === undefined) unfiltered.push({ host, network: null });
+    for (const { network, groups } of networks ?? []) {
+      if (groups === undefined) unfiltered.push({ host, network: networkName(network) });
+      for (const group of new Set(groups)) rowOf(network, group).hosts.push(host);
+    }
+  }
+  for (const { network, group, sent, received } of rates)
+    Object.assign(rowOf(network, group), { sentBytesPerSecond: sent, receivedBytesPerSecond: received });
+  // The bridge also lists control groups, which have no row.
+  const containers = new Map(attached.map((one) => [one.hostInterface, one.containerId]));
+  for (const { network, group, port } of groupPorts)
+    rows.get(`${network} ${group}`)?.local.push(containers.get(port) ?? port);
+  const order = new Intl.Collator("en", { numeric: true });
+  const groups = [...rows.values()].sort(
+    (a, b) => order.compare(a.network, b.network) || order.compare(a.group, b.group),
+  );
+  return { groups, unfiltered };
+}
+
+function emptyRow(network: string, group: string) {
+  return {
+    network,
+    group,
+    hosts: [] as Host[],
+    local: [] as string[],
+    sentBytesPerSecond: 0,
+    receivedBytesPerSecond: 0,
+  };
+}

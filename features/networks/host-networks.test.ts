@@ -1,0 +1,33 @@
+/** What the lab cannot show: a declaration that no honest router writes. */
+import { expect, test } from "vitest";
+import { type Cidr, parseCidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { writeDeclarations } from "./declaration.ts";
+import { HostNetworks } from "./host-networks.ts";
+
+test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also before it has the ring", async (text) => {
+  const meshRange = parseCidr("10.32.0.0/12") as Cidr;
+  const declared = { id: "00000000", name: "db", subnet: parseCidr(text) as Cidr, used: true };
+  const value = writeDeclarations({ networks: [declared], removed: [] }) as Uint8Array;
+  const values = new Map([[`${"b".repeat(64)}/networks`, value]]);
+  let range: Cidr | undefined;
+  const unexpected = () => expect.fail("the host began to use the network");
+  const networks = new HostNetworks({
+    self: "a".repeat(64) as PeerKey,
+    values: { get: (name) => values.get(name), all: () => values.entries() },
+    share: unexpected,
+    present: () => new Set(),
+    nicknameOf: (host) => host,
+    ipam: () => ({ range }) as IpamStatus,
+    async awaitRing() {
+      range = meshRange;
+    },
+    confinement: () => undefined,
+    confinedTo: () => [],
+    defaultSubnet: meshRange,
+    devices: { ensure: unexpected, remove: unexpected, present: () => [] },
+    event: unexpected,
+  });
+  await expect(networks.hold("db", "LAN port eth1")).rejects.toThrow("is not a part of the mesh's range");
+});

@@ -1,0 +1,400 @@
+/**
+ * The networks as this host uses them. It writes this host's declarations, and keeps a network's devices for as long as the
+ * network has a container here or a holder, such as a LAN port. The kernel's list of attachments tells which containers there
+ * are, so nothing is counted or stored.
+ */
+import { randomBytes } from "node:crypto";
+import { apiError } from "../../api/error.ts";
+import type { NetworkView } from "../../api/networks.ts";
+import { type Cidr, formatCidr } from "../../base/address.ts";
+import { bytesEqual } from "../../base/bytes.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Millis } from "../../base/time.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import { type Attachment, listAttached } from "../../host/attachment.ts";
+import type { KernelChanges } from "../../host/kernel-watch.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Task } from "../../host/periodic.ts";
+import { protecting } from "../../host/protections.ts";
+import { oneAtATime, sharedTurns } from "../../host/turns.ts";
+import { confinementText } from "../../ipam-crdt/address-checks.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import {
+  declarationsMax,
+  type HostDeclarations,
+  readDeclarations,
+  removalsMax,
+  writeDeclarations,
+} from "./declaration.ts";
+import { isSameSubnet, MeshNetworks } from "./mesh-networks.ts";
+import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
+import { isolateNetworks } from "./network-isolation.ts";
+import { assertUsable, newNetwork, refused } from "./new-network.ts";
+
+export interface NetworksPorts {
+  readonly self: PeerKey;
+  readonly values: SharedValuesView;
+  /** Durable when it returns; without a value it is withdrawn. */
+  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+  /** The reachable hosts; the same object until the topology changes. */
+  present(): ReadonlySet<PeerKey>;
+  nicknameOf(host: PeerKey): string;
+  ipam(): IpamStatus;
+  /** The only networks that this host may use, as an admin signed them; undefined: it may use all. */
+  confinement(): readonly Network[] | undefined;
+  /** The members and open invitations that are confined to a network, by their names for people. */
+  confinedTo(name: string): readonly string[];
+  /** Returns when the mesh's range is known. */
+  awaitRing(signal: AbortSignal | undefined): Promise<unknown>;
+  /** Of the default network, until a ring tells it. */
+  readonly defaultSubnet: Cidr;
+  /** The bridges and TAP devices of separate networks. */
+  readonly devices: {
+    ensure(network: number): Promise<void>;
+    remove(network: number): Promise<void>;
+    present(): readonly number[];
+  };
+  event(event: EventOutput): void;
+}
+
+/** What other modules use. All methods also take the default network. */
+export type Networks = Pick<
+  HostNetworks,
+  | "find"
+  | "get"
+  | "separate"
+  | "usedHere"
+  | "list"
+  | "create"
+  | "remove"
+  | "hold"
+  | "release"
+  | "during"
+  | "prune"
+  | "here"
+  | "watch"
+>;
+
+const valueName = /^([0-9a-f]{64})\/networks$/;
+const sweepEveryMs: Millis = 20_000;
+/** Hosts that an error names, and conflicts in `weave status`. */
+const namedMax = 3;
+
+export class HostNetworks {
+  readonly name = "networks";
+  readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
+  readonly #ports: NetworksPorts;
+  readonly #declarations = new Map<PeerKey, HostDeclarations>();
+  /** By holder; a symbol stands for an attach that is under way. */
+  readonly #holds = new Map<string | symbol, Network>();
+  readonly #listeners: (() => void | Promise<void>)[] = [];
+  /** For changes of devices and of this host's declarations. */
+  readonly #inTurn = oneAtATime();
+  #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
+  /** Before, the devices do not tell yet which networks this host uses. */
+  #hasBegun = false;
+
+  constructor(ports: NetworksPorts) {
+    this.#ports = ports;
+    this.#read(Array.from(ports.values.all(), ([name]) => name));
+  }
+
+  /** Removes nothing, because holders begin later. */
+  async begin(attached: readonly Attachment[]): Promise<void> {
+    const used = new Set(attached.map(({ network }) => network));
+    for (const number of [...used].filter((one) => !this.here().includes(one)))
+      await this.#addDevices(number).catch((error: Error) => this.#report("network-not-restored", error));
+    await this.#isolate();
+    this.#hasBegun = true;
+  }
+
+  close(): void {
+    this.#hasBegun = false;
+  }
+
+  update(names: ReadonlySet<string>): void {
+    if (this.#read(names) && this.#hasBegun && this.#declarations.has(this.#ports.self))
+      this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
+  }
+
+  /** Conflicts of the networks that this host uses. */
+  warnings(): readonly string[] {
+    const mesh = this.#mesh();
+    const used = mesh.all.filter(({ users }) => users.includes(this.#ports.self));
+    return used.flatMap((network) => mesh.conflictsOf(network)).slice(0, namedMax);
+  }
+
+  find(nameOrNumber: string | number): Network | undefined {
+    if (nameOrNumber === defaultNetworkName || nameOrNumber === defaultNetwork) {
+      const subnet = this.#ports.ipam().defaultSubnet ?? this.#ports.defaultSubnet;
+      return { name: defaultNetworkName, number: defaultNetwork, subnet };
+    }
+    // The subnet in which this host gets addresses, whatever other hosts declare.
+    const granted = this.#ports
+      .confinement()
+      ?.find(({ name, number }) => nameOrNumber === name || nameOrNumber === number);
+    if (granted !== undefined) return granted;
+    const mesh = this.#mesh();
+    return typeof nameOrNumber === "string" ? mesh.named(nameOrNumber) : mesh.withNumber(nameOrNumber)[0];
+  }
+
+  /** @throws NETWORK_UNKNOWN */
+  get(name: string): Network {
+    const network = this.find(name);
+    if (network !== undefined) return network;
+    const text = `there is no network ${name}; weave network ls lists the networks, and weave network create adds one`;
+    throw apiError("NETWORK_UNKNOWN", text, { network: name });
+  }
+
+  /** All networks of the mesh but the default one. */
+  separate(): readonly Network[] {
+    return this.#mesh().all;
+  }
+
+  /** The separate networks that have a bridge on this host. */
+  usedHere(): readonly Network[] {
+    const held = [...this.#holds.values()];
+    return this.#ports.devices
+      .present()
+      .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
+  }
+
+  /** The default network first. */
+  list(): readonly NetworkView[] {
+    const mesh = this.#mesh();
+    const shown = ({ name, number, subnet }: Network) => ({ name, number, subnet: formatCidr(subnet) });
+    return [
+      { ...shown(this.get(defaultNetworkName)), hosts: null, warnings: [] },
+      ...mesh.all.map((network, at) => ({
+        ...shown(network),
+        hosts: network.users.map((host) => this.#ports.nicknameOf(host)).toSorted(),
+        // Each check reads all networks, and members can declare many.
+        warnings: at < 4 * declarationsMax ? mesh.conflictsOf(network) : [],
+      })),
+    ];
+  }
+
+  /**
+   * Creates the network in the whole mesh, unless it exists. Waits for the ring.
+   * @throws NETWORK_INVALID, NETWORK_REFUSED
+   */
+  async create(name: string, subnet?: Cidr, signal?: AbortSignal): Promise<Network> {
+    if (!isNetworkName(name)) {
+      const text = `${JSON.stringify(name)} is not a valid name for a network. Use up to 128 letters, digits and _.- and start with a letter or digit`;
+      throw apiError("NETWORK_INVALID", text, { network: name });
+    }
+    if (name !== defaultNetworkName) await this.#ports.awaitRing(signal);
+    this.#assertMayUse(name);
+    return this.#inTurn(async () => {
+      const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#ports.ipam());
+      if (subnet !== undefined && !isSameSubnet(subnet, network.subnet))
+        throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
+      if (this.find(name) !== undefined) return network;
+      const { networks, removed } = this.#revised();
+      if (networks.length >= declarationsMax)
+        throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
+      await this.#share({
+        networks: [...networks, { id: newId(), name, subnet: network.subnet, used: false }],
+        removed,
+      });
+      return network;
+    });
+  }
+
+  /**
+   * Removes the network from the whole mesh. Unreachable hosts do not prevent it: their containers stay connected.
+   * @throws NETWORK_UNKNOWN, NETWORK_IN_USE, NETWORK_REFUSED
+   */
+  async remove(name: string): Promise<void> {
+    if (name === defaultNetworkName)
+      throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
+    const refusal = (reason: string) =>
+      apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
+    if (this.#ports.confinement() !== undefined)
+      throw refusal("this host is confined. Run the command on another host");
+    // Their records keep its subnet, which another network must not get.
+    const confined = this.#ports.confinedTo(name);
+    if (confined.length > 0)
+      throw refusal(`it is granted to ${listed(confined)}. Eject its hosts and cancel its invitations first`);
+    await this.prune();
+    await this.#inTurn(async () => {
+      this.get(name);
+      const { users = [], ids = [] } = this.#mesh().named(name) ?? {};
+      if (users.length > 0) throw this.#inUse(name, users);
+      const { networks, removed } = this.#revised();
+      // The newest removals stay if there are too many.
+      const all = [...removed, ...ids].slice(-removalsMax);
+      await this.#share({ networks: networks.filter((one) => one.name !== name), removed: all });
+    });
+  }
+
+  /**
+   * Keeps the network on this host until `release`. Its bridge exists when this returns. Holds do not survive the router.
+   * @param holder for people, such as "LAN port eth1"
+   * @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors of `devices.ensure`
+   */
+  async hold(name: string, holder: string | symbol): Promise<Network> {
+    this.#assertMayUse(name);
+    if (name === defaultNetworkName) return this.get(name);
+    // Without the range, a declaration of 0.0.0.0/0 would pass the check.
+    if (this.find(name) !== undefined && this.#ports.ipam().range === undefined) await this.#ports.awaitRing(undefined);
+    const wasHeld = this.#holds.has(holder);
+    try {
+      return await this.#inTurn(async () => {
+        const network = this.get(name);
+        if (!this.usedHere().some((one) => one.name === name))
+          assertUsable(network, this.#mesh(), this.#ports.ipam().range, await listAttached());
+        this.#holds.set(holder, network);
+        await this.#addDevices(network.number);
+        await this.#share(this.#revised());
+        return network;
+      });
+    } catch (error) {
+      if (!wasHeld) await this.release(holder);
+      throw error;
+    }
+  }
+
+  async release(holder: string | symbol): Promise<void> {
+    if (this.#holds.delete(holder)) await this.prune();
+  }
+
+  /** Holds the network while `attach` adds a container, which then keeps it. @throws as `hold` */
+  async during<T>(name: string, attach: (network: Network) => Promise<T>): Promise<T> {
+    const holder = Symbol();
+    const network = await this.hold(name, holder);
+    try {
+      const attached = await attach(network);
+      this.#holds.delete(holder);
+      return attached;
+    } finally {
+      await this.release(holder);
+    }
+  }
+
+  /** Removes the devices of networks without container and holder. A failure is reported and left to the next sweep. */
+  readonly prune = sharedTurns(async () => {
+    if (this.here().length === 1) return;
+    await this.#inTurn(() => this.#removeUnused()).catch((error: Error) => this.#report("network-not-removed", error));
+  });
+
+  /** The numbers of the networks that have a bridge on this host, the default network first. */
+  here(): readonly number[] {
+    return [defaultNetwork, ...this.#ports.devices.present()];
+  }
+
+  /** `listener` is awaited after a bridge came, before its first container, and after a bridge went. It must not hold or release. */
+  watch(listener: () => void | Promise<void>): void {
+    this.#listeners.push(listener);
+  }
+
+  /** False if none of the names is about networks. */
+  #read(names: Iterable<string>): boolean {
+    let isChanged = false;
+    for (const name of names) {
+      const host = valueName.exec(name)?.[1] as PeerKey | undefined;
+      if (host === undefined) continue;
+      const value = this.#ports.values.get(name);
+      if (value === undefined) this.#declarations.delete(host);
+      else this.#declarations.set(host, readDeclarations(value));
+      this.#view = undefined;
+      isChanged = true;
+    }
+    return isChanged;
+  }
+
+  #mesh(): MeshNetworks {
+    const present = this.#ports.present();
+    if (this.#view?.present !== present)
+      this.#view = { mesh: new MeshNetworks(this.#declarations, this.#ports.self, present), present };
+    return this.#view.mesh;
+  }
+
+  #revised(): HostDeclarations {
+    return this.#mesh().revised(this.usedHere(), newId);
+  }
+
+  readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
+
+  async #share({ networks, removed }: HostDeclarations): Promise<void> {
+    const name = `${this.#ports.self}/networks`;
+    const kept = networks.slice(0, declarationsMax).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const value = writeDeclarations({ networks: kept, removed });
+    const none = new Uint8Array(0);
+    if (bytesEqual(value ?? none, this.#ports.values.get(name) ?? none)) return;
+    await this.#ports.share(name, value);
+    this.#read([name]);
+  }
+
+  #inUse(name: string, users: readonly PeerKey[]): Error {
+    const holders = [...this.#holds].flatMap(([holder, network]) =>
+      typeof holder === "string" && network.name === name ? [holder] : [],
+    );
+    const remedy =
+      holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
+    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#ports.nicknameOf(host)))}. ${remedy}`;
+    return apiError("NETWORK_IN_USE", text, { network: name });
+  }
+
+  /** @throws NETWORK_REFUSED */
+  #assertMayUse(name: string): void {
+    const granted = this.#ports.confinement();
+    if (granted === undefined || granted.some((one) => one.name === name)) return;
+    throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
+  }
+
+  async #addDevices(number: number): Promise<void> {
+    const isNew = !this.here().includes(number);
+    await this.#ports.devices.ensure(number);
+    if (!isNew) return;
+    // Before the bridge has an address, without which the host routes nothing from it.
+    await this.#isolate();
+    await this.#notify();
+  }
+
+  async #removeUnused(): Promise<void> {
+    // Before the list is read: an attach that ends meanwhile may be missing in it.
+    const held = Array.from(this.#holds.values(), ({ number }) => number);
+    const used = new Set([...held, ...(await listAttached()).map(({ network }) => network)]);
+    const unused = this.#ports.devices.present().filter((number) => !used.has(number));
+    if (unused.length === 0) return;
+    for (const number of unused) await this.#ports.devices.remove(number);
+    await this.#isolate();
+    await this.#share(this.#revised());
+    await this.#notify();
+  }
+
+  async #sweep({ interfaces, rules }: KernelChanges): Promise<void> {
+    const hasBridges = this.here().length > 1;
+    if (hasBridges && interfaces) await this.#inTurn(() => this.#removeUnused());
+    if (hasBridges && rules) await this.#inTurn(() => this.#isolate());
+    await this.#redeclare();
+  }
+
+  #isolate(): Promise<void> {
+    return protecting("the rules that separate networks", () => isolateNetworks(this.here()));
+  }
+
+  async #notify(): Promise<void> {
+    for (const listener of this.#listeners)
+      try {
+        await listener();
+      } catch (error) {
+        this.#report("network-not-followed", error as Error);
+      }
+  }
+
+  #report(name: string, { message }: Error): void {
+    this.#ports.event(event("warn", name, { reason: message }));
+  }
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
+  return names.toSorted().slice(0, namedMax).join(", ") + more;
+}
+
+function newId(): string {
+  return randomBytes(4).toString("hex");
+}

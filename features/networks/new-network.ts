@@ -1,0 +1,93 @@
+/** Checks a network before this host creates it or begins to use it, and chooses its subnet. */
+import { apiError } from "../../api/error.ts";
+import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../../base/address.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { covers, joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
+import type { MeshNetworks } from "./mesh-networks.ts";
+import { chooseSubnet, type Network, numberOf, prefixLengthMax } from "./network.ts";
+
+export function refused(name: string, reason: string): Error {
+  return apiError("NETWORK_REFUSED", `cannot create network ${name}: ${reason}`, { network: name });
+}
+
+/**
+ * For a valid name that the mesh does not have yet, once the ring exists.
+ * @throws NETWORK_REFUSED, NETWORK_INVALID
+ */
+export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetworks, ipam: IpamStatus): Network {
+  if (ipam.mode === "routed")
+    throw refused(
+      name,
+      "a routed mesh (--mode routed) has only one network. Separate containers with network policies instead",
+    );
+  const number = numberOf(name);
+  const [twin] = mesh.withNumber(number);
+  if (twin !== undefined) throw refused(name, `it would have the same number as ${twin.name}. Choose another name`);
+  const range = ipam.range as Cidr;
+  if (asked !== undefined) checkSubnet(name, asked, mesh, ipam);
+  const taken = mesh.all.map((one) => rangeOf(one.subnet));
+  const subnet = asked ?? chooseSubnet(name, range, taken, unwantedRanges(range, ipam));
+  if (subnet !== undefined) return { name, number, subnet };
+  throw refused(name, `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`);
+}
+
+/**
+ * Another member may have declared the network. It must not share a segment with another network, nor take the host's routes
+ * to other containers.
+ * @throws NETWORK_REFUSED
+ */
+export function assertUsable(
+  { name, number, subnet }: Network,
+  mesh: MeshNetworks,
+  range: Cidr | undefined,
+  attached: readonly Attachment[],
+): void {
+  const refusal = (reason: string) =>
+    apiError("NETWORK_REFUSED", `cannot use network ${name}: ${reason}`, { network: name });
+  const twin = mesh.withNumber(number).find((one) => one.name !== name && one.users.length > 0);
+  if (twin !== undefined) throw refusal(`it has the same number as ${twin.name}, which is in use. Use another name`);
+  if (range !== undefined && !isPartOf(range, subnet))
+    throw refusal(`its subnet ${formatCidr(subnet)} is not a part of the mesh's range. Remove it and create it again`);
+  const inside = attached.find(
+    ({ network, addresses }) => network !== number && addresses.some(({ address }) => cidrContains(subnet, address)),
+  );
+  if (inside !== undefined)
+    throw refusal(
+      `${inside.containerId} is on another network and has an address in ${formatCidr(subnet)}. Detach it first, or create the network again with another subnet`,
+    );
+}
+
+function isPartOf(range: Cidr, subnet: Cidr): boolean {
+  return covers(rangeOf(range), rangeOf(subnet)) && subnet.prefixLength > range.prefixLength;
+}
+
+function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamStatus): void {
+  const range = ipam.range as Cidr;
+  if (!isPartOf(range, subnet) || subnet.prefixLength > prefixLengthMax) {
+    const text = `${formatCidr(subnet)} is not a valid subnet for network ${name}. Use a part of the mesh's range ${formatCidr(range)}, /${prefixLengthMax} or larger`;
+    throw apiError("NETWORK_INVALID", text, { network: name });
+  }
+  const other = mesh.overlapping(subnet);
+  if (other !== undefined) {
+    const reason = `${formatCidr(subnet)} overlaps ${formatCidr(other.subnet)} of network ${other.name}`;
+    throw refused(name, `${reason}. Choose another subnet`);
+  }
+  const used = ipam.usedAddresses().find((address) => cidrContains(subnet, address));
+  if (used !== undefined)
+    throw refused(
+      name,
+      `${formatIpv4(used)} is in use; weave ipam ${formatIpv4(used)} shows where. Choose another subnet`,
+    );
+}
+
+/** Addresses of the default network, and addresses that an unreachable host cannot give now. */
+function unwantedRanges(range: Cidr, ipam: IpamStatus): readonly Range[] {
+  const away = new Set(ipam.owners.flatMap(({ key, reachable }) => (reachable ? [] : [key])));
+  const { defaultSubnet = range } = ipam;
+  return joined([
+    ...ipam.usedAddresses().map((address) => ({ start: address, end: address + 1 })),
+    ...ipam.parts().filter(({ owner }) => owner !== undefined && away.has(owner)),
+    ...(defaultSubnet.prefixLength > range.prefixLength ? [rangeOf(defaultSubnet)] : []),
+  ]);
+}

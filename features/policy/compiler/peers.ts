@@ -1,0 +1,142 @@
+/** The peers that the rules of this host's subjects name, found by pod without trying each of them. */
+import type { Labels } from "../../../api/policy-types.ts";
+import { areSameItems } from "../../../base/lists.ts";
+import type { Pod } from "../objects/pod.ts";
+import type { BlockPeer, PodPeer, Rule } from "../objects/policy.ts";
+import { selects } from "../objects/selector.ts";
+import { nameOf } from "./names.ts";
+
+type Namespaces = ReadonlyMap<string, Labels>;
+
+export class PeerIndex {
+  /** With the rules that name them. */
+  readonly blocks: ReadonlyMap<BlockPeer, readonly Rule[]>;
+  /** Names of ports that rules speak of. */
+  readonly portNames: ReadonlySet<string>;
+  readonly #pods: PodPeers;
+  /** The rules that name a peer, by its text. */
+  readonly #naming: ReadonlyMap<string, readonly Rule[]>;
+  /** Of a peer among all, by its text. */
+  readonly #numbers: ReadonlyMap<string, number>;
+  /** Of peers that the same rules have one stands for all. */
+  readonly #representatives: ReadonlyMap<string, string>;
+  /** Of representatives: selectors may be of any length. */
+  readonly #names: ReadonlyMap<string, string>;
+
+  constructor(allRules: readonly Rule[]) {
+    const rules = new Set(allRules);
+    const peers = new Map<string, BlockPeer | PodPeer>();
+    const naming = new Map<string, Rule[]>();
+    for (const rule of rules)
+      for (const peer of rule.peers ?? []) {
+        peers.set(peer.text, peer);
+        const those = naming.get(peer.text) ?? [];
+        naming.set(peer.text, those);
+        those.push(rule);
+      }
+    this.#naming = naming;
+    const blocks = [...peers.values()].filter((peer) => peer.kind === "block");
+    this.blocks = new Map(blocks.map((peer) => [peer, naming.get(peer.text) ?? []]));
+    this.#pods = new PodPeers([...peers.values()].filter((peer) => peer.kind === "pods"));
+    this.portNames = new Set([...rules].flatMap(({ ports = [] }) => ports.map(({ port }) => port)).filter(isName));
+    this.#numbers = new Map([...naming.keys()].map((text, number) => [text, number]));
+    this.#representatives = representativesOf([...naming].sort(byText));
+    this.#names = new Map([...new Set(this.#representatives.values())].map((text) => [text, nameOf("peer", text)]));
+  }
+
+  matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
+    return this.#pods.matching(pod, namespaces);
+  }
+
+  numberOf(text: string): number | undefined {
+    return this.#numbers.get(text);
+  }
+
+  /** By what rules know somebody whom these name: texts of peers, the one that most rules have first. */
+  knownBy(peers: readonly PodPeer[]): readonly string[] {
+    const found = new Set(peers.flatMap(({ text }) => this.#representatives.get(text) ?? []));
+    const rulesOf = (text: string) => this.#naming.get(text) ?? [];
+    const byRules = [...found].sort((a, b) => rulesOf(b).length - rulesOf(a).length || (a < b ? -1 : 1));
+    const named = new Set<Rule>();
+    // Those that add a rule: somebody whom all may call is no other for each label that he has besides.
+    return byRules.filter((text) => {
+      const more = rulesOf(text).filter((rule) => !named.has(rule));
+      for (const rule of more) named.add(rule);
+      return more.length > 0;
+    });
+  }
+
+  /** The same for what is known by the same, the first one before all. */
+  keyOf(known: readonly string[]): string {
+    const [first, ...others] = known.flatMap((text) => this.#names.get(text) ?? []);
+    return [first, ...others.sort()].join();
+  }
+
+  /** Peers of pods that other rules name than before. Whom none of them names has the key that he had. */
+  changedSince(before: PeerIndex): PodPeers {
+    const isAsBefore = ({ text }: PodPeer) =>
+      before.#representatives.get(text) === this.#representatives.get(text) &&
+      areSameItems(before.#naming.get(text) ?? [], this.#naming.get(text) ?? []);
+    const all = new Map([...before.#pods.all, ...this.#pods.all].map((peer) => [peer.text, peer]));
+    return new PodPeers([...all.values()].filter((peer) => !isAsBefore(peer)));
+  }
+}
+
+/** Few peers are about a pod's namespace. */
+export class PodPeers {
+  readonly all: readonly PodPeer[];
+  /** By the namespace that they are about; undefined: by labels. */
+  readonly #of: ReadonlyMap<string | undefined, readonly PodPeer[]>;
+  /** By namespace. */
+  readonly #about = new Map<string, readonly PodPeer[]>();
+
+  constructor(all: readonly PodPeer[]) {
+    this.all = all;
+    this.#of = Map.groupBy(all, ({ namespaces }) => (typeof namespaces === "string" ? namespaces : undefined));
+  }
+
+  /** `namespaces`: the same in all calls. */
+  matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
+    return this.#aboutOf(pod, namespaces).filter(({ pods }) => selects(pods, pod.labels));
+  }
+
+  anyMatches(pod: Pod, namespaces: Namespaces): boolean {
+    return this.#aboutOf(pod, namespaces).some(({ pods }) => selects(pods, pod.labels));
+  }
+
+  #aboutOf({ namespace }: Pod, namespaces: Namespaces): readonly PodPeer[] {
+    return this.#about.get(namespace) ?? this.#findAbout(namespace, namespaces.get(namespace));
+  }
+
+  #findAbout(namespace: string, labels: Labels | undefined): readonly PodPeer[] {
+    const selecting = (this.#of.get(undefined) ?? []).filter(
+      ({ namespaces }) => typeof namespaces !== "string" && labels !== undefined && selects(namespaces, labels),
+    );
+    const about = [...(this.#of.get(namespace) ?? []), ...selecting];
+    this.#about.set(namespace, about);
+    return about;
+  }
+}
+
+/** For each item the first one with the same rules. */
+export function representativesOf<T>(
+  items: readonly (readonly [item: T, rules: readonly Rule[]])[],
+): ReadonlyMap<T, T> {
+  const firsts = new Map<string, T>();
+  return new Map(
+    items.map(([item, rules]) => {
+      const key = JSON.stringify(rules.map(({ id }) => id).sort());
+      const first = firsts.get(key) ?? item;
+      firsts.set(key, first);
+      return [item, first];
+    }),
+  );
+}
+
+function byText([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+  return a < b ? -1 : 1;
+}
+
+function isName(port: unknown): port is string {
+  return typeof port === "string";
+}

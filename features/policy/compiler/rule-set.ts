@@ -1,0 +1,147 @@
+/**
+ * Rules of one nftables table as data, and the changes that lead from one rule set to the next.
+ *
+ * The table has room for two copies. A packet enters one of them by its first rule and meets nothing of the other; changes are
+ * made in the copy that no packet is in, which then takes its place. For nftables changes the rules under packets on their way: one
+ * that has found its class in the old rules would miss it in the new ones.
+ */
+import { type Element, goto, type NamedSet, type Rule } from "../../../host/nftables/rules.ts";
+import type { Transaction } from "../../../host/nftables/transaction.ts";
+
+/**
+ * Rule groups by name. No two groups define the same counter, table or chain. If a group is the same object as before, nothing in it
+ * changed.
+ */
+export type RuleSet = ReadonlyMap<string, RuleGroup>;
+
+/** Rules that are added, changed and deleted together. */
+export interface RuleGroup {
+  readonly counters?: Iterable<string>;
+  readonly tables?: Iterable<readonly [name: string, Table]>;
+  readonly chains?: Iterable<readonly [name: string, Chain]>;
+}
+
+/** A set, or a map to verdicts. */
+export interface Table extends Pick<NamedSet, "key"> {
+  readonly data?: "verdict";
+  readonly flags?: readonly ["interval"];
+  readonly elements: Elements;
+}
+
+/**
+ * By key the chain where packets go on; empty in a set. A concatenation's parts and an interval's ends have a blank between them. In parts
+ * that share no key: the same part means that nothing in it changed.
+ */
+export type Elements = readonly ReadonlyMap<string, string>[];
+
+export type Chain = readonly Rule[];
+
+export type Copy = "a" | "b";
+
+/** Several rule groups as one. */
+export interface Whole extends RuleGroup {
+  readonly counters: ReadonlySet<string>;
+  readonly tables: ReadonlyMap<string, Table>;
+  readonly chains: ReadonlyMap<string, Chain>;
+}
+
+export function wholeOf(ruleGroups: Iterable<RuleGroup>): Whole {
+  const whole = { counters: new Set<string>(), tables: new Map<string, Table>(), chains: new Map<string, Chain>() };
+  for (const { counters = [], tables = [], chains = [] } of ruleGroups) {
+    for (const counter of counters) whole.counters.add(counter);
+    for (const [name, table] of tables) whole.tables.set(name, table);
+    for (const [name, chain] of chains) whole.chains.set(name, chain);
+  }
+  return whole;
+}
+
+/**
+ * Adds what brings a copy from one rule set to another: nothing when both are the same. What is referred to comes before what refers to
+ * it, and goes after.
+ */
+export function addChanges(to: Transaction, copy: Copy, from: RuleSet, next: RuleSet): void {
+  const [before, after] = [wholeOf(othersThan(next, from)), wholeOf(othersThan(from, next))];
+  const prefix = `${copy}_`;
+  const setOf = (name: string, { key, data, flags }: Table): NamedSet => ({
+    name: prefix + name,
+    key,
+    ...(data && { data }),
+    ...(flags && { flags }),
+  });
+  const changed = [...after.chains].filter(([name, rules]) => !areSame(before.chains.get(name), rules));
+  const goneChains = missingIn(after.chains, before.chains);
+  for (const [name] of missingIn(before.counters, after.counters.entries())) to.addCounter(prefix + name);
+  for (const [name] of changed) to.addChain(prefix + name);
+  for (const [name, table] of missingIn(before.tables, after.tables)) to.addSet(setOf(name, table));
+  for (const [name, rules] of changed) to.replaceRules(prefix + name, rules, prefix);
+  for (const [name, table] of after.tables) {
+    const [gone, come] = changedElements(before.tables.get(name)?.elements ?? nothing, table.elements);
+    if (gone.length > 0) to.deleteElements(setOf(name, table), gone.map(elementOf(table)));
+    if (come.length > 0) to.addElements(setOf(name, table), come.map(elementOf(table)), prefix);
+  }
+  for (const [name] of goneChains) to.flushChain(prefix + name);
+  for (const [name, table] of missingIn(after.tables, before.tables)) to.deleteSet(setOf(name, table));
+  for (const [name] of goneChains) to.deleteChain(prefix + name);
+  for (const [name] of missingIn(after.counters, before.counters.entries())) to.deleteCounter(prefix + name);
+}
+
+/** The groups in `all` that are not in `known`. Nearly all are in both. */
+function othersThan(known: RuleSet, all: RuleSet): readonly RuleGroup[] {
+  const others: RuleGroup[] = [];
+  all.forEach((ruleGroup, name) => {
+    if (known.get(name) !== ruleGroup) others.push(ruleGroup);
+  });
+  return others;
+}
+
+function areSame(before: Chain | undefined, after: Chain): boolean {
+  return before === after || JSON.stringify(before) === JSON.stringify(after);
+}
+
+type Entry = readonly [key: string, chain: string];
+
+function elementOf({ key, flags }: Table): (entry: Entry) => Element {
+  return ([text, chain]) => {
+    const data = chain === "" ? {} : { data: goto(chain) };
+    if (typeof key === "string" && flags === undefined) return { key: text, ...data };
+    const [from = "", to = ""] = text.split(" ");
+    return { key: flags === undefined ? [from, to] : { from, to }, ...data };
+  };
+}
+
+const nothing: Elements = [];
+
+/** What goes, and what comes. */
+function changedElements(before: Elements, after: Elements): readonly [readonly Entry[], readonly Entry[]] {
+  const [old, next] = changedParts(before, after);
+  if (old.length + next.length === 0) return [[], []];
+  const gone = new Map(old.flatMap((part) => [...part]));
+  const come: Entry[] = [];
+  for (const part of next)
+    for (const [key, chain] of part)
+      if (gone.get(key) === chain) gone.delete(key);
+      else come.push([key, chain]);
+  return [Array.from(gone.keys(), (key) => [key, ""] as const), come];
+}
+
+/** Those that the other list lacks. Nearly all are in both, and most of them at the same place. */
+function changedParts(before: Elements, after: Elements): readonly [Elements, Elements] {
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && before[head] === after[head]) head++;
+  let tail = 0;
+  while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  // As nearly always.
+  if (head === before.length && head === after.length) return [nothing, nothing];
+  const middleOf = (all: Elements) => all.slice(head, all.length - tail);
+  const [old, next] = [middleOf(before), middleOf(after)];
+  const [was, is] = [new Set(old), new Set(next)];
+  return [old.filter((part) => !is.has(part)), next.filter((part) => !was.has(part))];
+}
+
+function missingIn<Value>(
+  there: { has(name: string): boolean },
+  all: Iterable<readonly [name: string, Value]>,
+): readonly (readonly [name: string, Value])[] {
+  return [...all].filter(([name]) => !there.has(name));
+}

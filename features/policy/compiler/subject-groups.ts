@@ -1,0 +1,52 @@
+/**
+ * Groups of subjects to which the same rules apply, with the same named ports. A group without changes stays the same object, so
+ * the compiler can keep what it made of it.
+ */
+import type { NamedPort } from "../../../api/policy-types.ts";
+import { areSameItems } from "../../../base/lists.ts";
+import type { IpWithText } from "../objects/ip.ts";
+import type { Direction, Rule } from "../objects/policy.ts";
+import type { Subject } from "./subjects.ts";
+
+export interface SubjectGroup {
+  readonly rules: readonly Rule[];
+  /** The subject's named ports, for ingress. */
+  readonly named: readonly NamedPort[];
+  readonly addresses: readonly IpWithText[];
+}
+
+/** By the ids of their rules and their named ports. */
+export type SubjectGroups = ReadonlyMap<string, SubjectGroup>;
+
+export function subjectGroupsOf(
+  direction: Direction,
+  subjects: readonly Subject[],
+  before: SubjectGroups,
+): SubjectGroups {
+  const found = new Map<string, SubjectGroup & { readonly addresses: IpWithText[] }>();
+  const taken = new Set<string>();
+  for (const { pod, rules } of subjects) {
+    const names = new Set(rules.flatMap(({ ports = [] }) => ports.map(({ port }) => port)));
+    const named = direction === "ingress" ? pod.ports.filter(({ name }) => names.has(name)) : [];
+    const key = JSON.stringify([rules.map(({ id }) => id), named]);
+    const group = found.get(key) ?? { rules, named, addresses: [] };
+    found.set(key, group);
+    for (const ip of pod.addresses) if (!taken.has(ip.text)) group.addresses.push(ip);
+    for (const { text } of pod.addresses) taken.add(text);
+  }
+  return new Map(
+    [...found].map(([key, group]) => {
+      const known = before.get(key);
+      return [key, known !== undefined && areSame(known, group) ? known : group];
+    }),
+  );
+}
+
+/** Compares groups with the same key. A new policy may have the name of an old one. */
+function areSame(a: SubjectGroup, b: SubjectGroup): boolean {
+  return (
+    areSameItems(a.rules, b.rules) &&
+    a.addresses.length === b.addresses.length &&
+    a.addresses.every(({ text }, at) => text === b.addresses[at]?.text)
+  );
+}

@@ -1,0 +1,107 @@
+/** Pods of this host that policies select in a direction, with the rules that apply to them, in the order in which they decide. */
+import { areSameItems } from "../../../base/lists.ts";
+import type { Cluster } from "../objects/cluster.ts";
+import type { Pod } from "../objects/pod.ts";
+import { type Direction, type Policy, type Rule, selectsPod, tiers } from "../objects/policy.ts";
+import { byDefault } from "./tiers.ts";
+
+export interface Subject {
+  readonly pod: Pod;
+  readonly rules: readonly Rule[];
+  /** There are more rules than are compiled: those beyond allow nothing. */
+  readonly isCut: boolean;
+}
+
+/**
+ * Limits how many rules and selectors are compiled for one pod, direction and tier: a thousand times the usual number, which
+ * takes a second. An author of policies must not be able to block the router.
+ */
+const rulesCostMax = 2_000;
+const ruleCost = 4;
+
+/** In the order of their names. */
+export type Subjects = Readonly<Record<Direction, readonly Subject[]>>;
+
+export function subjectsOf({
+  here,
+  policies,
+  namespaces,
+}: Pick<Cluster, "here" | "policies" | "namespaces">): Subjects {
+  const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
+  const inNamespace = Map.groupBy(policies.values(), namespaceOf);
+  const on = (direction: Direction) =>
+    pods.flatMap((pod) => {
+      const candidates = [pod.namespace, undefined].flatMap((namespace) => inNamespace.get(namespace) ?? []);
+      const selecting = selectingOn(direction, pod, candidates, namespaces);
+      return selecting.length === 0 ? [] : [{ pod, ...rulesOf(direction, selecting) }];
+    });
+  return { egress: on("egress"), ingress: on("ingress") };
+}
+
+/** Undefined for a ClusterNetworkPolicy. */
+export function namespaceOf({ subjects: { namespaces } }: Policy): string | undefined {
+  return typeof namespaces === "string" ? namespaces : undefined;
+}
+
+/** `selecting`: as `policiesOn` returns them. */
+export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pick<Subject, "rules" | "isCut"> {
+  const each = [...Map.groupBy(selecting, ({ tier }) => tier)].map(([tier, policies]) => {
+    const all = policies.flatMap((policy) => policy[direction] ?? []);
+    let left = rulesCostMax;
+    const end = all.findIndex(({ peers = [] }) => {
+      left -= ruleCost + peers.filter(({ kind }) => kind === "pods").length;
+      return left < 0;
+    });
+    if (end === -1) return { rules: all, isCut: false };
+    // A Deny rule may be among those that are left out.
+    const rest: Rule = { ...byDefault, id: `too many ${tier} rules for ${direction}`, tier, action: "Deny" };
+    return { rules: [...all.slice(0, end), ...(tier === "NetworkPolicy" ? [] : [rest])], isCut: true };
+  });
+  return {
+    rules: [...each.flatMap(({ rules }) => rules), ...(selecting.some(isolates) ? [] : [byDefault])],
+    isCut: each.some(({ isCut }) => isCut),
+  };
+}
+
+/** Whether a policy denies what its tier does not accept. */
+export function isolates({ tier }: Policy): boolean {
+  return tier === "NetworkPolicy";
+}
+
+/** Whether pods and rules are the very same objects, and those that were cut the same. */
+export function areSame(a: readonly Subject[], b: readonly Subject[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every((one, at) => {
+      const other = b[at];
+      return one.pod === other?.pod && one.isCut === other.isCut && areSameItems(one.rules, other.rules);
+    })
+  );
+}
+
+/** The policies that apply to a pod in a direction, in the order in which they decide. */
+export function policiesOn(direction: Direction, pod: Pod, { policies, namespaces }: Cluster): readonly Policy[] {
+  return selectingOn(direction, pod, [...policies.values()], namespaces);
+}
+
+function selectingOn(
+  direction: Direction,
+  pod: Pod,
+  policies: readonly Policy[],
+  namespaces: Cluster["namespaces"],
+): readonly Policy[] {
+  const all = policies
+    .filter((policy) => policy[direction] !== undefined && selectsPod(policy.subjects, pod, namespaces))
+    .sort(byPrecedence);
+  // NetworkPolicies decide on every connection of the pods that they isolate.
+  return all.some(isolates) ? all.filter(({ tier }) => tier !== "Baseline") : all;
+}
+
+/** The API leaves the order of equal priorities open. By name it is the same on all hosts. */
+export function byPrecedence(a: Policy, b: Policy): number {
+  return tiers.indexOf(a.tier) - tiers.indexOf(b.tier) || a.priority - b.priority || byId(a, b);
+}
+
+function byId(a: { readonly id: string }, b: { readonly id: string }): number {
+  return a.id < b.id ? -1 : 1;
+}

@@ -1,0 +1,418 @@
+/**
+ * NetworkPolicy on this host: policies, the pods that are here, and the rules that follow. A pod starts when its labels are known and
+ * its rules are in force. While the router is down the rules stay in the kernel, and the objects in a file.
+ */
+import { apiError } from "../../api/error.ts";
+import type {
+  PolicyAppliedView,
+  PolicyOpeningsView,
+  PolicyRevisionView,
+  PolicyStateView,
+  PolicyStatusView,
+  PolicyVerdictView,
+} from "../../api/policy.ts";
+import {
+  type Labelled,
+  type PodObject,
+  type PolicyChanges,
+  type PolicyName,
+  policyIdOf,
+} from "../../api/policy-types.ts";
+import { formatIpv4 } from "../../base/address.ts";
+import { ignoring } from "../../base/error.ts";
+import { event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import { type Attachment, hostInterfaceName, recordTag } from "../../host/attachment.ts";
+import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
+import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { Task } from "../../host/periodic.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import { ownAddresses } from "../../host/underlay-devices.ts";
+import { Arrivals } from "./arrivals.ts";
+import { type Compiled, Compiler } from "./compiler/compile.ts";
+import { dropGroup, type Established } from "./compiler/frame.ts";
+import { type DropLog, openDropLog } from "./drop-log.ts";
+import { Enforcement } from "./enforcement.ts";
+import { GroupGuard } from "./group-guard.ts";
+import { KubernetesObjects, type PolicyStore } from "./kubernetes-objects.ts";
+import { MeshObjects, type MeshPorts } from "./mesh-objects.ts";
+import { Objects, type PodTag } from "./objects/objects.ts";
+import type { ObjectsRead } from "./objects/read-objects.ts";
+import { nameOf, type PlacedInterface, type PodInterface, placed } from "./pod-interface.ts";
+import {
+  droppedFacts,
+  endsMeant,
+  policyAppliedView,
+  policyOpeningsView,
+  policyStatusView,
+  policyVerdictView,
+} from "./policy-view.ts";
+import { forgetConnections } from "./tracked-connections.ts";
+import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
+
+export interface PolicyOptions {
+  /** For the objects from the Kubernetes agent. */
+  readonly store: PolicyStore;
+  readonly established: Established;
+  /** Somebody will hand objects in, so pods wait for theirs from the first launch on. */
+  readonly isExpected: boolean;
+  /** The CIDRs from which the mesh gives addresses, as far as they are known. */
+  readonly podRanges: () => readonly string[];
+  /** Called after a burst of changes: memory may be collected now. */
+  readonly rest: () => void;
+  /** Called after other programs removed the rules of policies, and maybe more. */
+  readonly rulesWereLost: () => Promise<void>;
+}
+
+/** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
+const podPatienceMs: Millis = 10_000;
+const lookMs: Millis = 1_000;
+const recallMs: Millis = 2_000;
+const alignAfterMs: Millis = 100;
+/** What changes leave on the heap takes as long to collect as a change to come into force, so it waits until there are no more. */
+const restAfterMs: Millis = 2_000;
+/** A look at all rules costs at most one part of so many of the time between two. */
+const looksShare = 100;
+
+export class HostPolicy {
+  readonly name = "policy";
+  readonly tasks: readonly Task[] = [
+    { everyMs: lookMs, run: (changed) => this.#look(changed) },
+    { everyMs: recallMs, run: () => this.#recall() },
+  ];
+  readonly #options: PolicyOptions;
+  readonly #ports: MeshPorts;
+  /** From the Kubernetes agent, and from the mesh. */
+  readonly #handedIn = new Objects();
+  readonly #shared = new Objects("mesh");
+  readonly #kubernetes: KubernetesObjects;
+  readonly #mesh: MeshObjects;
+  readonly #enforcement = new Enforcement();
+  readonly #groups = new GroupGuard();
+  readonly #compiler: Compiler;
+  readonly #log: DropLog | undefined;
+  readonly #here = new Map<string, PlacedInterface>();
+  readonly #arrivals = new Arrivals();
+  readonly #settle = sharedTurns(() => this.#enforce());
+  #isHandedIn = false;
+  #compiled: Compiled | undefined;
+  #trouble: string | undefined;
+  #isLookOwed = false;
+  #lookAfter: Millis = 0;
+  #aligning: NodeJS.Timeout | undefined;
+  #resting: NodeJS.Timeout | undefined;
+
+  constructor(options: PolicyOptions, ports: MeshPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#kubernetes = new KubernetesObjects(this.#handedIn, options.store, (told) => ports.event(told));
+    this.#mesh = new MeshObjects(this.#shared, ports);
+    this.#log = openLog(ports);
+    this.#compiler = new Compiler(options.established, this.#log !== undefined);
+  }
+
+  /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
+  async begin(attached: readonly Attachment[]): Promise<void> {
+    for (const one of attached) this.#here.set(nameOf(one), placed(one));
+    this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
+    if (!this.#isOfKubernetes) this.#mesh.readAll();
+    await this.#settle().catch(() => {});
+    await this.#recall();
+  }
+
+  /** Labels of this host's containers that the mesh remembers and this host does not. A router with a twin publishes nothing. */
+  async #recall(): Promise<void> {
+    const containers = Array.from(this.#here.values(), ({ containerId }) => containerId);
+    await this.#mesh.recall(containers).catch(ignoring("ROUTER_FENCED"));
+  }
+
+  /** Hosts shared these values. */
+  update(names: Iterable<string>): void {
+    if (!this.#isOfKubernetes && this.#mesh.read(names)) this.#settle().catch(() => {});
+  }
+
+  ownersChanged(): void {
+    if (!this.#isOfKubernetes && this.#mesh.review()) this.#settle().catch(() => {});
+  }
+
+  /** Reports dropped packets, and restores rules that other programs changed. */
+  async #look({ policy }: KernelChanges): Promise<void> {
+    for (const packet of this.#log?.take() ?? [])
+      this.#ports.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
+    this.ownersChanged();
+    this.#isLookOwed ||= policy;
+    try {
+      if (this.#trouble !== undefined) await this.#settle();
+      await this.#filterBridgedFrames();
+    } catch (error) {
+      this.#fails(error as Error);
+      return;
+    }
+    if (!this.#isFiltering) {
+      // There is nothing that others could have changed.
+      this.#isLookOwed = false;
+      return;
+    }
+    if ((!policy || (await this.#enforcement.holds("entry"))) && (await this.#isAsLeft())) return;
+    this.#ports.event(event("warn", "policy-rules-restored", { reason: "others had changed them" }));
+    this.#groups.forget();
+    await this.#settle();
+    await this.#options.rulesWereLost();
+  }
+
+  /** In force when it returns. @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING */
+  replace(read: ObjectsRead): Promise<PolicyRevisionView> {
+    return this.#took(this.#kubernetes.replace(read));
+  }
+
+  /** The same. @throws POLICY_OUTDATED */
+  async change(changes: PolicyChanges, refused: ObjectsRead["refused"]): Promise<PolicyRevisionView> {
+    const answer = this.#kubernetes.change(changes, refused);
+    // Who only asks whether we are still at his revision costs nothing.
+    return answer.refused === undefined ? answer : this.#took(answer);
+  }
+
+  /** On all hosts; in force on this one when it returns. @throws POLICY_INVALID, POLICY_OF_KUBERNETES */
+  async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView> {
+    this.#assertOfMesh();
+    const applied = await this.#mesh.apply(manifests);
+    await this.#settle();
+    return policyAppliedView(this.#objects, applied);
+  }
+
+  /** @throws POLICY_UNKNOWN, POLICY_OF_KUBERNETES */
+  async withdraw(policy: PolicyName): Promise<void> {
+    this.#assertOfMesh();
+    if (!(await this.#mesh.withdraw(policy)))
+      throw apiError("POLICY_UNKNOWN", `unknown policy ${policyIdOf(policy)}; weave policy list shows all`, {
+        ...policy,
+      });
+    await this.#settle();
+  }
+
+  #assertOfMesh(): void {
+    if (this.#isOfKubernetes)
+      throw apiError("POLICY_OF_KUBERNETES", "this host takes its policies from Kubernetes: change them with kubectl");
+  }
+
+  /**
+   * Before a container's interface is made. One that no runtime called a pod's need not wait: most are none, a static pod must
+   * start without the API server, and some runtimes do not say. It is a pod as soon as an object has its address. One that is
+   * none and has no labels is beyond policies. But a host that cannot enforce its policies admits no container at all.
+   * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
+   */
+  async admit(
+    container: PodInterface & { readonly labelled?: Labelled | undefined },
+    signal?: AbortSignal,
+  ): Promise<void> {
+    const { pod, labelled, containerId } = container;
+    if (pod !== undefined && this.#isOfKubernetes) await this.#objectOf(pod, signal);
+    this.#here.set(nameOf(container), placed(container));
+    const isLabelled = await this.#mesh.label(containerId, labelled, this.#addressesOf(containerId));
+    if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
+  }
+
+  /** Waits for it as `admit` does; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
+  async podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined> {
+    if (this.#isOfKubernetes) await this.#objectOf(recordTag(uid), signal);
+    return this.#handedIn.podObject(uid);
+  }
+
+  /** The cluster's pods that belong to a virtual machine; undefined: the agent has sent nothing. */
+  machinePods(): readonly PodObject[] | undefined {
+    return this.#isHandedIn ? [...this.#handedIn.machinePods.values()] : undefined;
+  }
+
+  /** After an interface is gone, or was not made. Its address rests before anybody else has it, so nobody waits for this. */
+  dismiss(container: Pick<PodInterface, "containerId" | "interface">): void {
+    const gone = this.#here.get(nameOf(container));
+    if (gone === undefined) return;
+    this.#here.delete(nameOf(container));
+    // The connections of a virtual machine continue in its other pod.
+    const ended = gone.texts.filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
+    if (this.#isFiltering) this.#forgetConnections(ended);
+    // The next container with this address must not have the labels.
+    const { containerId } = container;
+    const left = this.#addressesOf(containerId);
+    (left.length === 0 ? this.#mesh.forget(containerId) : this.#mesh.label(containerId, undefined, left)).catch(
+      () => {},
+    );
+    this.#settle().catch(() => {});
+  }
+
+  async status(): Promise<PolicyStatusView> {
+    const counts = this.#isFiltering
+      ? await this.#enforcement.counts().catch(() => undefined)
+      : new Map<string, number>();
+    return policyStatusView(this.#objects, this.state(), counts);
+  }
+
+  /** Between addresses or pods. @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID */
+  verdict(from: string, to: string, service: Service): PolicyVerdictView {
+    const ends = this.#endsMeant(from, to);
+    return { ...this.state(), ...policyVerdictView(this.#objects, ends, service, ownAddresses()) };
+  }
+
+  /** As `verdict`, for all ports. */
+  openings(from: string, to: string): PolicyOpeningsView {
+    const ends = this.#endsMeant(from, to);
+    return { ...this.state(), ...policyOpeningsView(this.#objects, ends, ownAddresses()) };
+  }
+
+  /** What policies say of flows, by addresses, as they are now; undefined where nobody uses them. */
+  judge(): ((from: string, to: string, service: Service | undefined) => Judgement) | undefined {
+    if (this.state().state === "unused") return undefined;
+    const [objects, own] = [this.#objects, ownAddresses()];
+    return (from, to, service) => judgementOn(relationOf(objects, this.#endsMeant(from, to), own), service);
+  }
+
+  #endsMeant(from: string, to: string): ReturnType<typeof endsMeant> {
+    return endsMeant(this.#objects, from, to, this.#isOfKubernetes ? "kubernetes" : "mesh");
+  }
+
+  /** What `status` has of it without reading counters. */
+  state(): PolicyStateView {
+    const state = this.#trouble !== undefined ? "failing" : this.#isKnown ? "in-force" : "unused";
+    return { state, trouble: this.#trouble ?? null };
+  }
+
+  close(): void {
+    clearTimeout(this.#aligning);
+    clearTimeout(this.#resting);
+    this.#log?.close();
+  }
+
+  async #took(answer: PolicyRevisionView): Promise<PolicyRevisionView> {
+    this.#isHandedIn = true;
+    this.#arrivals.came();
+    await this.#settle();
+    return answer;
+  }
+
+  /** Then other hosts have no say in this host's policies. */
+  get #isOfKubernetes(): boolean {
+    return this.#options.isExpected || this.#isHandedIn;
+  }
+
+  get #isKnown(): boolean {
+    return this.#isOfKubernetes ? this.#isHandedIn : this.#mesh.isUsed;
+  }
+
+  get #objects(): Objects {
+    return this.#isOfKubernetes ? this.#handedIn : this.#shared;
+  }
+
+  async #enforce(): Promise<void> {
+    const here = new Map<PodTag, readonly string[]>();
+    for (const one of this.#here.values()) {
+      const tag = this.#isOfKubernetes
+        ? (one.pod ?? this.#handedIn.podWith(one.texts))
+        : this.#mesh.uidOf(one.containerId);
+      if (tag !== undefined) here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
+    }
+    this.#objects.place(here);
+    this.#handedIn.setPodRanges(this.#options.podRanges());
+    try {
+      // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
+      if (this.#isKnown) await this.#writeRules();
+      await this.#filterBridgedFrames();
+      if (this.#trouble !== undefined) this.#ports.event(event("info", "policy-in-force"));
+      this.#trouble = undefined;
+    } catch (error) {
+      this.#fails(error as Error);
+      throw error;
+    }
+  }
+
+  async #writeRules(): Promise<void> {
+    const compiled = this.#compiler.compile(this.#objects);
+    await this.#enforcement.enforce(compiled.rules);
+    await this.#groups.guard(this.#closedPorts(compiled));
+    if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
+      this.#ports.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
+    this.#compiled = compiled;
+    this.#alignLater();
+  }
+
+  /** A Kubernetes node needs it from the start, for Services. Otherwise the node would be ready and its pods would fail. */
+  async #filterBridgedFrames(): Promise<void> {
+    if (this.#options.isExpected || this.#isFiltering) await filterBridgedFrames();
+    else releaseBridgedFrames();
+  }
+
+  /** Once no change has come for a while; after a failure the next one begins with what the kernel has. */
+  #alignLater(): void {
+    clearTimeout(this.#aligning);
+    clearTimeout(this.#resting);
+    this.#aligning = setTimeout(() => void this.#enforcement.align().catch(() => {}), alignAfterMs).unref();
+    this.#resting = setTimeout(this.#options.rest, restAfterMs).unref();
+  }
+
+  /** Of all of a container's interfaces. */
+  #addressesOf(container: string): readonly string[] {
+    return [...this.#here.values()]
+      .filter(({ containerId }) => containerId === container)
+      .flatMap(({ texts }) => texts);
+  }
+
+  /** Some of this host's pods are isolated. */
+  get #isFiltering(): boolean {
+    return (this.#compiled?.rules.size ?? 0) > 0;
+  }
+
+  /** Of containers that refuse some peers, with their IPv4 addresses. */
+  #closedPorts({ closed }: Compiled): ReadonlyMap<string, readonly string[]> {
+    const those = [...this.#here.values()].filter(({ texts }) => texts.some((text) => closed.has(text)));
+    return new Map(
+      those.map((one) => [
+        hostInterfaceName(one.containerId, one.interface),
+        one.addresses.map(({ address }) => formatIpv4(address)),
+      ]),
+    );
+  }
+
+  /** Until all is enforced again, which each look tries. */
+  #fails({ message }: Error): void {
+    if (message !== this.#trouble) this.#ports.event(event("error", "policy-not-enforced", { reason: message }));
+    this.#trouble = message;
+    // Nobody knows what else is gone.
+    this.#groups.forget();
+  }
+
+  async #objectOf(pod: PodTag, signal: AbortSignal | undefined): Promise<void> {
+    if (await this.#arrivals.until(() => this.#handedIn.has(pod), podPatienceMs, signal)) return;
+    throw apiError(
+      "POLICY_POD_UNKNOWN",
+      `the labels of this pod did not arrive within ${podPatienceMs / 1_000} s, so its policies are unknown. Check that the Kubernetes agent runs and reaches the API server`,
+      { pod },
+    );
+  }
+
+  /** Before anybody else has its addresses, which rest a minute. */
+  #forgetConnections(addresses: readonly string[]): void {
+    Promise.all(addresses.map(forgetConnections)).catch((error: Error) =>
+      this.#ports.event(event("warn", "connections-not-forgotten", { reason: error.message })),
+    );
+  }
+
+  /** Of a large cluster the listing takes a while, so it waits for its turn. */
+  async #isAsLeft(): Promise<boolean> {
+    const began = performance.now();
+    if (!this.#isLookOwed || began < this.#lookAfter) return true;
+    this.#isLookOwed = false;
+    const holds = await this.#enforcement.holds();
+    const now = performance.now();
+    this.#lookAfter = now + looksShare * (now - began);
+    return holds;
+  }
+}
+
+/** Undefined: the kernel counts dropped packets, and does not report them. */
+function openLog(ports: MeshPorts): DropLog | undefined {
+  try {
+    return openDropLog(dropGroup);
+  } catch (error) {
+    ports.event(event("warn", "policy-drops-untold", { reason: (error as Error).message }));
+    return undefined;
+  }
+}

@@ -1,0 +1,102 @@
+/** Objects from the Kubernetes agent in a real store: what the next router finds. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { afterAll, beforeEach, expect, test } from "vitest";
+import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
+import { SqliteStore } from "../../base/store.ts";
+import { recordTag } from "../../host/attachment.ts";
+import { KubernetesObjects } from "./kubernetes-objects.ts";
+import { Objects } from "./objects/objects.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "weave-policy-store-"));
+let file: string;
+let count = 0;
+beforeEach(() => {
+  file = join(folder, `${count++}.db`);
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const none: PolicyObjects = { namespaces: [], pods: [], policies: [], clusterPolicies: [], nodes: [] };
+const removed = { namespaces: [], pods: [], policies: [] };
+const pod = (name: string) => ({ uid: `u-${name}`, namespace: "shop", name, labels: {}, addresses: [], ports: [] });
+const policy = (name: string, spec: object = {}) =>
+  ({ metadata: { namespace: "shop", name }, spec: { podSelector: {}, ...spec } }) as PolicyObject;
+
+/** Calls `work` as one router would, and returns the objects that the next router finds; undefined: none were ever sent. */
+function afterRestart(work: (router: KubernetesObjects) => void): PolicyObjects | undefined {
+  const store = SqliteStore.open(file);
+  work(new KubernetesObjects(new Objects(), store, () => {}));
+  store.close();
+  const next = SqliteStore.open(file);
+  const objects = new Objects();
+  const isKnown = new KubernetesObjects(objects, next, () => {}).recall();
+  next.close();
+  return isKnown ? objects.given() : undefined;
+}
+
+const namesIn = ({ pods, policies }: PolicyObjects = none) => [
+  ...pods.map(({ name }) => name),
+  ...policies.map(({ metadata }) => metadata.name),
+];
+
+test("a router knows whether the agent ever sent objects", () => {
+  expect(afterRestart(() => {})).toBeUndefined();
+  expect(afterRestart((router) => router.replace({ objects: none, refused: [] }))).toEqual(none);
+});
+
+test("the next router has all objects and the changes since", () => {
+  const found = afterRestart((router) => {
+    router.replace({ objects: { ...none, pods: [pod("old")] }, refused: [] });
+    const objects = { ...none, pods: [pod("a"), pod("b")], policies: [policy("deny")] };
+    const { revision } = router.replace({ objects, refused: [] });
+    router.change({ revision, set: { ...none, pods: [pod("c")] }, removed: { ...removed, pods: ["shop/a"] } }, []);
+  });
+  expect(namesIn(found)).toEqual(["b", "c", "deny"]);
+});
+
+test("a policy that cannot be read leaves the one before in force, also after a restart", () => {
+  const found = afterRestart((router) => {
+    const { revision } = router.replace({ objects: { ...none, policies: [policy("deny")] }, refused: [] });
+    const unreadable = policy("deny", { podSelector: 7 });
+    expect(router.change({ revision, set: { ...none, policies: [unreadable] }, removed }, []).refused).toHaveLength(1);
+  });
+  expect(found?.policies).toEqual([policy("deny")]);
+});
+
+test("after a failed write the next one has everything", () => {
+  const found = afterRestart((router) => {
+    const first = router.replace({ objects: { ...none, pods: [pod("a")] }, refused: [] });
+    const other = new DatabaseSync(file);
+    other.exec("BEGIN IMMEDIATE");
+    const second = router.change({ revision: first.revision, set: { ...none, pods: [pod("b")] }, removed }, []);
+    other.close();
+    router.change({ revision: second.revision, set: { ...none, pods: [pod("c")] }, removed }, []);
+  });
+  expect(namesIn(found)).toEqual(["a", "b", "c"]);
+});
+
+const guard = (name: string, priority = 1) =>
+  ({ metadata: { name }, spec: { tier: "Admin", priority, subject: { namespaces: {} } } }) as const;
+
+test("the next router has ClusterNetworkPolicies and nodes, as they were in force", () => {
+  const node = (name: string) => ({ name, labels: {}, addresses: ["192.0.2.1"], meshAddresses: [] });
+  const found = afterRestart((router) => {
+    const objects = { ...none, clusterPolicies: [guard("a"), guard("b")], nodes: [node("m")] };
+    const { revision } = router.replace({ objects, refused: [] });
+    const set = { ...none, clusterPolicies: [guard("b", -1), guard("c")], nodes: [node("n")] };
+    const answer = router.change({ revision, set, removed: { ...removed, clusterPolicies: ["a"], nodes: ["m"] } }, []);
+    expect(answer.refused).toMatchObject([{ kind: "clusterPolicies", name: "b" }]);
+  });
+  expect(found).toEqual({ ...none, clusterPolicies: [guard("b"), guard("c")], nodes: [node("n")] });
+});
+
+test("with ClusterNetworkPolicies a pod is known only when its namespace is", () => {
+  const objects = new Objects();
+  const known = [[], [{ name: "shop", labels: {} }]].map((namespaces) => {
+    objects.replace({ ...none, namespaces, pods: [pod("a")], clusterPolicies: [guard("a")] });
+    return objects.has(recordTag("u-a"));
+  });
+  expect(known).toEqual([false, true]);
+});

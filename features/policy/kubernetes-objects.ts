@@ -1,0 +1,120 @@
+/**
+ * Policy objects from the Kubernetes agent: all of them at first, then the changes since the revision that the router returned last.
+ * Each object has a row in the router's store, written before the rules change. So a router that is killed comes back with the
+ * policies that were in force.
+ */
+import { randomBytes } from "node:crypto";
+import { apiError } from "../../api/error.ts";
+import type { PolicyRevisionView } from "../../api/policy.ts";
+import {
+  objectKinds as kinds,
+  type PolicyChanges,
+  type PolicyObjects,
+  type RefusedObject,
+} from "../../api/policy-types.ts";
+import { jsonIn } from "../../base/fields.ts";
+import { type DurableWrite, type EventOutput, event } from "../../base/machine.ts";
+import type { SqliteStore } from "../../base/store.ts";
+import type { Objects } from "./objects/objects.ts";
+import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
+
+export type PolicyStore = Pick<SqliteStore, "get" | "keys" | "write">;
+
+/** Present once the agent sent objects, even if there were none. */
+const knownKey = "policy/known";
+const keyOf = (kind: keyof PolicyObjects, name: string) => `policy/${kind}/${name}`;
+
+export class KubernetesObjects {
+  readonly #objects: Objects;
+  readonly #store: PolicyStore;
+  readonly #tell: (event: EventOutput) => void;
+  #revision = "";
+  /** After a failed write the store lacks a change, so the next write has all objects. */
+  #isStoreBehind = false;
+
+  constructor(objects: Objects, store: PolicyStore, tell: (event: EventOutput) => void) {
+    this.#objects = objects;
+    this.#store = store;
+    this.#tell = tell;
+  }
+
+  /** Reads the stored objects; false when the agent never sent any. */
+  recall(): boolean {
+    if (this.#store.get(knownKey) === undefined) return false;
+    const stored = (kind: keyof PolicyObjects) =>
+      this.#store.keys(keyOf(kind, "")).map((key) => jsonIn(this.#store.get(key)));
+    const { objects, refused } = readObjects(Object.fromEntries(kinds.map((kind) => [kind, stored(kind)])));
+    for (const one of refused) this.#tell(refusalOf(one));
+    this.#objects.replace(objects);
+    return true;
+  }
+
+  replace({ objects, refused }: ObjectsRead): PolicyRevisionView {
+    const unenforced = this.#objects.replace(objects);
+    this.#isStoreBehind = true;
+    return this.#took([...refused, ...unenforced], []);
+  }
+
+  /** `refused`: changes that could not be read. @throws POLICY_OUTDATED */
+  change(changes: PolicyChanges, refused: ObjectsRead["refused"]): PolicyRevisionView {
+    const { revision, set, removed } = changes;
+    if (revision !== this.#revision || this.#revision === "")
+      throw apiError("POLICY_OUTDATED", "revision mismatch: send the complete set of objects", { revision });
+    const gone = kinds.flatMap((kind) => (removed[kind] ?? []).map((name) => keyOf(kind, name)));
+    const isEmpty = gone.length + refused.length === 0 && kinds.every((kind) => (set[kind] ?? []).length === 0);
+    if (isEmpty) return { revision };
+    const unenforced = this.#objects.change(changes);
+    // An object that cannot be read at all leaves the one before in force, and in the store.
+    const rows = rowsOf(this.#objects.inForce(set));
+    return this.#took([...refused, ...unenforced], [...gone.map(deletionOf), ...rows]);
+  }
+
+  #everything(): readonly DurableWrite[] {
+    const rows = rowsOf(this.#objects.given());
+    const kept = new Set(rows.map(({ key }) => key));
+    const gone = kinds.flatMap((kind) => this.#store.keys(keyOf(kind, ""))).filter((key) => !kept.has(key));
+    return [...gone.map(deletionOf), ...rows, { key: knownKey, value: new Uint8Array() }];
+  }
+
+  #took(refused: readonly RefusedObject[], writes: readonly DurableWrite[]): PolicyRevisionView {
+    try {
+      this.#store.write(this.#isStoreBehind ? this.#everything() : writes);
+      this.#isStoreBehind = false;
+    } catch (error) {
+      this.#isStoreBehind = true;
+      this.#tell(event("warn", "policies-not-stored", { reason: (error as Error).message }));
+    }
+    for (const one of refused) this.#tell(refusalOf(one));
+    this.#revision = randomBytes(8).toString("hex");
+    return { revision: this.#revision, refused };
+  }
+}
+
+/** For the log. */
+export function refusalOf({ kind, name, reason }: RefusedObject): EventOutput {
+  return event("warn", "policy-object-refused", { kind, name, reason });
+}
+
+function rowsOf({
+  namespaces,
+  pods,
+  policies,
+  clusterPolicies = [],
+  nodes = [],
+}: PolicyObjects): readonly DurableWrite[] {
+  const row = (kind: keyof PolicyObjects, name: string, object: object) => ({
+    key: keyOf(kind, name),
+    value: Buffer.from(JSON.stringify(object)),
+  });
+  return [
+    ...namespaces.map((one) => row("namespaces", one.name, one)),
+    ...pods.map((one) => row("pods", `${one.namespace}/${one.name}`, one)),
+    ...policies.map((one) => row("policies", `${one.metadata.namespace}/${one.metadata.name}`, one)),
+    ...clusterPolicies.map((one) => row("clusterPolicies", one.metadata.name, one)),
+    ...nodes.map((one) => row("nodes", one.name, one)),
+  ];
+}
+
+function deletionOf(key: string): DurableWrite {
+  return { key, value: undefined };
+}

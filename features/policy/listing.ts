@@ -1,0 +1,111 @@
+/** What the kernel has of our table, as far as we compare it. */
+import {
+  hasTable,
+  type ListedRule,
+  type ListedSet,
+  listChains,
+  listCounters,
+  listElements,
+  listIntervals,
+  listRules,
+  listSets,
+} from "../../host/nftables/listing.ts";
+import type { Rule } from "../../host/nftables/rules.ts";
+import { entry, hostEntry } from "./compiler/frame.ts";
+import type { Copy, RuleSet, Table, Whole } from "./compiler/rule-set.ts";
+
+export const policyTable = { family: "inet", name: "weave_policy" } as const;
+
+/** Of the base chains. */
+export interface EntryState {
+  /** The copy that packets enter. */
+  readonly entered: Copy;
+  readonly entryRules: number;
+  readonly hostEntryRules: number;
+}
+
+export interface TableState extends EntryState {
+  readonly copies: Readonly<Record<Copy, RuleSet>>;
+}
+
+/** Rules are counted, not compared. No rule of ours is empty, so a chain with such rules is written again before it is used. */
+const unread: Rule = [];
+
+/** Also when there is no such chain. @throws HOST_NFTABLES_REFUSED */
+export async function readEntry(netns?: string): Promise<EntryState> {
+  const rulesOf = (chain: string) => listRules({ ...policyTable, chain }, netns);
+  return entryStateOf(await rulesOf(entry), await rulesOf(hostEntry));
+}
+
+/** Null: there is no table. @throws HOST_NFTABLES_REFUSED */
+export async function readTable(netns?: string): Promise<TableState | null> {
+  if (!(await hasTable(policyTable, netns))) return null;
+  const [chains, rules, counters, sets] = await Promise.all([
+    listChains(netns),
+    listRules(policyTable, netns),
+    listCounters(policyTable, netns),
+    listSets(policyTable, netns),
+  ]);
+  const rulesOf = Map.groupBy(rules, ({ chain }) => chain);
+  const own = chains.filter(({ table }) => table.family === policyTable.family && table.name === policyTable.name);
+  const tables: (readonly [string, Table])[] = [];
+  // There may be a thousand. One after the other, so that other questions need not wait for all of them.
+  for (const set of sets) tables.push([set.name, await tableOf(set, netns)]);
+  const copyOf = (copy: Copy): RuleSet => {
+    const isIts = (name: string) => name.startsWith(`${copy}_`);
+    const whole: Whole = {
+      counters: new Set([...(counters?.keys() ?? [])].filter(isIts).map(ownName)),
+      chains: new Map(
+        own
+          .filter(({ name }) => isIts(name))
+          .map(({ name }) => [ownName(name), (rulesOf.get(name) ?? []).map(() => unread)]),
+      ),
+      tables: new Map(tables.filter(([name]) => isIts(name)).map(([name, table]) => [ownName(name), table])),
+    };
+    return new Map([["all", whole]]);
+  };
+  return {
+    ...entryStateOf(rulesOf.get(entry) ?? [], rulesOf.get(hostEntry) ?? []),
+    copies: { a: copyOf("a"), b: copyOf("b") },
+  };
+}
+
+function entryStateOf(rules: readonly ListedRule[], hostRules: readonly ListedRule[]): EntryState {
+  const leadsToA = rules[0]?.expressions.some(
+    (one) =>
+      one.name === "immediate" &&
+      one.data !== undefined &&
+      "chain" in one.data &&
+      one.data.chain?.startsWith("a_") === true,
+  );
+  // Of a base chain that was emptied: no packet is in either.
+  return { entered: leadsToA === true ? "a" : "b", entryRules: rules.length, hostEntryRules: hostRules.length };
+}
+
+/** Without the letter of its copy. */
+export function ownName(name: string): string {
+  return name.slice(2);
+}
+
+async function tableOf({ name, key, isInterval, data }: ListedSet, netns?: string): Promise<Table> {
+  const [first = "ipv4_addr"] = key;
+  const elements = new Map<string, string>();
+  if (isInterval)
+    for (const one of (await listIntervals(policyTable, { name, key: first }, netns)) ?? [])
+      elements.set(`${one.from} ${one.to}`, chainOf(one.data));
+  else
+    for (const one of (await listElements(policyTable, { name, key }, netns)) ?? [])
+      elements.set(one.key.join(" "), chainOf(one.data));
+  return {
+    key: key.length === 1 ? first : key,
+    ...(data && { data }),
+    ...(isInterval && { flags: ["interval"] }),
+    elements: [elements],
+  };
+}
+
+/** Where a verdict leads. */
+function chainOf(data: unknown): string {
+  const chain = (data as { readonly chain?: string } | undefined)?.chain;
+  return chain === undefined ? "" : ownName(chain);
+}

@@ -1,0 +1,324 @@
+/**
+ * NetworkPolicy without Kubernetes: policies that a user applied on any host, and the labels of containers, each reported by its
+ * host. Both are shared values, so every host has them, and keeps them. A value that changed is read, and no other; its cost grows
+ * with the containers of its host and not with the mesh.
+ */
+import { apiError } from "../../api/error.ts";
+import {
+  type ClusterPolicyObject,
+  type Labelled,
+  type NamespaceObject,
+  type PodObject,
+  type PolicyName,
+  type PolicyObject,
+  policyIdOf,
+  type RefusedObject,
+} from "../../api/policy-types.ts";
+import { WeaveError } from "../../base/error.ts";
+import { jsonIn } from "../../base/fields.ts";
+import type { EventOutput } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import { isShareable, type SharedValuesView } from "../../gossip/shared-values.ts";
+import type { AddressOwners } from "../../ipam-crdt/address-owners.ts";
+import { refusalOf } from "./kubernetes-objects.ts";
+import { readManifest } from "./objects/manifest.ts";
+import type { Objects } from "./objects/objects.ts";
+import { nameIn, namespaceOf, readLabelled } from "./objects/read-objects.ts";
+import { type Container, containersIn, objectsIn, uidOf } from "./objects/shared-values.ts";
+import { PodNames } from "./pod-names.ts";
+
+export interface MeshPorts {
+  readonly values: SharedValuesView;
+  /** Durable when it returns; without a value it is withdrawn. */
+  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+  readonly self: PeerKey;
+  /** Hosts that are reached now: of others nobody knows who has their containers' addresses. */
+  present(): ReadonlySet<PeerKey>;
+  /** Undefined before the mesh has a ring; the same object until an address has another owner. */
+  addressOwners(): Pick<AddressOwners, "isOwner"> | undefined;
+  event(event: EventOutput): void;
+}
+
+interface MeshNow {
+  readonly present: ReturnType<MeshPorts["present"]>;
+  readonly owners: ReturnType<MeshPorts["addressOwners"]>;
+}
+
+/** The containers that a host reports. */
+interface HostReport {
+  readonly pods: readonly PodObject[];
+  /** Those that count: none while the host is away, and only with addresses that the host owns. */
+  shown: readonly PodObject[];
+  isPresent: boolean;
+}
+
+const isOfPolicy = /^(?:policy|cluster-policy|namespace)\/|^[0-9a-f]{64}\/containers$/;
+/** Lines in the log for the values of one reading. */
+const refusalsLoggedMax = 20;
+
+export class MeshObjects {
+  readonly #objects: Objects;
+  readonly #ports: MeshPorts;
+  /** Of this host, by id. */
+  readonly #own = new Map<string, Container>();
+  /** As it was shared last, and as it was read last. */
+  #shared: string | undefined = "[]";
+  #heard: Uint8Array | undefined;
+  readonly #reports = new Map<PeerKey, HostReport>();
+  readonly #policies = new Map<string, PolicyObject>();
+  readonly #clusterPolicies = new Map<string, ClusterPolicyObject>();
+  readonly #namespaces = new Map<string, NamespaceObject>();
+  readonly #pods = new PodNames();
+  /** As of the last `review`. */
+  #addressOwners: MeshNow["owners"];
+  /** A host shared something of policy, if only to withdraw it. */
+  #isUsed = false;
+
+  constructor(objects: Objects, ports: MeshPorts) {
+    this.#objects = objects;
+    this.#ports = ports;
+  }
+
+  get isUsed(): boolean {
+    return this.#isUsed;
+  }
+
+  /**
+   * What this host told before it began; and later, if its disk was put back to an earlier day, what it told since, which the mesh
+   * remembers. What nobody here knows better is taken over for `containers`, those that are here, and what was told of others is
+   * withdrawn.
+   */
+  async recall(containers: Iterable<string>): Promise<void> {
+    const value = this.#ports.values.get(this.#ownName);
+    if (value === this.#heard) return;
+    this.#heard = value;
+    const reported = containersIn(jsonIn(value), () => {});
+    const text = JSON.stringify(reported);
+    if (text === this.#shared) return;
+    const here = new Set(containers);
+    for (const one of reported) if (here.has(one.id) && !this.#own.has(one.id)) this.#own.set(one.id, one);
+    this.#shared = text;
+    await this.#shareOwn();
+  }
+
+  /** Reads all values, at the start. */
+  readAll(): void {
+    this.read(Array.from(this.#ports.values.all(), ([name]) => name));
+  }
+
+  /** Reads these values, which changed; false if they are not about policy. */
+  read(names: Iterable<string>): boolean {
+    const changes = new Changes();
+    const refused: RefusedObject[] = [];
+    let mesh: MeshNow | undefined;
+    for (const name of names) {
+      if (!isOfPolicy.test(name)) continue;
+      this.#isUsed = true;
+      const value = this.#ports.values.get(name);
+      const [about = "", first = "", ...rest] = name.split("/");
+      const read = objectsIn([name, value]);
+      refused.push(...read.refused);
+      const id = [first, ...rest].join("/");
+      if (about === "policy") {
+        changes.policies.add(id);
+        setOrDelete(this.#policies, id, read.objects.policies[0]);
+      } else if (about === "cluster-policy") {
+        changes.clusterPolicies.add(id);
+        setOrDelete(this.#clusterPolicies, id, read.objects.clusterPolicies?.[0]);
+      } else if (about === "namespace") {
+        changes.namespaces.add(id);
+        setOrDelete(this.#namespaces, id, read.objects.namespaces[0]);
+      } else {
+        mesh ??= this.#meshNow();
+        this.#setReport(about as PeerKey, read.objects.pods, mesh, changes);
+      }
+    }
+    if (changes.isEmpty) return false;
+    this.#apply(changes, refused);
+    return true;
+  }
+
+  /** Looks which hosts came and went, and which addresses have other owners; false if nothing changed. */
+  review(): boolean {
+    const changes = new Changes();
+    const mesh = this.#meshNow();
+    const hasNewOwners = mesh.owners !== this.#addressOwners;
+    this.#addressOwners = mesh.owners;
+    for (const [host, { pods, isPresent }] of this.#reports)
+      if (hasNewOwners || mesh.present.has(host) !== isPresent) this.#setReport(host, pods, mesh, changes);
+    if (changes.isEmpty) return false;
+    this.#apply(changes, []);
+    return true;
+  }
+
+  /** For all hosts; returns the policies. @throws POLICY_INVALID: then none was applied */
+  async apply(manifests: readonly unknown[]): Promise<readonly PolicyName[]> {
+    const read = manifests.map((manifest, at) => {
+      try {
+        return readManifest(manifest);
+      } catch (error) {
+        const object = nameIn(manifest) || `manifest ${at + 1}`;
+        throw apiError("POLICY_INVALID", `${object}: ${(error as Error).message}`, { object, manifest: at });
+      }
+    });
+    const values = read.map((one) =>
+      one.kind === "Namespace"
+        ? sharedValueOf(`namespace/${one.namespace.name}`, one.namespace.labels)
+        : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
+    );
+    for (const [at, [name, value]] of values.entries())
+      await this.#ports.share(name, value).catch((error: WeaveError) => {
+        if (at === 0) throw error;
+        const text = `applied only the first ${at} of ${values.length} objects, and not ${name}: ${error.message}`;
+        throw new WeaveError(error.code, text, { object: name, manifest: at });
+      });
+    return read.flatMap((one) => (one.kind === "Namespace" ? [] : [one.policy.metadata]));
+  }
+
+  /** False when there is none. */
+  async withdraw(policy: PolicyName): Promise<boolean> {
+    const name = valueNameOf(policy);
+    if (this.#ports.values.get(name) === undefined) return false;
+    await this.#ports.share(name, undefined);
+    return true;
+  }
+
+  /**
+   * Of a container that is about to be attached; without labels it has those that it was given before. False: it has none.
+   * @throws POLICY_INVALID when they are not valid labels, or this host has more than it can tell
+   */
+  async label(id: string, labelled: Labelled | undefined, addresses: readonly string[]): Promise<boolean> {
+    const before = this.#own.get(id);
+    const known = labelled === undefined ? before : labelsRead(id, labelled);
+    if (known === undefined) return false;
+    this.#own.set(id, { ...known, id, addresses });
+    try {
+      await this.#shareOwn();
+    } catch (error) {
+      if (before === undefined) this.#own.delete(id);
+      else this.#own.set(id, before);
+      throw error;
+    }
+    return true;
+  }
+
+  async forget(id: string): Promise<void> {
+    if (this.#own.delete(id)) await this.#shareOwn();
+  }
+
+  uidOf(id: string): string {
+    return uidOf(this.#ports.self, id);
+  }
+
+  get #ownName(): string {
+    return `${this.#ports.self}/containers`;
+  }
+
+  async #shareOwn(): Promise<void> {
+    const containers = [...this.#own.values()];
+    const text = JSON.stringify(containers);
+    if (text === this.#shared) return;
+    const [name, value] = sharedValueOf(this.#ownName, containers, "the labels of all containers of this host");
+    this.#shared = text;
+    try {
+      await this.#ports.share(name, containers.length === 0 ? undefined : value);
+    } catch (error) {
+      // Otherwise the same labels would pass for stored at the next attempt.
+      this.#shared = undefined;
+      throw error;
+    }
+  }
+
+  #meshNow(): MeshNow {
+    return { present: this.#ports.present(), owners: this.#ports.addressOwners() };
+  }
+
+  #setReport(host: PeerKey, pods: readonly PodObject[], { present, owners }: MeshNow, changes: Changes): void {
+    const before = this.#reports.get(host)?.shown ?? [];
+    const isPresent = present.has(host);
+    const report = { pods, isPresent, shown: isPresent ? ownedBy(host, pods, owners) : [] };
+    if (pods.length > 0) this.#reports.set(host, report);
+    else this.#reports.delete(host);
+    if (before.length === report.shown.length && before.every((pod, at) => pod === report.shown[at])) return;
+    for (const pod of before) this.#pods.delete(pod);
+    for (const pod of report.shown) this.#pods.add(pod);
+    const textsBefore = new Set(before.map((pod) => JSON.stringify(pod)));
+    const texts = new Set(report.shown.map((pod) => JSON.stringify(pod)));
+    for (const pod of [...before, ...report.shown]) {
+      const text = JSON.stringify(pod);
+      if (textsBefore.has(text) && texts.has(text)) continue;
+      const { namespace, name } = pod;
+      changes.namespaces.add(namespace);
+      changes.pods.add(`${namespace}/${name}`);
+    }
+  }
+
+  #apply(changes: Changes, refused: readonly RefusedObject[]): void {
+    const namespaces = [...changes.namespaces].map((name) => ({
+      name,
+      // The namespace of a container exists, whether a user applied it or not.
+      object: this.#namespaces.get(name) ?? (this.#pods.isInUse(name) ? namespaceOf(name) : undefined),
+    }));
+    const policies = [...changes.policies].map((id) => ({ id, object: this.#policies.get(id) }));
+    const pods = this.#pods.take(changes.pods);
+    const unenforced = this.#objects.change({
+      set: {
+        namespaces: namespaces.flatMap(({ object }) => object ?? []),
+        pods: pods.set,
+        policies: policies.flatMap(({ object }) => object ?? []),
+        clusterPolicies: [...changes.clusterPolicies].flatMap((name) => this.#clusterPolicies.get(name) ?? []),
+      },
+      removed: {
+        namespaces: namespaces.flatMap(({ name, object }) => (object ? [] : [name])),
+        pods: pods.removed,
+        policies: policies.flatMap(({ id, object }) => (object ? [] : [id])),
+        clusterPolicies: [...changes.clusterPolicies].filter((name) => !this.#clusterPolicies.has(name)),
+      },
+    });
+    for (const one of [...refused, ...unenforced].slice(0, refusalsLoggedMax)) this.#ports.event(refusalOf(one));
+  }
+}
+
+/** What a reading touched: pods and policies as `namespace/name`, the others by name. */
+class Changes {
+  readonly namespaces = new Set<string>();
+  readonly pods = new Set<string>();
+  readonly policies = new Set<string>();
+  readonly clusterPolicies = new Set<string>();
+
+  get isEmpty(): boolean {
+    return this.namespaces.size + this.pods.size + this.policies.size + this.clusterPolicies.size === 0;
+  }
+}
+
+/** A host labels only addresses that it owns in the ring. Nothing proves who uses another address, not even on this host. */
+function ownedBy(host: PeerKey, pods: readonly PodObject[], owners: MeshNow["owners"]): readonly PodObject[] {
+  const isOwn = (address: string) => owners?.isOwner(host, address) === true;
+  return pods.map((pod) => (pod.addresses.every(isOwn) ? pod : { ...pod, addresses: pod.addresses.filter(isOwn) }));
+}
+
+function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}
+
+function valueNameOf(policy: PolicyName): string {
+  return `${policy.namespace === undefined ? "cluster-policy" : "policy"}/${policyIdOf(policy)}`;
+}
+
+/** `what`: for people. @throws POLICY_INVALID: other hosts would refuse it */
+function sharedValueOf(name: string, said: object, what = name): readonly [name: string, value: Uint8Array] {
+  const value = Buffer.from(JSON.stringify(said));
+  if (isShareable(name, value)) return [name, value];
+  const length = Math.ceil(value.length / 1024);
+  throw apiError("POLICY_INVALID", `${what}: too long, ${length} KiB where 128 are allowed`, { object: name });
+}
+
+/** @throws POLICY_INVALID */
+function labelsRead(id: string, labelled: Labelled): Labelled {
+  try {
+    return readLabelled(labelled);
+  } catch (error) {
+    throw apiError("POLICY_INVALID", `labels of ${id}: ${(error as Error).message}`, { object: id });
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * The metrics of NetworkPolicy. Rules have series where their policy selects a pod of this host: the `rulesMax` that allowed most,
+ * and one says how many more there are.
+ */
+import type { PolicyStatusView } from "../../api/policy.ts";
+import { policyIdOf } from "../../api/policy-types.ts";
+import { counter, gauge, type Metric, type Sample } from "../../base/metric.ts";
+
+export const rulesMax = 1_000;
+
+interface PolicyReading {
+  readonly policy: PolicyStatusView;
+}
+
+export const policyMetrics: readonly Metric<PolicyReading>[] = [
+  gauge(
+    "policy_in_force",
+    "1 when NetworkPolicy is in force, 0 when the last change is not; absent on hosts without policies.",
+    [],
+    used(({ state }) => [[Number(state === "in-force")]]),
+  ),
+  counter(
+    "policy_dropped_connections_total",
+    "Attempts to connect that policies refused, by pods of this host (egress) and to them (ingress).",
+    ["side"],
+    used(({ dropped }) => [
+      [dropped.egress, { side: "egress" }],
+      [dropped.ingress, { side: "ingress" }],
+    ]),
+  ),
+  counter(
+    "policy_allowed_connections_total",
+    "Connections of this host's pods that a rule allowed; the 1,000 rules that allowed most have series.",
+    ["policy", "rule"],
+    used((policy) =>
+      rulesOf(policy)
+        .toSorted(([a], [b]) => (b ?? 0) - (a ?? 0))
+        .slice(0, rulesMax),
+    ),
+  ),
+  gauge(
+    "policy_rules_omitted",
+    "Rules without series of their own, since there are too many.",
+    [],
+    used((policy) => [[Math.max(0, rulesOf(policy).length - rulesMax)]]),
+  ),
+];
+
+function used(read: (policy: PolicyStatusView) => readonly Sample[]): (reading: PolicyReading) => readonly Sample[] {
+  return ({ policy }) => (policy.state === "unused" ? [] : read(policy));
+}
+
+function rulesOf({ policies }: PolicyStatusView): readonly Sample[] {
+  return policies
+    .filter(({ pods }) => pods.length > 0)
+    .flatMap((policy) =>
+      policy.rules
+        .filter(({ action = "Accept" }) => action === "Accept")
+        .map(({ rule, connections }) => [connections, { policy: policyIdOf(policy), rule }] as const),
+    );
+}

@@ -1,0 +1,285 @@
+/**
+ * The cluster's objects as the agent sent them, with the pods of this host as the router knows them. A pod's addresses
+ * are in force before other hosts know them, and as long as its interface exists, even if its object is gone.
+ */
+import type {
+  ClusterPolicyObject,
+  Labels,
+  NodeObject,
+  PodObject,
+  PolicyChanges,
+  PolicyObject,
+  PolicyObjects,
+  RefusedObject,
+} from "../../../api/policy-types.ts";
+import { recordTag } from "../../../host/attachment.ts";
+import type { Cluster } from "./cluster.ts";
+import { contains, type IpWithText, linkLocalBlock, parseBlock, readIp } from "./ip.ts";
+import type { Pod } from "./pod.ts";
+import { PodGroups } from "./pod-groups.ts";
+import type { Policy } from "./policy.ts";
+import { readPolicy, type Tolerate } from "./read.ts";
+import { readClusterPolicy } from "./read-cluster-policy.ts";
+
+/**
+ * Finds the pod of an interface. In Kubernetes it is the `recordTag` of the pod's uid, which the interface's record has; two pods of a
+ * large cluster may share one. Without Kubernetes it is the whole uid.
+ */
+export type PodTag = string;
+
+/**
+ * Where pods come from. The API server of Kubernetes keeps their names unique and chooses their uids. In a mesh each host chooses
+ * the names and ids of its own, so only the uid, which begins with the host's key, identifies a pod.
+ */
+export type PodSource = "kubernetes" | "mesh";
+
+export class Objects implements Cluster {
+  namespaces: ReadonlyMap<string, Labels> = new Map();
+  /** By uid. */
+  readonly pods = new Map<string, Pod>();
+  /** Those of virtual machines, by uid. */
+  readonly machinePods = new Map<string, PodObject>();
+  readonly podGroups = new PodGroups();
+  here: ReadonlySet<Pod> = new Set();
+  policies: ReadonlyMap<string, Policy> = new Map();
+  readonly #source: PodSource;
+  readonly #podObjects = new Map<string, PodObject>();
+  readonly #policyObjects = new Map<string, PolicyObject>();
+  readonly #clusterPolicyObjects = new Map<string, ClusterPolicyObject>();
+  readonly #nodes = new Map<string, NodeObject>();
+  /** Uids of the pods that have an object, by `#keyOf`. */
+  readonly #uids = new Map<string, string>();
+  readonly #sharing = new Map<PodTag, readonly string[]>();
+  #podRanges: readonly string[] = [];
+  #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
+
+  constructor(source: PodSource = "kubernetes") {
+    this.#source = source;
+  }
+
+  /** Everything that was handed in. */
+  given(): PolicyObjects {
+    return {
+      namespaces: [...this.namespaces].map(([name, labels]) => ({ name, labels })),
+      pods: [...this.#podObjects.values()],
+      policies: [...this.#policyObjects.values()],
+      clusterPolicies: [...this.#clusterPolicyObjects.values()],
+      nodes: [...this.#nodes.values()],
+    };
+  }
+
+  /** These and no others; returns the policies that cannot be enforced as they were written. */
+  replace(objects: PolicyObjects): readonly RefusedObject[] {
+    const named = new Set(objects.namespaces.map(({ name }) => name));
+    const pods = new Set(objects.pods.map((pod) => this.#keyOf(pod)));
+    const policies = new Set(objects.policies.map(({ metadata }) => idOf(metadata)));
+    const clusterPolicies = new Set(objects.clusterPolicies?.map(({ metadata }) => metadata.name));
+    const nodes = new Set(objects.nodes?.map(({ name }) => name));
+    const others = (names: Iterable<string>, wanted: ReadonlySet<string>) =>
+      [...names].filter((one) => !wanted.has(one));
+    return this.change({
+      set: objects,
+      removed: {
+        namespaces: others(this.namespaces.keys(), named),
+        pods: others(this.#uids.keys(), pods),
+        policies: others(this.#policyObjects.keys(), policies),
+        clusterPolicies: others(this.#clusterPolicyObjects.keys(), clusterPolicies),
+        nodes: others(this.#nodes.keys(), nodes),
+      },
+    });
+  }
+
+  /**
+   * The same. Of a policy that cannot be read at all what was handed in before stays in force. `removed.pods`: `namespace/name` in
+   * Kubernetes, uids in a mesh.
+   */
+  change({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
+    const gone = new Set(removed.namespaces);
+    if (gone.size + set.namespaces.length > 0)
+      this.namespaces = new Map([
+        ...[...this.namespaces].filter(([name]) => !gone.has(name)),
+        ...set.namespaces.map(({ name, labels }) => [name, labels] as const),
+      ]);
+    for (const id of removed.pods) this.#removePod(id);
+    for (const pod of set.pods) this.#setPod(pod);
+    for (const name of removed.nodes ?? []) this.#nodes.delete(name);
+    for (const node of set.nodes ?? []) this.#nodes.set(node.name, node);
+    if ([set.nodes, removed.nodes].some(hasItems)) this.#rereadClusterPolicies();
+    return this.#changePolicies({ set, removed });
+  }
+
+  /** Tells from which CIDRs pods get their addresses. */
+  setPodRanges(ranges: readonly string[]): void {
+    if (ranges.join() === this.#podRanges.join()) return;
+    this.#podRanges = ranges;
+    this.#rereadClusterPolicies();
+  }
+
+  #rereadClusterPolicies(): void {
+    if (this.#clusterPolicyObjects.size === 0) return;
+    const [policies, network] = [new Map(this.policies), this.#podNetwork()];
+    // Their errors were reported when they arrived.
+    for (const [name, object] of this.#clusterPolicyObjects)
+      policies.set(
+        name,
+        readClusterPolicy(object, network, () => {}),
+      );
+    this.policies = policies;
+  }
+
+  #podNetwork() {
+    const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return { nodes, ranges: this.#podRanges.flatMap((text) => parseBlock(text) ?? []) };
+  }
+
+  #changePolicies({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
+    if (![set.policies, removed.policies, set.clusterPolicies, removed.clusterPolicies].some(hasItems)) return [];
+    const policies = new Map(this.policies);
+    for (const id of removed.policies) if (this.#policyObjects.delete(id)) policies.delete(id);
+    for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) policies.delete(id);
+    const refused: RefusedObject[] = [];
+    const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Tolerate) => Policy) => {
+      const refuse = ({ message }: Error) => refused.push({ kind, name, reason: message });
+      try {
+        policies.set(name, read(refuse));
+        return true;
+      } catch (error) {
+        refuse(error as Error);
+        return false;
+      }
+    };
+    for (const object of set.policies) {
+      const id = idOf(object.metadata);
+      if (isTaken("policies", id, (tolerate) => readPolicy(object, tolerate))) this.#policyObjects.set(id, object);
+    }
+    for (const object of set.clusterPolicies ?? []) {
+      const { name } = object.metadata;
+      if (isTaken("clusterPolicies", name, (tolerate) => readClusterPolicy(object, this.#podNetwork(), tolerate)))
+        this.#clusterPolicyObjects.set(name, object);
+    }
+    this.policies = policies;
+    return refused;
+  }
+
+  /** These objects as they are in force: a policy that could not be read is the one before it, or none. */
+  inForce(objects: PolicyObjects): PolicyObjects {
+    const { policies, clusterPolicies = [] } = objects;
+    return {
+      ...objects,
+      policies: policies.flatMap(({ metadata }) => this.#policyObjects.get(idOf(metadata)) ?? []),
+      clusterPolicies: clusterPolicies.flatMap(({ metadata }) => this.#clusterPolicyObjects.get(metadata.name) ?? []),
+    };
+  }
+
+  podObject(uid: string): PodObject | undefined {
+    return this.#podObjects.get(uid);
+  }
+
+  /** Whether it is known which policies select the pod. ClusterNetworkPolicies select by the labels of its namespace, too. */
+  has(pod: PodTag): boolean {
+    const hasNamespace = (uid: string) => this.namespaces.has(this.#podObjects.get(uid)?.namespace ?? "");
+    const uids = this.#sharing.get(pod);
+    return uids !== undefined && (this.#clusterPolicyObjects.size === 0 || uids.every(hasNamespace));
+  }
+
+  /** The pod whose object has one of these addresses. */
+  podWith(addresses: readonly string[]): PodTag | undefined {
+    for (const object of this.#podObjects.values())
+      if (object.addresses.some((text) => addresses.includes(text))) return this.#tagOf(object.uid);
+    return undefined;
+  }
+
+  /** Tells which pods are on this host, with their addresses. */
+  place(here: ReadonlyMap<PodTag, readonly string[]>): void {
+    const before = this.#here;
+    this.#here = here;
+    for (const tag of before.keys()) if (!here.has(tag)) this.#refresh(tag);
+    for (const [tag, addresses] of here)
+      if (addresses !== before.get(tag) && addresses.join() !== before.get(tag)?.join()) this.#refresh(tag);
+  }
+
+  #keyOf(pod: PodObject): string {
+    return this.#source === "mesh" ? pod.uid : idOf(pod);
+  }
+
+  #tagOf(uid: string): PodTag {
+    return this.#source === "mesh" ? uid : recordTag(uid);
+  }
+
+  #setPod(object: PodObject): void {
+    const [id, { uid }] = [this.#keyOf(object), object];
+    // One of the same name that came before it is another pod.
+    if (this.#uids.get(id) !== uid) this.#removePod(id);
+    this.#uids.set(id, uid);
+    this.#podObjects.set(uid, object);
+    if (object.machine === undefined) this.machinePods.delete(uid);
+    else this.machinePods.set(uid, object);
+    const tag = this.#tagOf(uid);
+    const sharing = this.#sharing.get(tag) ?? [];
+    if (!sharing.includes(uid)) this.#sharing.set(tag, [...sharing, uid]);
+    this.#refresh(tag);
+  }
+
+  #removePod(id: string): void {
+    const uid = this.#uids.get(id);
+    this.#uids.delete(id);
+    if (uid !== undefined) this.#refresh(this.#tagOf(uid));
+  }
+
+  /** All pods of a tag, as their objects and this host's interfaces are now; without either a pod is gone. */
+  #refresh(tag: PodTag): void {
+    const objects = (this.#sharing.get(tag) ?? []).flatMap((uid) => this.#podObjects.get(uid) ?? []);
+    const addresses = this.#here.get(tag);
+    const owner = addresses && ownerOf(addresses, objects);
+    const left = objects.filter((object) => object === owner || this.#uids.get(this.#keyOf(object)) === object.uid);
+    for (const object of objects) {
+      const pod = left.includes(object) ? this.#podOf(object, object === owner ? addresses : undefined) : undefined;
+      const before = this.pods.get(object.uid);
+      this.podGroups.change(before, pod);
+      if (before?.isHere === true || pod?.isHere === true) this.#changeHere(before, pod);
+      if (pod !== undefined) this.pods.set(object.uid, pod);
+      else for (const map of [this.pods, this.machinePods, this.#podObjects]) map.delete(object.uid);
+    }
+    if (left.length > 0)
+      this.#sharing.set(
+        tag,
+        left.map(({ uid }) => uid),
+      );
+    else this.#sharing.delete(tag);
+  }
+
+  /** `here`: the addresses of its interfaces, if it is on this host. */
+  #podOf(object: PodObject, here: readonly string[] | undefined): Pod {
+    const { namespace, labels, ports } = object;
+    const addresses = (here ?? object.addresses).flatMap((text) => readIp(text) ?? []);
+    // In a mesh the object has only the addresses that its host owns (mesh-objects.ts).
+    const isProven = (ip: IpWithText) =>
+      !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || object.addresses.includes(ip.text));
+    const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
+    return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere: here !== undefined };
+  }
+
+  #changeHere(before: Pod | undefined, after: Pod | undefined): void {
+    const here = new Set(this.here);
+    if (before !== undefined) here.delete(before);
+    if (after?.isHere === true) here.add(after);
+    this.here = here;
+  }
+}
+
+/** Whose the interface is: as a rule there is one; of several that of which the API server tells its address, or none yet. */
+function ownerOf(addresses: readonly string[], objects: readonly PodObject[]): PodObject | undefined {
+  return (
+    objects.find((object) => object.addresses.some((text) => addresses.includes(text))) ??
+    objects.find((object) => object.addresses.length === 0) ??
+    objects[0]
+  );
+}
+
+function idOf({ namespace, name }: { readonly namespace: string; readonly name: string }): string {
+  return `${namespace}/${name}`;
+}
+
+function hasItems(list: readonly unknown[] = []): boolean {
+  return list.length > 0;
+}

@@ -1,0 +1,21 @@
+/** What policies know of a pod. */
+import type { Labels, NamedPort } from "../../../api/policy-types.ts";
+import type { IpWithText } from "./ip.ts";
+
+/** Another object after every change. */
+export interface Pod {
+  /** `namespace/name`, for people. It is not unique. */
+  readonly id: string;
+  readonly namespace: string;
+  readonly labels: Labels;
+  readonly ports: readonly NamedPort[];
+  /** The policies that select the pod apply at all of these. */
+  readonly addresses: readonly IpWithText[];
+  /**
+   * Those that identify it as the peer of a connection. LAN devices and other hosts can use the others too: link-local addresses, and
+   * without Kubernetes all addresses that its host does not own.
+   */
+  readonly peerAddresses: readonly IpWithText[];
+  /** On this host, which judges what it sends and gets. */
+  readonly isHere: boolean;
+}

@@ -1,0 +1,51 @@
+/**
+ * Label selectors: every requirement must hold, so none selects everything. `NotIn` and `DoesNotExist` hold where the label is
+ * absent (apimachinery, labels.Requirement).
+ */
+import type { LabelExpression, LabelSelector, Labels } from "../../../api/policy-types.ts";
+
+export interface Selector {
+  readonly requirements: readonly Requirement[];
+  /** The same for selectors that say the same, in whatever order. */
+  readonly text: string;
+}
+
+interface Requirement {
+  readonly key: string;
+  readonly operator: LabelExpression["operator"];
+  readonly values: ReadonlySet<string>;
+}
+
+export function selectorOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): Selector {
+  const requirements = [
+    ...Object.entries(matchLabels).map(([key, value]) => ({ key, operator: "In" as const, values: new Set([value]) })),
+    ...matchExpressions.map(({ key, operator, values = [] }) => ({ key, operator, values: new Set(values) })),
+  ];
+  const text = requirements.map(({ key, operator, values }) => JSON.stringify([key, operator, [...values].sort()]));
+  return { requirements, text: text.sort().join() };
+}
+
+export function selects({ requirements }: Selector, labels: Labels): boolean {
+  return requirements.every((requirement) => holds(requirement, labels));
+}
+
+/** The labels that a selector needs, as `key=value`. `VALUE` stands for any. */
+export function requiredLabels({ requirements }: Selector): readonly string[] {
+  return requirements
+    .filter(({ operator }) => operator === "In" || operator === "Exists")
+    .map(({ key, values: [value = "VALUE"] }) => `${key}=${value}`);
+}
+
+function holds({ key, operator, values }: Requirement, labels: Labels): boolean {
+  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
+  switch (operator) {
+    case "In":
+      return value !== undefined && values.has(value);
+    case "NotIn":
+      return value === undefined || !values.has(value);
+    case "Exists":
+      return value !== undefined;
+    case "DoesNotExist":
+      return value === undefined;
+  }
+}

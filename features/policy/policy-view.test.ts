@@ -1,0 +1,125 @@
+/** Who is meant by a question about policies, and what of the answer policies do not decide. */
+import { expect, test } from "vitest";
+import type { PodObject, PolicyObject } from "../../api/policy-types.ts";
+import { recordTag } from "../../host/attachment.ts";
+import { counterOf } from "./compiler/classes.ts";
+import { Objects } from "./objects/objects.ts";
+import { endsMeant, policyStatusView, policyVerdictView } from "./policy-view.ts";
+
+const pod = (
+  namespace: string,
+  name: string,
+  addresses: readonly string[],
+  uid = `${namespace}-${name}`,
+): PodObject => ({
+  namespace,
+  name,
+  uid,
+  addresses,
+  labels: { app: name },
+  ports: [],
+});
+const isolating: PolicyObject = {
+  metadata: { namespace: "shop", name: "closed" },
+  spec: { podSelector: {}, policyTypes: ["Ingress", "Egress"], ingress: [{ from: [{ podSelector: {} }] }] },
+};
+const objects = new Objects();
+objects.replace({
+  namespaces: [{ name: "shop", labels: {} }],
+  pods: [
+    pod("shop", "web", ["10.32.0.1", "fd00::1"]),
+    pod("shop", "db", ["10.40.0.1", "fd00::2"]),
+    pod("lab", "web", ["10.32.0.2"]),
+    pod("lab", "six", ["fd00:0::3"]),
+    pod("lab", "new", []),
+  ],
+  policies: [isolating],
+});
+objects.place(new Map([[recordTag("shop-web"), ["10.32.0.1", "fd00::1"]]]));
+const service = { protocol: "TCP", port: 80 } as const;
+
+const endsOf = (from: string, to: string) => {
+  const { from: source, to: target } = endsMeant(objects, from, to, "mesh");
+  return [source.text, target.text];
+};
+
+test("an end is an address, or a pod by a name that is its own, and both ends have one family", () => {
+  expect(endsOf("shop/web", "db")).toEqual(["10.32.0.1", "10.40.0.1"]);
+  expect(endsOf("shop/web", "fd00:0:0::9")).toEqual(["fd00::1", "fd00::9"]);
+  expect(endsOf("six", "shop/db")).toEqual(["fd00::3", "fd00::2"]);
+  expect(endsOf("192.0.2.1", "192.0.2.2")).toEqual(["192.0.2.1", "192.0.2.2"]);
+});
+
+test.each([
+  ["web", "db", /web is in several namespaces/],
+  ["shop/we", "db", /no container with labels has this name/],
+  ["eb", "db", /no container/],
+  ["", "db", /no container/],
+  ["lab/new", "db", /no address yet/],
+  ["six", "lab/web", /same family/],
+])("from %j to %j: %s", (from, to, reason) => {
+  expect(() => endsOf(from, to)).toThrow(reason);
+});
+
+test("a pod that comes back under its name is the new one, also while the old one is here", () => {
+  const twins = new Objects();
+  const hand = (uid: string, address: string) =>
+    twins.replace({ namespaces: [], pods: [pod("shop", "db-0", [address], uid)], policies: [] });
+  hand("old", "10.32.0.1");
+  twins.place(new Map([[recordTag("old"), ["10.32.0.1"]]]));
+  hand("new", "10.32.0.2");
+  expect(endsMeant(twins, "db-0", "192.0.2.1", "kubernetes").from.text).toBe("10.32.0.2");
+});
+
+test("what the kernel does not tell is no zero", () => {
+  const state = { state: "in-force", trouble: null } as const;
+  const [policy] = objects.policies.values();
+  const [letting] = policy?.ingress ?? [];
+  const view = (counts: ReadonlyMap<string, number> | undefined) => {
+    const { dropped, policies } = policyStatusView(objects, state, counts);
+    return [dropped.ingress, policies[0]?.pods, policies[0]?.rules];
+  };
+  const rule = { rule: "ingress 1", connections: 7 };
+  expect(view(new Map([[counterOf(letting!), 7]]))).toEqual([0, ["shop/web"], [rule]]);
+  expect(view(undefined)).toEqual([null, ["shop/web"], [{ ...rule, connections: null }]]);
+});
+
+test("no pod is cut off from itself, nor a host from its own pods; from others' pods it is", () => {
+  const own = ["127.0.0.1", "10.32.0.9", "fd00:0::9"];
+  const verdict = (from: string, to: string) => {
+    const { allowed, exempt } = policyVerdictView(objects, endsMeant(objects, from, to, "mesh"), service, own);
+    return [allowed, exempt];
+  };
+  expect(verdict("shop/web", "shop/web")).toEqual([true, "itself"]);
+  expect(verdict("10.32.0.9", "shop/web")).toEqual([true, "own-host"]);
+  expect(verdict("shop/web", "fd00::9")).toEqual([true, "own-host"]);
+  expect(verdict("10.32.0.8", "shop/web")).toEqual([false, null]);
+  expect(verdict("10.32.0.9", "shop/db")).toEqual([false, null]);
+  expect(verdict("10.32.0.9", "10.32.0.9")).toEqual([true, null]);
+  expect(verdict("lab/web", "192.0.2.1")).toEqual([true, null]);
+});
+
+test("a verdict names the rules of ClusterNetworkPolicies that apply, also on the way to a pod's own host", () => {
+  const tiers = new Objects();
+  const protocols = (number: number) => [{ tcp: { destinationPort: { number } } }];
+  const to = [{ networks: ["10.32.0.0/24"] }];
+  const egress = [
+    { action: "Pass", to, protocols: protocols(80) },
+    { action: "Deny", to, name: "rest" },
+  ] as const;
+  const spec = { tier: "Admin", priority: 1, subject: { namespaces: {} }, egress } as const;
+  tiers.replace({ ...objects.given(), clusterPolicies: [{ metadata: { name: "guard" }, spec }] });
+  tiers.place(new Map([[recordTag("shop-web"), ["10.32.0.1"]]]));
+  const verdict = (to: string, port: number) => {
+    const ends = endsMeant(tiers, "shop/web", to, "mesh");
+    const { allowed, from } = policyVerdictView(tiers, ends, { protocol: "TCP", port }, ["10.32.0.9"]);
+    return [allowed, from.clusterRules];
+  };
+  const passed = [{ tier: "Admin", rule: "guard egress 1", action: "Pass" }];
+  expect(verdict("10.32.0.8", 80)).toEqual([false, passed]);
+  expect(verdict("10.32.0.9", 80)).toEqual([true, passed]);
+  expect(verdict("10.32.0.9", 81)).toEqual([
+    false,
+    [{ tier: "Admin", rule: "guard egress 2", name: "rest", action: "Deny" }],
+  ]);
+});

@@ -1,0 +1,152 @@
+/** The routes that all hosts announce, and the changes that this host makes to them. */
+import { apiError } from "../../api/error.ts";
+import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { ignoring } from "../../base/error.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import { oneAtATime } from "../../host/turns.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import {
+  type AnnouncedRoute,
+  type Announcement,
+  announcementName,
+  announcerOf,
+  encodeAnnouncement,
+  readAnnouncement,
+  routesPerHostMax,
+} from "./announcement.ts";
+import { type Approval, approval, approvalName, approvalsIn, isApprovalName } from "./approval.ts";
+import { destinationText, isDefault, overlap } from "./destinations.ts";
+import type { Candidate } from "./election.ts";
+
+export interface AnnouncementsPorts {
+  readonly self: PeerKey;
+  readonly values: SharedValuesView;
+  /** Resolves when the value is stored. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
+  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+}
+
+export interface HostRoute extends AnnouncedRoute {
+  readonly host: PeerKey;
+  readonly address: Ipv4 | undefined;
+  readonly isApproved: boolean;
+}
+
+export class Announcements {
+  readonly #ports: AnnouncementsPorts;
+  readonly #byHost = new Map<PeerKey, Announcement>();
+  /** Each change reads this host's value and writes it again. */
+  readonly #inTurn = oneAtATime();
+
+  constructor(ports: AnnouncementsPorts) {
+    this.#ports = ports;
+    this.update(Array.from(ports.values.all(), ([name]) => name));
+  }
+
+  /** Reads changed values. False: none of them is about routes. */
+  update(names: Iterable<string>): boolean {
+    let isRelevant = false;
+    for (const name of names) {
+      const host = announcerOf(name);
+      isRelevant ||= host !== undefined || isApprovalName(name);
+      if (host === undefined) continue;
+      const announcement = readAnnouncement(this.#ports.values.get(name));
+      if (announcement.routes.length > 0) this.#byHost.set(host, announcement);
+      else this.#byHost.delete(host);
+    }
+    return isRelevant;
+  }
+
+  own(): Announcement {
+    return readAnnouncement(this.#ports.values.get(announcementName(this.#ports.self)));
+  }
+
+  /** Without routes that overlap the mesh's range. */
+  all(range: Cidr): readonly HostRoute[] {
+    return [...this.#byHost].flatMap(([host, { address, routes }]) =>
+      routes
+        .filter(({ network }) => isDefault(network) || !overlap(network, range))
+        .map((route) => ({ ...route, host, address, isApproved: this.#isApproved(host, route.network) })),
+    );
+  }
+
+  /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
+  approvedWithin(range: Cidr): readonly Approval[] {
+    return approvalsIn(this.#ports.values).filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
+  }
+
+  /** The approved routes whose next hop is an address of their own host. */
+  candidates({ range, addressOwners }: Pick<IpamStatus, "range" | "addressOwners">): readonly Candidate[] {
+    return (range === undefined ? [] : this.all(range)).flatMap(({ isApproved, address, ...route }) =>
+      isApproved && address !== undefined && addressOwners?.isOwner(route.host, formatIpv4(address)) === true
+        ? [{ ...route, address }]
+        : [],
+    );
+  }
+
+  /** Announces a route of this host, and approves it if this host may. @throws ROUTE_REFUSED */
+  async add(network: Cidr, twoWay: boolean): Promise<void> {
+    const isFirst = ![...this.#byHost.values()].some(({ routes }) => routes.some(isTo(network)));
+    await this.#change(({ address, routes }) => {
+      const others = routes.filter((route) => !isTo(network)(route));
+      if (others.length >= routesPerHostMax) {
+        const text = `this host announces ${routesPerHostMax} routes already. Replace some with a larger network`;
+        throw apiError("ROUTE_REFUSED", text, { network: destinationText(network) });
+      }
+      const term = routes.find(isTo(network))?.term ?? (isFirst ? 1 : 0);
+      return { address, routes: [...others, { network, twoWay, term }] };
+    });
+    await this.approve(this.#ports.self, network).catch(ignoring("NOT_AN_ADMIN"));
+  }
+
+  /** @throws ROUTE_UNKNOWN */
+  async remove(network: Cidr): Promise<void> {
+    await this.#change(({ address, routes }) => {
+      if (routes.some(isTo(network))) return { address, routes: routes.filter((route) => !isTo(network)(route)) };
+      const text = `this host does not announce ${destinationText(network)}. Run the command on the host that weave route ls shows`;
+      throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
+    });
+    await this.revoke(this.#ports.self, network).catch(ignoring("NOT_AN_ADMIN")).catch(ignoring("ROUTE_UNKNOWN"));
+  }
+
+  /** The host may announce the network later. @throws NOT_AN_ADMIN */
+  async approve(host: PeerKey, network: Cidr): Promise<void> {
+    await this.#ports.share(approvalName(host, network), approval);
+  }
+
+  /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */
+  async revoke(host: PeerKey, network: Cidr): Promise<void> {
+    if (!this.#isApproved(host, network)) {
+      const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
+      throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
+    }
+    await this.#ports.share(approvalName(host, network), undefined);
+  }
+
+  /** Other hosts use this host's routes only with an address. */
+  setAddress(address: Ipv4): Promise<void> {
+    return this.#change(({ routes }) => ({ address, routes }));
+  }
+
+  setTerm(network: Cidr, term: number): Promise<void> {
+    return this.#change(({ address, routes }) => ({
+      address,
+      routes: routes.map((route) => (isTo(network)(route) ? { ...route, term } : route)),
+    }));
+  }
+
+  #isApproved(host: PeerKey, network: Cidr): boolean {
+    return this.#ports.values.get(approvalName(host, network)) !== undefined;
+  }
+
+  #change(changed: (own: Announcement) => Announcement): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#ports.share(announcementName(this.#ports.self), encodeAnnouncement(changed(this.own())));
+    });
+  }
+}
+
+function isTo(network: Cidr): (route: AnnouncedRoute) => boolean {
+  return (route) => formatCidr(route.network) === formatCidr(network);
+}

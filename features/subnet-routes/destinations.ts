@@ -1,0 +1,60 @@
+/** The networks that a route may lead to, and the addresses that `default` stands for. */
+import { apiError } from "../../api/error.ts";
+import { type Cidr, formatCidr, parseAddressWithPrefix, parseCidr, subnetOf } from "../../base/address.ts";
+import { joined, overlaps, type Range, rangeOf, without } from "../../ipam-crdt/range.ts";
+
+export const everywhere: Cidr = { address: 0, prefixLength: 0 };
+/** A few shorter prefixes, such as 0.0.0.0/1 and 128.0.0.0/1, would replace the default route of every host. */
+const prefixLengthMin = 8;
+
+const networks = (...texts: readonly string[]) => texts.map((text) => parseCidr(text) as Cidr);
+/** RFC 6890: this network, loopback, link-local (with the metadata service of clouds), multicast and reserved. */
+const reserved = networks("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3");
+/** `default` does not lead to these: the above, RFC 1918, RFC 6598, and the address of Azure's platform services. */
+export const notPublic: readonly Cidr[] = [
+  ...reserved,
+  ...networks("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "168.63.129.16/32"),
+];
+
+export const isDefault = ({ prefixLength }: Cidr): boolean => prefixLength === 0;
+export const overlap = (a: Cidr, b: Cidr): boolean => overlaps(rangeOf(a), rangeOf(b));
+
+/** As users write it: `default` or `192.168.5.0/24`. */
+export function destinationText(network: Cidr): string {
+  return isDefault(network) ? "default" : formatCidr(network);
+}
+
+/** @throws ROUTE_INVALID */
+export function parseDestination(text: string): Cidr {
+  const network = text === "default" ? everywhere : parseCidr(text);
+  const reason = network === undefined ? whyNotNetwork(text) : whyNotRoutable(network);
+  if (network !== undefined && reason === undefined) return network;
+  throw apiError("ROUTE_INVALID", `cannot route ${text}: ${reason}`, { network: text });
+}
+
+function whyNotNetwork(text: string): string {
+  if (text.includes(":")) return "routes support only IPv4";
+  const address = parseAddressWithPrefix(text);
+  if (address !== undefined) return `the host bits are not zero. Use ${formatCidr(subnetOf(address))}`;
+  return "not a valid network. Use a form such as 192.168.5.0/24, 192.168.5.7/32 or default";
+}
+
+/** Undefined: a host may announce it. */
+export function whyNotRoutable(network: Cidr): string | undefined {
+  if (isDefault(network)) return undefined;
+  if (network.prefixLength < prefixLengthMin) return `the network is larger than /${prefixLengthMin}. Use default`;
+  const conflict = reserved.find((one) => overlap(one, network));
+  return conflict && `it overlaps the reserved addresses ${formatCidr(conflict)}`;
+}
+
+/** The addresses of `included` that are not in `excluded`, sorted and apart. */
+export function difference(included: readonly Range[], excluded: readonly Range[]): readonly Range[] {
+  const holes = joined(excluded);
+  return joined(included).flatMap((range) => without(range, holes));
+}
+
+/** The addresses to which routes lead. `default` stands for public addresses outside `ownNetworks`. */
+export function addressesBehind(destinations: readonly Cidr[], ownNetworks: readonly Cidr[]): readonly Range[] {
+  const excluded = [...notPublic, ...ownNetworks].map(rangeOf);
+  return joined(destinations.flatMap((one) => (isDefault(one) ? difference([rangeOf(one)], excluded) : rangeOf(one))));
+}

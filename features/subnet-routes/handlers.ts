@@ -1,0 +1,130 @@
+/** The API's handlers for `weave route`. */
+import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
+import { apiError } from "../../api/error.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { type Cidr, formatCidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
+import { ringTimeoutMs } from "../containers/handlers.ts";
+import type { HostRoute } from "./announcements.ts";
+import { destinationText, isDefault, overlap, parseDestination } from "./destinations.ts";
+import { compareCandidates, compareNetworks, type Election } from "./election.ts";
+import type { MeshRoutes, MeshRoutesPorts } from "./mesh-routes.ts";
+import { conflictOf } from "./plan.ts";
+
+export type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
+
+export interface RoutesParts extends Pick<MeshRoutesPorts, "self" | "request" | "ipam" | "host"> {
+  readonly routes: MeshRoutes;
+  /** Undefined in a bridged mesh. */
+  ownership(): Ownership | undefined;
+  /** False in Kubernetes, where the only admin is the controller. */
+  canBeApproved(): boolean;
+  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+  peerKeyOf(peer: string): PeerKey;
+  /** The name that a key stands for. */
+  nameOf(key: PeerKey): string;
+}
+
+export function routesHandlers(parts: RoutesParts): RoutesHandlers {
+  const { routes } = parts;
+  const applied = () => routes.apply().then(() => ({ done: true }) as const);
+  return {
+    "GET /v1/routes": () => routesView(parts),
+    "PUT /v1/routes": async ({ network: text, twoWay }, signal) => {
+      const network = parseDestination(text);
+      await parts.request({ kind: "prime" }, ringTimeoutMs, signal);
+      assertPossible(parts, network, twoWay);
+      await routes.announcements.add(network, twoWay);
+      await routes.apply();
+      const isMeant = (route: HostRoute) => route.host === parts.self && compareNetworks(route.network, network) === 0;
+      const added = announced(parts).find(isMeant);
+      if (added !== undefined) return routeView(parts, added, routes.elections());
+      throw apiError("ROUTE_UNKNOWN", `another request removed the route to ${text}`, { network: text });
+    },
+    "DELETE /v1/routes": ({ network }) => routes.announcements.remove(parseDestination(network)).then(applied),
+    "PUT /v1/routes/approvals": ({ network, host }) =>
+      routes.announcements.approve(parts.peerKeyOf(host), parseDestination(network)).then(applied),
+    "DELETE /v1/routes/approvals": ({ network, host }) =>
+      routes.announcements.revoke(parts.peerKeyOf(host), parseDestination(network)).then(applied),
+  };
+}
+
+/** @throws ROUTE_REFUSED */
+function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): void {
+  const { range, mode } = parts.ipam();
+  const refuse = (reason: string) =>
+    apiError("ROUTE_REFUSED", `cannot route ${destinationText(network)}: ${reason}`, {
+      network: destinationText(network),
+    });
+  if (range !== undefined && !isDefault(network) && overlap(network, range))
+    throw refuse(`it overlaps the mesh's range ${formatCidr(range)}. Announce smaller networks`);
+  if (mode !== "routed" && !parts.canBeApproved())
+    throw refuse("an admin must approve it, and the admin of a Kubernetes cluster is its controller, which cannot");
+  if (mode === "routed" && !twoWay)
+    throw refuse(
+      "a host of a routed mesh forwards only for its own containers, and does not masquerade. Use --two-way",
+    );
+}
+
+function announced(parts: RoutesParts): readonly HostRoute[] {
+  const { range } = parts.ipam();
+  return range === undefined ? [] : parts.routes.announcements.all(range);
+}
+
+function routesView(parts: RoutesParts): RoutesView {
+  const elections = parts.routes.elections();
+  const routes = announced(parts).toSorted(compareCandidates);
+  return {
+    mode: parts.ipam().mode ?? null,
+    routes: [...routes.map((route) => routeView(parts, route, elections)), ...approvedSubnets(parts)],
+    exported: exportedBlocks(parts).map(formatCidr),
+  };
+}
+
+function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
+  const { range } = parts.ipam();
+  return (range === undefined ? [] : parts.routes.announcements.approvedWithin(range)).map(({ host, network }) => ({
+    network: destinationText(network),
+    host: { name: parts.nameOf(host), nickname: parts.host(host)?.nickname ?? "" },
+    state: "active",
+    twoWay: true,
+    conflict: null,
+  }));
+}
+
+function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView {
+  const { network, host, twoWay } = route;
+  const state = stateOf(parts, route, elections);
+  const isOwn = parts.routes.announcements.own().routes.some((one) => compareNetworks(one.network, network) === 0);
+  const isForHost = state === "active" && !isOwn && parts.ipam().mode === "bridged";
+  const conflict = isForHost ? conflictOf(network, { networks: parts.routes.networks() }) : undefined;
+  return {
+    network: destinationText(network),
+    host: { name: parts.nameOf(host), nickname: parts.host(host)?.nickname ?? "" },
+    state,
+    twoWay,
+    conflict: conflict === undefined ? null : formatCidr(conflict),
+  };
+}
+
+function stateOf(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView["state"] {
+  const isPresent = route.host === parts.self || parts.host(route.host)?.isAway === false;
+  if (parts.ipam().mode === "routed") return isPresent ? "active" : "down";
+  if (!route.isApproved) return "unapproved";
+  const election = elections.find(({ network }) => compareNetworks(network, route.network) === 0);
+  const candidate = election?.candidates.find(({ host }) => host === route.host);
+  if (election === undefined || candidate === undefined) return "down";
+  // The only gateway of a network is not probed.
+  if (!(election.candidates.length > 1 ? parts.routes.answers(candidate) : isPresent)) return "down";
+  return candidate === election.gateway ? "active" : "standby";
+}
+
+/** None without a two-way route, because the host would drop the packets that BGP sends to it. */
+function exportedBlocks(parts: RoutesParts): readonly Cidr[] {
+  const { range } = parts.ipam();
+  if (range === undefined || !parts.routes.announcements.own().routes.some(({ twoWay }) => twoWay)) return [];
+  const ownership = parts.ownership();
+  return ownership === undefined ? [range] : joined(ownership.owned.get(parts.self) ?? []).flatMap(alignedBlocks);
+}

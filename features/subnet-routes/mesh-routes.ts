@@ -1,0 +1,326 @@
+/**
+ * The router's module for routes: keeps the kernel's state that of the announcements and of the gateways that answer. A host
+ * whose mesh has no routes starts no program, and has no address and no rule for them.
+ */
+import { type Cidr, formatCidr, type Ipv4, parseIpv4, subnetOf } from "../../base/address.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { overlayBridge } from "../../host/bridge.ts";
+import type { Task } from "../../host/periodic.ts";
+import { ownNetworks } from "../../host/route.ts";
+import { sharedTurns } from "../../host/turns.ts";
+import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { RequestIpam } from "../containers/address-requests.ts";
+import type { EntranceGuard } from "../containers/entrance-rules.ts";
+import { type AddressOwner, hostsPrefix } from "../containers/owners.ts";
+import { Announcements, type AnnouncementsPorts } from "./announcements.ts";
+import { destinationText } from "./destinations.ts";
+import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
+import { forwardsEverywhere } from "./forwarding-interfaces.ts";
+import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
+import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
+import { Probes, probeEveryMs } from "./probes.ts";
+import { hasRouteGuard, removeRouteGuard, routedRouteGuard, setRouteGuard } from "./route-guard.ts";
+
+export interface MeshRoutesPorts extends AnnouncementsPorts {
+  readonly request: RequestIpam;
+  ipam(): IpamStatus;
+  /** Undefined: the topology does not have the host. */
+  host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  /** Control connections lead to the host, directly or through other hosts. */
+  isConnected(key: PeerKey): boolean;
+  /** The addresses or names at which this host reaches other hosts. */
+  underlayPeers(): readonly string[];
+  /** Whether a datagram of any other host arrived in the last seconds. */
+  hearsPeers(): boolean;
+  /** False on a host that is confined to other networks. */
+  mayUseDefaultNetwork(): boolean;
+  /** The control and VXLAN ports, which containers must not reach. */
+  readonly hostPorts: readonly number[];
+  /** Updates the guard that reads `destinations`. */
+  guardEntrances(): Promise<void>;
+  /** The bridge got its address for routes, or lost it and perhaps all its routes. */
+  addressChanged(): Promise<void>;
+  event(event: EventOutput): void;
+}
+
+type Container = Pick<Attachment, "containerId" | "interface">;
+type RoutedContainer = Container & Pick<Attachment, "addresses" | "allowed" | "usesRoutes">;
+
+const owner: AddressOwner = { container: `${hostsPrefix}routes`, interface: overlayBridge };
+const sweepEveryMs = 5_000;
+/** A gateway that was cut off hears some hosts before others. It claims a route only after so many rounds of probes. */
+const claimAfterRounds = 6;
+/** Each probed gateway costs every host two packets a second. */
+const probedMax = 64;
+
+export class MeshRoutes {
+  readonly name = "routes";
+  readonly tasks: readonly Task[] = [
+    {
+      everyMs: sweepEveryMs,
+      run: async ({ interfaces, routes, rules }) => {
+        if (this.#isUsed === false) return;
+        if (interfaces || routes || rules) this.#applied = undefined;
+        if (interfaces || routes) this.#networks = undefined;
+        this.#peers = undefined;
+        await this.follow();
+      },
+    },
+  ];
+  readonly announcements: Announcements;
+  readonly #ports: MeshRoutesPorts;
+  readonly #probes = new Probes();
+  #probing: NodeJS.Timeout | undefined;
+  /** The addresses of containers that use routes, by interface. */
+  readonly #containers = new Map<string, readonly Ipv4[]>();
+  #isRunning = false;
+  /** Whether the kernel may have state for routes. Undefined: not checked yet. */
+  #isUsed: boolean | undefined;
+  /** What the kernel has, as JSON. Undefined: unknown. */
+  #applied: string | undefined;
+  /** This host's address that the bridge is known to have. */
+  #address: Ipv4 | undefined;
+  #networks: readonly Cidr[] | undefined;
+  #peers: readonly Ipv4[] | undefined;
+  /** By network, as of the last change of the kernel. */
+  #gateways: ReadonlyMap<string, PeerKey> = new Map();
+  /** By network, the consecutive rounds in which this host could have claimed it. */
+  #claimRounds: ReadonlyMap<string, number> = new Map();
+  #failure: string | undefined;
+
+  constructor(ports: MeshRoutesPorts) {
+    this.#ports = ports;
+    this.announcements = new Announcements(ports);
+  }
+
+  /** Brings the kernel up to date. @throws HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED, the errors of an allocation */
+  readonly apply = sharedTurns(async () => {
+    const { range, mode } = this.#ports.ipam();
+    if (!this.#isRunning || range === undefined) return;
+    this.#isUsed ??= (await hasRouteGuard()) || this.#heldAddress() !== undefined;
+    await (mode === "routed" ? this.#applyRouted(range) : this.#applyBridged(range));
+    this.#failure = undefined;
+  });
+
+  /** The same, but reports a failure. The next sweep tries again. */
+  follow(): Promise<void> {
+    return this.apply().catch(({ message }: Error) => {
+      if (message !== this.#failure) this.#ports.event(event("warn", "routes-not-applied", { reason: message }));
+      this.#failure = message;
+      this.#applied = undefined;
+    });
+  }
+
+  /** Does not wait: the address may have to come from another host. */
+  begin(attached: readonly Attachment[]): void {
+    for (const container of attached) this.#note(container);
+    this.#isRunning = true;
+    void this.follow();
+  }
+
+  update(names: ReadonlySet<string>): void {
+    if (this.announcements.update(names)) void this.follow();
+  }
+
+  ownersChanged(): void {
+    void this.follow();
+  }
+
+  /** Call it before a container gets its interface, so that no packet takes another way. @throws as `apply` */
+  async admit(container: RoutedContainer): Promise<void> {
+    if (this.#note(container)) await this.apply();
+  }
+
+  dismiss(container: Container): void {
+    if (this.#containers.delete(keyOf(container))) void this.follow();
+  }
+
+  warnings(): readonly string[] {
+    return this.#failure === undefined ? [] : [`cannot apply the routes of weave route: ${this.#failure}`];
+  }
+
+  close(): void {
+    this.#isRunning = false;
+    clearTimeout(this.#probing);
+  }
+
+  elections(): readonly Election[] {
+    return elect(this.announcements.candidates(this.#ports.ipam()), (candidate) => this.answers(candidate));
+  }
+
+  answers({ host, address }: Pick<Candidate, "host" | "address">): boolean {
+    return host === this.#ports.self || this.#probes.answers(address);
+  }
+
+  /** The addresses to which this host forwards, and the part of them that may connect to containers. */
+  async destinations(): Promise<Pick<EntranceGuard, "announced" | "twoWay">> {
+    const { routes } = this.announcements.own();
+    const { range } = this.#ports.ipam();
+    if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [] };
+    const place = { range, ...(await this.#surroundings()) };
+    const twoWay = routes.filter((route) => route.twoWay);
+    return { announced: forwardedBy(routes, place), twoWay: forwardedBy(twoWay, place) };
+  }
+
+  /** The host's own networks, as last read. */
+  networks(): readonly Cidr[] {
+    return this.#networks ?? [];
+  }
+
+  /** True if the kernel needs a change. */
+  #note(container: RoutedContainer): boolean {
+    if (container.usesRoutes !== true) return this.#containers.delete(keyOf(container));
+    const floating = (container.allowed ?? []).flatMap((text) => parseIpv4(text.replace(/\/32$/, "")) ?? []);
+    this.#containers.set(keyOf(container), [...container.addresses.map(({ address }) => address), ...floating]);
+    return true;
+  }
+
+  async #applyBridged(range: Cidr): Promise<void> {
+    const own = this.announcements.own();
+    const isNeeded = own.routes.length + this.elections().length + this.#containers.size > 0;
+    if (!isNeeded || !this.#ports.mayUseDefaultNetwork()) return this.#removeBridged();
+    this.#isUsed = true;
+    const address = this.#heldAddress() ?? (await this.#allocate());
+    const surroundings = await this.#surroundings();
+    const elections = this.elections();
+    const plan = planOf({
+      ...surroundings,
+      self: this.#ports.self,
+      range,
+      address,
+      own: own.routes,
+      elections,
+      exposed: this.#exposedSubnets(),
+      containers: [...this.#containers.values()].flat(),
+    });
+    // The kernel does not report a change of this setting.
+    await this.#change([plan, await forwardsEverywhere()], async () => {
+      await this.#ports.guardEntrances();
+      await setGatewayRoutes(plan);
+    });
+    await this.#useAddress(address);
+    this.#reportGateways(elections);
+    if (own.routes.length > 0 && own.address !== address) await this.announcements.setAddress(address);
+    this.#probeLater();
+  }
+
+  async #removeBridged(): Promise<void> {
+    if (this.#isUsed !== true) return;
+    this.#applied = undefined;
+    await removeGatewayRoutes();
+    this.#address = undefined;
+    await this.#ports.addressChanged();
+    await this.#ports.request({ kind: "release", owner, address: undefined });
+    await this.#ports.guardEntrances();
+    this.#reportGateways([]);
+    this.#networks = undefined;
+    this.#peers = undefined;
+    this.#isUsed = false;
+  }
+
+  /** There a host forwards only for its own containers, so no other host's announcement matters. */
+  async #applyRouted(range: Cidr): Promise<void> {
+    const { routes } = this.announcements.own();
+    if (routes.length === 0 && this.#isUsed !== true) return;
+    this.#isUsed = true;
+    const forwarded = forwardedBy(routes, { range, ...(await this.#surroundings()) });
+    await this.#change(forwarded, async () => {
+      if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, formatCidr(range), this.#ports.hostPorts));
+      await setOutsideNetworks(forwarded);
+      if (routes.length === 0) await removeRouteGuard();
+    });
+    this.#isUsed = routes.length > 0;
+    if (routes.length === 0) this.#networks = undefined;
+  }
+
+  async #change(wanted: unknown, change: () => Promise<void>): Promise<void> {
+    const text = JSON.stringify(wanted);
+    // After `close`, `weave reset` may be removing everything.
+    if (text === this.#applied || !this.#isRunning) return;
+    this.#applied = undefined;
+    await change();
+    this.#applied = text;
+  }
+
+  async #surroundings(): Promise<Surroundings> {
+    this.#networks ??= await ownNetworks();
+    this.#peers ??= [...new Set(this.#ports.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
+    return { networks: this.#networks, peers: this.#peers };
+  }
+
+  #heldAddress(): Ipv4 | undefined {
+    return this.#ports.ipam().allocations.find((one) => one.owner.container === owner.container)?.addresses[0]?.address;
+  }
+
+  async #allocate(): Promise<Ipv4> {
+    const { addresses } = await this.#ports.request({ kind: "allocate", owner, subnet: undefined });
+    return (addresses[0] as Cidr).address;
+  }
+
+  async #useAddress(address: Ipv4): Promise<void> {
+    if (address !== this.#address) await this.#ports.addressChanged();
+    this.#address = address;
+  }
+
+  #exposedSubnets(): readonly Cidr[] {
+    const isExposure = ({ container, interface: name }: AddressOwner) =>
+      container.startsWith(hostsPrefix) && container !== owner.container && name === overlayBridge;
+    return this.#ports.ipam().allocations.flatMap((one) => (isExposure(one.owner) ? one.addresses.map(subnetOf) : []));
+  }
+
+  #reportGateways(elections: readonly Election[]): void {
+    const gateways = new Map(elections.map(({ network, gateway }) => [destinationText(network), gateway.host]));
+    for (const [network, host] of gateways) {
+      if (this.#gateways.get(network) === host) continue;
+      this.#ports.event(event("info", "route-gateway", { network, peer: this.#ports.host(host)?.name ?? host }));
+    }
+    this.#gateways = gateways;
+  }
+
+  #probeLater(): void {
+    if (this.#isRunning) this.#probing ??= setTimeout(() => this.#probe(), probeEveryMs).unref();
+  }
+
+  /** One round. Only networks with several gateways need probes; without any, the rounds end until the next change. */
+  #probe(): void {
+    this.#probing = undefined;
+    const contested = () => this.elections().filter(({ candidates }) => candidates.length > 1);
+    const gateways = new Map<Ipv4, { isPresent: boolean }>();
+    for (const { host, address } of contested().flatMap(({ candidates }) => candidates)) {
+      if (host === this.#ports.self || gateways.size >= probedMax) continue;
+      gateways.set(address, { isPresent: this.#ports.host(host)?.isAway === false });
+    }
+    this.#probes.send(gateways);
+    if (gateways.size === 0) return;
+    const elections = contested();
+    if (elections.some(({ network, gateway }) => this.#gateways.get(destinationText(network)) !== gateway.host))
+      void this.follow();
+    this.#claim(elections);
+    this.#probeLater();
+  }
+
+  /** A host that hears no other host may be the one that failed. It claims nothing, so that the gateway stays. */
+  #claim(elections: readonly Election[]): void {
+    const claims = elections.flatMap((election) => {
+      const term = termToClaim(election, this.#ports.self, (host) => this.#ports.isConnected(host));
+      return term === undefined ? [] : [{ network: election.network, term }];
+    });
+    const rounds = new Map<string, number>();
+    for (const { network, term } of claims.length > 0 && this.#ports.hearsPeers() ? claims : []) {
+      const count = (this.#claimRounds.get(formatCidr(network)) ?? 0) + 1;
+      if (count < claimAfterRounds) rounds.set(formatCidr(network), count);
+      else
+        this.announcements.setTerm(network, term).catch(({ message }: Error) => {
+          this.#ports.event(event("warn", "route-not-claimed", { network: destinationText(network), reason: message }));
+        });
+    }
+    this.#claimRounds = rounds;
+  }
+}
+
+function keyOf(container: Container): string {
+  return `${container.containerId}\0${container.interface}`;
+}

@@ -1,0 +1,102 @@
+/** What this host's kernel needs for the routes of a bridged mesh (features/subnet-routes/gateway-routes.ts). Pure. */
+import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Interval } from "../../host/nftables/rules.ts";
+import { joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
+import type { AnnouncedRoute } from "./announcement.ts";
+import { addressesBehind, difference, everywhere, isDefault, notPublic, overlap } from "./destinations.ts";
+import type { Election } from "./election.ts";
+import type { GatewayRoutes, NextHop } from "./gateway-routes.ts";
+
+/** The host's place in its own networks. */
+export interface Surroundings {
+  /** The destinations of its own routes, without default routes. */
+  readonly networks: readonly Cidr[];
+  /** The underlay addresses of other hosts. */
+  readonly peers: readonly Ipv4[];
+}
+
+export interface PlanInput extends Surroundings {
+  readonly self: PeerKey;
+  readonly range: Cidr;
+  /** This host's address for routes. */
+  readonly address: Ipv4;
+  /** The routes that this host announces, approved or not. */
+  readonly own: readonly AnnouncedRoute[];
+  readonly elections: readonly Election[];
+  /** The subnets in which `weave expose` or a runtime gave the host an address. */
+  readonly exposed: readonly Cidr[];
+  /** The addresses of containers that were attached with `--route`. */
+  readonly containers: readonly Ipv4[];
+}
+
+/** Multicast is not forwarded, and an interval of nftables needs an end. */
+const unicast: Range = { start: 0, end: 224 * 2 ** 24 };
+
+export function planOf(input: PlanInput): GatewayRoutes {
+  const { range, own, exposed } = input;
+  const remote = input.elections.filter((one) => !usesOwnWay(one, input)).map(({ gateway }) => gateway);
+  const forHost = remote.filter(({ network }) => !isDefault(network) && !conflictOf(network, input));
+  const via = ({ network, address }: (typeof remote)[number]) => [network, formatIpv4(address)] as const;
+  const ownWays = own.map(({ network }) => [network, "throw"] as const);
+  const underlay = input.peers.filter((peer) => forHost.some(({ network }) => cidrContains(network, peer)));
+  const behind = (routes: readonly AnnouncedRoute[]) => addressesBehind(networksOf(routes), [range]);
+  const twoWay = (routes: readonly AnnouncedRoute[]) => routes.filter((route) => route.twoWay);
+  // An exposed host accepts other sources as it does without routes.
+  const open = difference(exposed.length > 0 ? [unicast] : [], difference([rangeOf(range)], exposed.map(rangeOf)));
+  return {
+    address: formatIpv4(input.address),
+    range: formatCidr(range),
+    hostRoutes: routesOf([
+      ...forHost.map(via),
+      ...ownWays.filter(([network]) => !isDefault(network)),
+      ...underlay.map((address) => [{ address, prefixLength: 32 }, "throw"] as const),
+    ]),
+    containers: input.containers.map(formatIpv4).toSorted(),
+    // Without a gateway packets must not leave with the address of this host.
+    containerRoutes: routesOf([
+      ...[everywhere, ...notPublic, range].map((network) => [network, "unreachable"] as const),
+      ...ownWays,
+      ...remote.map(via),
+    ]),
+    guard: {
+      open: intervalsOf(open),
+      routed: intervalsOf(joined(input.containers.map((start) => ({ start, end: start + 1 })))),
+      forwarded: forwardedBy(own, input),
+      twoWay: forwardedBy(twoWay(own), input),
+      masqueraded: intervalsOf(difference(behind(remote), behind(twoWay(remote)))),
+    },
+  };
+}
+
+/** The addresses to which this host forwards for these routes of its own. Never those of the mesh. */
+export function forwardedBy(
+  routes: readonly AnnouncedRoute[],
+  { range, networks }: Pick<PlanInput, "range" | "networks">,
+): readonly Interval[] {
+  return intervalsOf(difference(addressesBehind(networksOf(routes), networks), [rangeOf(range)]));
+}
+
+/** The host's own network that keeps it from using a route. */
+export function conflictOf(network: Cidr, { networks }: Pick<Surroundings, "networks">): Cidr | undefined {
+  return isDefault(network) ? undefined : networks.find((one) => overlap(one, network));
+}
+
+/** A standby reaches its own network directly. For `default` it uses the gateway, so that all traffic has one address. */
+function usesOwnWay({ network, gateway }: Election, { self, own }: PlanInput): boolean {
+  const announced = own.find((route) => formatCidr(route.network) === formatCidr(network));
+  return gateway.host === self || (announced !== undefined && (announced.twoWay || !isDefault(network)));
+}
+
+/** The last entry for a network counts. */
+function routesOf(entries: readonly (readonly [Cidr, NextHop])[]): Readonly<Record<string, NextHop>> {
+  return Object.fromEntries(entries.map(([network, nextHop]) => [formatCidr(network), nextHop]));
+}
+
+function networksOf(routes: readonly AnnouncedRoute[]): readonly Cidr[] {
+  return routes.map(({ network }) => network);
+}
+
+function intervalsOf(ranges: readonly Range[]): readonly Interval[] {
+  return ranges.map(({ start, end }) => ({ from: formatIpv4(start), to: formatIpv4(end - 1) }));
+}

@@ -1,0 +1,254 @@
+/** The actions of an admin, and of a user with the recovery phrase. Each one checks its request and signs statements. */
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Identity } from "../../crypto/identity.ts";
+import { contentBytesMax } from "../../gossip/signed-record.ts";
+import type { ClosedMesh } from "./closed-mesh.ts";
+import type { AdmissionRequest } from "./credentials.ts";
+import { invitationKeys, isInvited } from "./invitation.ts";
+import { type AdminRequest, done, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
+import type { Membership } from "./membership.ts";
+import {
+  adminsMax,
+  admissionOf,
+  admissionsMax,
+  appointmentOf,
+  changedInvitations,
+  encodeStatement,
+  endsWithUse,
+  type HostStatement,
+  type Invitation,
+  type InvitationsChange,
+  type InvitationsStatement,
+  invitationsMax,
+  type Statement,
+} from "./statement.ts";
+import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
+import { fitsRecord, noTerms } from "./terms.ts";
+
+/** This host at one moment. */
+export interface AdminContext {
+  readonly crypto: Crypto;
+  readonly mesh: ClosedMesh;
+  readonly identity: Identity;
+  readonly nickname: string;
+  readonly present: ReadonlySet<PeerKey>;
+  /** This host has no invitation, as on a Kubernetes node. */
+  readonly joinsByKey: boolean;
+  /** Since 1970. */
+  readonly seconds: number;
+  /** Signs the statements, and adds all of them or none. */
+  write(signer: Identity, statements: readonly Statement[]): void;
+}
+
+export class Admin {
+  readonly #context: AdminContext;
+  readonly #membership: Membership;
+  readonly #self: PeerKey;
+
+  constructor(context: AdminContext) {
+    this.#context = context;
+    this.#membership = context.mesh.membership;
+    this.#self = context.identity.key;
+  }
+
+  answer(request: AdminRequest): MembersReply {
+    if (request.kind === "recover") return this.#recover(request.recoveryKey, request.dismiss);
+    if (!this.#membership.isAdmin(this.#self)) {
+      if (request.kind === "eject" && this.#context.joinsByKey) {
+        return refused(
+          "NOT_AN_ADMIN",
+          "this host is not an admin. In Kubernetes, run `kubectl delete node NAME` to eject a host",
+        );
+      }
+      const names = this.#membership.admins().map(({ value }) => value.nickname);
+      return refused("NOT_AN_ADMIN", `this host is not an admin: run the command on ${names.join(" or ") || "one"}`);
+    }
+    switch (request.kind) {
+      case "invite":
+        return this.#invite(request);
+      case "cancel-invitation":
+        return this.#cancel(request.invitation);
+      case "eject":
+        return this.#eject(request);
+      case "admit":
+        return this.#admit(request);
+    }
+  }
+
+  /** In a mesh without records: makes this host the first admin. */
+  found(recoveryKey: Identity): void {
+    this.#context.write(recoveryKey, [this.#ownAppointment()]);
+  }
+
+  /** In a mesh without records: makes this host the only admin. All hosts keep the state that they have in `before`. */
+  replaceRecoveryKey(recoveryKey: Identity, before: Membership): void {
+    const { present, seconds } = this.#context;
+    const others = before.appointments().flatMap(({ value }) => (value.peer === this.#self ? [] : value));
+    // Hosts accept address tokens only from keys that are or were admins.
+    const dismissals = others.map(({ peer, nickname }) => appointmentOf(peer, nickname, true, seconds));
+    this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
+    const dismissed = new Set(others.map(({ peer }) => peer));
+    const succession = successionOf(before, { self: this.#self, dismissed, present, seconds });
+    this.#sign([...formerMembersOf(before, seconds), ...succession].filter(({ peer }) => peer !== this.#self));
+  }
+
+  /** Admits a host that proves that it has a token. Only the issuer does, so no partition can make it admit too many. */
+  admitInvited(request: AdmissionRequest): void {
+    const { crypto, mesh, seconds } = this.#context;
+    const invitation = this.#membership.invitation(request.invitation, seconds);
+    if (!invitation || !this.#membership.isAdmin(this.#self) || this.#isFull()) return;
+    if (invitation.issuer !== this.#self) return;
+    if (this.#membership.standingOf(request.peer).state !== "unknown") return;
+    if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
+    // In one write: after a crash between two, the invitation would admit another host.
+    const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
+    this.#sign([{ ...admissionOf(request, seconds), invitation: invitation.key, terms: invitation.terms }, ...used]);
+  }
+
+  /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
+  ejectGone(peers: readonly PeerKey[]): void {
+    const nicknameOf = (peer: PeerKey) => this.#membership.nicknameOf(peer);
+    this.#sign(peers.map((peer) => this.#ejectionOf({ peer, nickname: nicknameOf(peer) }, releaseSeconds, true)));
+  }
+
+  #invite({
+    secret,
+    uses,
+    seconds,
+    terms = noTerms,
+  }: Extract<AdminRequest, { readonly kind: "invite" }>): MembersReply {
+    if (this.#isFull()) return full;
+    if (!fitsRecord(terms))
+      return refused(
+        "API_REQUEST_INVALID",
+        "an invitation has no room for so many networks: name fewer, or none to allow all",
+      );
+    const { key } = invitationKeys(this.#context.crypto, secret);
+    const expires = this.#context.seconds + seconds;
+    const statement = this.#invitationsWith((open) => [...open, { key, uses, expires, terms }]);
+    // Half of a record stays free for cancellations.
+    if (
+      statement.open.length > invitationsMax ||
+      encodeStatement({ ...statement, cancelled: [] }).length > contentBytesMax / 2
+    )
+      return refused(
+        "ADMIN_FULL",
+        `${statement.open.length - 1} invitations are open: cancel some with weave invite --cancel ID`,
+      );
+    this.#sign([statement]);
+    return done;
+  }
+
+  #cancel(key: PeerKey): MembersReply {
+    const invitation = this.#membership.invitations().find((one) => one.key === key);
+    if (!invitation) return refused("INVITATION_UNKNOWN", "no such invitation is open");
+    const statement = this.#invitationsWith(without(key), invitation.issuer === this.#self ? [] : [invitation]);
+    if (statement.cancelled.length > invitationsMax)
+      return refused(
+        "ADMIN_FULL",
+        "this admin cannot cancel more invitations: run the command on the one that issued it",
+      );
+    this.#sign([statement]);
+    return done;
+  }
+
+  #admit(host: NamedPeer): MembersReply {
+    if (this.#membership.isMember(host.peer)) return done;
+    if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
+    this.#sign([this.#statementOf(host)]);
+    const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
+    if (!ejection || this.#membership.isMember(host.peer)) return done;
+    const admin = this.#membership.nicknameOf(ejection.author);
+    return refused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.nickname}: run the command there too`);
+  }
+
+  #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
+    const { keepsToken = false } = host;
+    if (host.peer === this.#self)
+      return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
+    if (this.#membership.isAdmin(host.peer))
+      return refused(
+        "HOST_IS_ADMIN",
+        `${host.nickname} is an admin: dismiss it first with weave recover --dismiss ${host.nickname}`,
+      );
+    let cancelled = done;
+    // First the invitation: after a crash in between, the host must not return with it under a new key.
+    for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
+      const reply = statement.value.invitation ? this.#cancel(statement.value.invitation) : done;
+      if (!reply.ok && reply.code === "ADMIN_FULL") cancelled = reply;
+    }
+    this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
+    return cancelled.ok
+      ? done
+      : refused(cancelled.code, `${host.nickname} is ejected, but its token is still valid: ${cancelled.message}`);
+  }
+
+  /** Another admission of a host, on the terms that it had. */
+  #statementOf(host: NamedPeer): HostStatement {
+    return { ...admissionOf(host, this.#context.seconds), ...this.#membership.originOf(host.peer) };
+  }
+
+  #ejectionOf(host: NamedPeer, afterSeconds: number, keepsToken: boolean): HostStatement {
+    return { ...this.#statementOf(host), ejected: true, releaseAt: this.#context.seconds + afterSeconds, keepsToken };
+  }
+
+  #recover(recoveryKey: Identity, dismiss: readonly PeerKey[]): MembersReply {
+    const { mesh, present, seconds } = this.#context;
+    if (recoveryKey.key !== mesh.recoveryKey)
+      return refused("RECOVERY_PHRASE_WRONG", "this recovery phrase was replaced, or belongs to another mesh");
+    if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "ejected")
+      return refused(
+        "NOT_AN_ADMIN",
+        "this admin was ejected, so its key may be stolen: run weave reset and join again first",
+      );
+    if (dismiss.includes(this.#self))
+      return refused("HOST_IS_SELF", "a host cannot dismiss itself: run the command on another host");
+    // One more would displace the oldest appointment.
+    if (!this.#membership.wasAdmin(this.#self) && this.#membership.appointments().length >= adminsMax)
+      return refused(
+        "ADMIN_FULL",
+        `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
+      );
+    const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
+    if (stranger)
+      return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nicknameOf(stranger)}: it is not an admin`);
+    this.#context.write(recoveryKey, [this.#ownAppointment()]);
+    const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
+    if (dismissed.size === 0) return done;
+    this.#sign(successionOf(this.#membership, { self: this.#self, dismissed, present, seconds }));
+    const cancelled = this.#membership.cancelledOfOthers(dismissed);
+    if (cancelled.length > 0) this.#sign([this.#invitationsWith((open) => open, cancelled)]);
+    const dismissals = [...dismissed].map((peer) =>
+      appointmentOf(peer, this.#membership.nicknameOf(peer), true, seconds),
+    );
+    // Our appointment is the newest: if two admins dismiss each other on two sides of a partition, one remains.
+    this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
+    return done;
+  }
+
+  #isFull(): boolean {
+    return this.#context.mesh.records.usage(this.#self).records >= admissionsMax;
+  }
+
+  #ownAppointment(): Statement {
+    return appointmentOf(this.#self, this.#context.nickname, false, this.#context.seconds);
+  }
+
+  #invitationsWith(change: InvitationsChange, cancelled: readonly Invitation[] = []): InvitationsStatement {
+    return changedInvitations(this.#membership.invitationsOf(this.#self), this.#context.seconds, change, cancelled);
+  }
+
+  #sign(statements: readonly Statement[]): void {
+    this.#context.write(this.#context.identity, statements);
+  }
+}
+
+const full = refused(
+  "ADMIN_FULL",
+  `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave recover`,
+);
+
+function without(key: PeerKey): InvitationsChange {
+  return (open) => open.filter((one) => one.key !== key);
+}

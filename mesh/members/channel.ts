@@ -1,0 +1,48 @@
+/**
+ * How gossip compares our records of membership with a neighbour's (gossip/record-digest.ts). Each message begins with 8 bytes
+ * of the recovery key, and hosts with different keys exchange nothing.
+ */
+import { bytesEqual, concatBytes } from "../../base/bytes.ts";
+import { keyBytes } from "../../base/peer-name.ts";
+import type { ChannelState } from "../../gossip/gossip-types.ts";
+import type { ClosedMesh } from "./closed-mesh.ts";
+
+const none = new Uint8Array(0);
+const prefixBytes = 8;
+
+/** `meshNow` returns the records as they are at that moment. `otherKeySeen`: a neighbour has another recovery key. */
+export function membersChannel(meshNow: () => ClosedMesh | undefined, otherKeySeen: () => void): ChannelState {
+  // Gossip expects the same array for the same state.
+  let cached: { readonly sums: Uint8Array; readonly digest: Uint8Array } | undefined;
+  return {
+    digest() {
+      const mesh = meshNow();
+      if (!mesh) return none;
+      const sums = mesh.records.channelState.digest();
+      if (cached?.sums !== sums) cached = { sums, digest: concatBytes(prefixOf(mesh), sums) };
+      return cached.digest;
+    },
+    diff(remote) {
+      const mesh = meshNow();
+      if (!mesh) return [];
+      const message = withoutPrefix(mesh, remote);
+      if (!message) otherKeySeen();
+      return message ? mesh.records.channelState.diff(message) : [];
+    },
+    refine(remote) {
+      const mesh = meshNow();
+      if (!mesh) return undefined;
+      const message = withoutPrefix(mesh, remote);
+      const question = message && mesh.records.channelState.refine?.(message);
+      return question && concatBytes(prefixOf(mesh), question);
+    },
+  };
+}
+
+function prefixOf({ recoveryKey }: ClosedMesh): Uint8Array {
+  return keyBytes(recoveryKey).subarray(0, prefixBytes);
+}
+
+function withoutPrefix(mesh: ClosedMesh, message: Uint8Array): Uint8Array | undefined {
+  return bytesEqual(message.subarray(0, prefixBytes), prefixOf(mesh)) ? message.subarray(prefixBytes) : undefined;
+}

@@ -1,0 +1,60 @@
+/**
+ * What a host shows of itself in each handshake: the records that make it a member, or its invitation. So two hosts
+ * recognize each other even if one of them was away while admins and members changed.
+ */
+import { decodeSafely, plain } from "../../base/bytes.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { isPrintable } from "../../base/printable.ts";
+import { nicknameBytesMax } from "./statement.ts";
+import { members as wire } from "./wire.pb.js";
+
+export interface ShownInvitation {
+  readonly invitation: PeerKey;
+  /** Of the invitation's key over the host's. */
+  readonly signature: Uint8Array;
+}
+
+export interface Credentials {
+  /** Signed records, as gossip sends them. */
+  readonly records: Uint8Array;
+  readonly invitation: ShownInvitation | undefined;
+}
+
+/** A member asks an admin to admit a host. */
+export interface AdmissionRequest extends ShownInvitation {
+  readonly peer: PeerKey;
+  readonly nickname: string;
+}
+
+export function encodeCredentials({ records, invitation }: Credentials): Uint8Array {
+  const shown = invitation && { invitation: keyBytes(invitation.invitation), signature: invitation.signature };
+  return plain(wire.Credentials.encode({ records, ...shown }).finish());
+}
+
+/** Credentials that are not valid are empty. */
+export function decodeCredentials(bytes: Uint8Array): Credentials {
+  const decoded = decodeSafely(bytes, (input) => wire.Credentials.decode(input));
+  if (!decoded.ok) return { records: new Uint8Array(0), invitation: undefined };
+  const { records, invitation, signature } = decoded.value;
+  return { records: plain(records), invitation: shownIn(invitation, signature) };
+}
+
+export function encodeAdmissionRequest({ peer, nickname, invitation, signature }: AdmissionRequest): Uint8Array {
+  const fields = { key: keyBytes(peer), nickname, invitation: keyBytes(invitation), signature };
+  return plain(wire.AdmissionRequest.encode(fields).finish());
+}
+
+/** Undefined: not valid. */
+export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | undefined {
+  const decoded = decodeSafely(bytes, (input) => wire.AdmissionRequest.decode(input));
+  if (!decoded.ok) return undefined;
+  const { key, nickname, invitation, signature } = decoded.value;
+  const shown = shownIn(invitation, signature);
+  if (shown === undefined || key.length !== 32 || !isPrintable(nickname, nicknameBytesMax)) return undefined;
+  return { peer: peerKeyOf(key), nickname, ...shown };
+}
+
+function shownIn(invitation: Uint8Array, signature: Uint8Array): ShownInvitation | undefined {
+  if (invitation.length !== 32 || signature.length !== 64) return undefined;
+  return { invitation: peerKeyOf(invitation), signature: plain(signature) };
+}

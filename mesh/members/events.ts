@@ -1,0 +1,41 @@
+/** The events that every host reports when the state of a host changes. */
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { MemberRecord, Membership, Standing } from "./membership.ts";
+
+/** A host that joins receives the whole history, and reports only its end. */
+const recentSeconds = 3_600;
+
+export class MemberEvents {
+  /** Without unknown hosts. */
+  readonly #states = new Map<PeerKey, Standing["state"]>();
+
+  /** `membership`: the stored one, which is not reported again. */
+  constructor(membership: Membership | undefined) {
+    if (membership) for (const peer of membership.hosts()) this.#note(peer, membership.standingOf(peer));
+  }
+
+  /** `seconds`: since 1970. */
+  after(membership: Membership, added: readonly MemberRecord[], seconds: number): readonly EventOutput[] {
+    return added.flatMap(({ value }) => {
+      if (value.kind === "invitations") return [];
+      const { peer, nickname, at } = value;
+      const [before = "unknown", standing] = [this.#states.get(peer), membership.standingOf(peer)];
+      this.#note(peer, standing);
+      const { state, proof } = standing;
+      if (state === before || at + recentSeconds < seconds) return [];
+      const byPhrase = { peer, nickname, by: "recovery phrase" };
+      if (state === "admin") return event("warn", "admin-appointed", byPhrase);
+      const events = before === "admin" ? [event("warn", "admin-dismissed", byPhrase)] : [];
+      const facts = { peer, nickname, by: membership.nicknameOf(proof.at(-1)?.author ?? peer) };
+      if (state === "ejected") events.push(event("warn", "host-ejected", facts));
+      else if (state === "member" && before !== "admin") events.push(event("info", "host-admitted", facts));
+      return events;
+    });
+  }
+
+  #note(peer: PeerKey, { state }: Standing): void {
+    if (state === "unknown") this.#states.delete(peer);
+    else this.#states.set(peer, state);
+  }
+}

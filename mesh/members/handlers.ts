@@ -1,0 +1,184 @@
+/** The API's handlers for members. */
+
+import { apiError } from "../../api/error.ts";
+import type { MembersView, MemberView } from "../../api/members.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { formatCidr } from "../../base/address.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Random } from "../../base/random.ts";
+import type { Crypto } from "../../crypto/crypto-port.ts";
+import { formatToken, invitationKeys, tokenSecretBytes } from "./invitation.ts";
+import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
+import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";
+import type { GrantedNetwork, Terms } from "./terms.ts";
+
+export interface MembersOperations {
+  readonly crypto: Crypto;
+  readonly random: Random;
+  readonly self: PeerKey;
+  /** Without membership: whether there is a password. */
+  readonly hasPassword: boolean;
+  status(): MembersStatus;
+  request(body: MembersRequest): Promise<unknown>;
+  /** Other hosts that take part in the mesh or own addresses. */
+  known(): readonly NamedPeer[];
+  isReachable(peer: PeerKey): boolean;
+  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+  peerKeyOf(peer: string): PeerKey;
+  /** @throws NETWORK_UNKNOWN */
+  network(name: string): GrantedNetwork;
+  /** Where new hosts reach this one: `host:port`. */
+  addresses(): readonly string[];
+  /** In a file for the user; undefined deletes it. */
+  storePhrase(phrase: string | undefined): void;
+  /** Seconds since 1970. */
+  seconds(): number;
+}
+
+type MembersRoute = Extract<keyof Handlers, `${string} /v1/members${string}`>;
+
+const done = { done: true } as const;
+
+export function membersHandlers(parts: MembersOperations): Pick<Handlers, MembersRoute> {
+  const { crypto, random } = parts;
+  return {
+    "GET /v1/members": () => membersView(parts),
+    "POST /v1/members/invitations": async ({ uses, seconds, addresses, networks, ephemeralSeconds }) => {
+      const granted = [...new Set(networks)].map((name) => grantOf(parts.network(name)));
+      const terms = { networks: granted.length > 0 ? granted : undefined, ephemeralSeconds };
+      const secret = random.bytes(tokenSecretBytes);
+      await parts.request({ kind: "invite", secret, uses, seconds, terms });
+      const token = formatToken({
+        recoveryKey: parts.status().recoveryKey as PeerKey,
+        secret,
+        addresses: addresses.length > 0 ? addresses : parts.addresses(),
+      });
+      return {
+        token,
+        id: shortId(invitationKeys(crypto, secret).key),
+        expires: parts.seconds() + seconds,
+        ...termsView(terms),
+      };
+    },
+    "DELETE /v1/members/invitations/{id}": async ({ id }) => {
+      const found = parts.status().invitations.find(({ invitation }) => shortId(invitation) === id);
+      if (!found)
+        throw apiError("INVITATION_UNKNOWN", `no invitation ${id} is open; weave status members lists them`, { id });
+      await parts.request({ kind: "cancel-invitation", invitation: found.invitation });
+      return done;
+    },
+    "POST /v1/members/admit": async ({ peer }) => {
+      await parts.request({ kind: "admit", ...hostCalled(parts, peer, ["ejected"]) });
+      return done;
+    },
+    "POST /v1/members/eject": async ({ peer, releaseSeconds, keepToken: keepsToken }) => {
+      await parts.request({
+        kind: "eject",
+        ...hostCalled(parts, peer, ["admin", "member"]),
+        releaseSeconds,
+        keepsToken,
+      });
+      return done;
+    },
+    "POST /v1/members/recover": async ({ phrase, dismiss }) => {
+      const recoveryKey = recoveryKeyOf(crypto, phrase);
+      if (!recoveryKey)
+        throw apiError(
+          "RECOVERY_PHRASE_WRONG",
+          "not a valid recovery phrase: check the spelling and order of its 12 words",
+        );
+      await parts.request({
+        kind: "recover",
+        recoveryKey,
+        dismiss: dismiss.map((peer) => hostCalled(parts, peer, ["admin"]).peer),
+      });
+      return done;
+    },
+    "POST /v1/members/recovery-key": async () => {
+      const { phrase, recoveryKey } = newRecoveryPhrase(crypto, random);
+      await parts.request({ kind: "replace-key", recoveryKey });
+      parts.storePhrase(phrase);
+      return { fingerprint: recoveryKey.key };
+    },
+    "PUT /v1/members/recovery-key": async ({ fingerprint }) => {
+      if (fingerprint === parts.status().recoveryKey) return done;
+      await parts.request({ kind: "accept-key", recoveryKey: fingerprint as PeerKey });
+      parts.storePhrase(undefined);
+      return done;
+    },
+  };
+}
+
+function membersView(parts: MembersOperations): MembersView {
+  const { recoveryKey, hosts, invitations, adminHeardMs } = parts.status();
+  const nicknames = new Map(hosts.map(({ peer, nickname }) => [peer, nickname]));
+  const shown = (peer: PeerKey) => nicknames.get(peer) || peer.slice(0, 12);
+  return {
+    mesh: recoveryKey !== undefined ? "closed" : parts.hasPassword ? "password" : "open",
+    fingerprint: recoveryKey ?? null,
+    admin: hosts.some(({ peer, state }) => peer === parts.self && state === "admin"),
+    adminHeardMs: adminHeardMs === undefined ? null : Math.round(adminHeardMs),
+    members: hosts
+      .map(
+        ({ peer, name, nickname, state, by, at, invitation, terms }): MemberView => ({
+          key: peer,
+          name,
+          nickname,
+          state,
+          by: by === undefined ? null : shown(by),
+          at,
+          reachable: peer === parts.self || parts.isReachable(peer),
+          invitation: invitation === undefined ? null : shortId(invitation),
+          ...termsView(terms),
+        }),
+      )
+      .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.nickname < b.nickname ? -1 : 1)),
+    invitations: invitations.map(({ invitation, issuer, uses, used, expires, terms }) => ({
+      id: shortId(invitation),
+      by: shown(issuer),
+      uses,
+      used,
+      expires,
+      ...termsView(terms),
+    })),
+  };
+}
+
+/** Each host chooses the subnet of the default network by itself, so that grant has all addresses. */
+function grantOf({ name, number, subnet }: GrantedNetwork): GrantedNetwork {
+  return { name, number, subnet: number === 0 ? { address: 0, prefixLength: 0 } : subnet };
+}
+
+function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "networks" | "ephemeralSeconds"> {
+  return {
+    networks:
+      networks?.map(({ name, number, subnet }) => ({ name, subnet: number === 0 ? null : formatCidr(subnet) })) ?? null,
+    ephemeralSeconds: ephemeralSeconds ?? null,
+  };
+}
+
+const states = ["admin", "member", "ejected"];
+
+/**
+ * A hostile host can call itself anything, so nicknames that an admin signed come first, of hosts in the `expected` states.
+ * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
+ */
+function hostCalled(parts: MembersOperations, text: string, expected: readonly string[]): NamedPeer {
+  const { hosts } = parts.status();
+  const exact = hosts.filter(({ peer, name }) => peer === text || name === text);
+  const found =
+    exact.length > 0 ? exact : hosts.filter((host) => host.nickname === text && expected.includes(host.state));
+  const matches = found.map(({ name }) => name).join(", ");
+  if (found.length > 1)
+    throw apiError("PEER_AMBIGUOUS", `several hosts are called ${text}: use one of ${matches}`, {
+      peer: text,
+      matches,
+    });
+  const peer = found[0]?.peer ?? parts.peerKeyOf(text);
+  return { peer, nickname: [...hosts, ...parts.known()].find((host) => host.peer === peer)?.nickname ?? "" };
+}
+
+/** For people: 12 digits are enough to tell invitations apart. */
+function shortId(invitation: PeerKey): string {
+  return invitation.slice(0, 12);
+}

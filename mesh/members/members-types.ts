@@ -1,0 +1,118 @@
+/** What the machine of membership takes and gives. */
+import type { EventOutput, PersistOutput, Wake } from "../../base/machine.ts";
+import type { PeerKey, PeerName } from "../../base/peer-name.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Identity } from "../../crypto/identity.ts";
+import type { Token } from "./invitation.ts";
+import type { Terms } from "./terms.ts";
+
+export interface MembersOptions {
+  readonly identity: Identity;
+  readonly nickname: string;
+  /** Founds a closed mesh with this recovery key, unless this host is in a closed mesh already. */
+  readonly found?: Identity | undefined;
+  /** Joins the mesh of the token, unless this host is in a closed mesh already. */
+  readonly join?: Token | undefined;
+  /** A mesh without encryption. */
+  readonly open?: boolean;
+  /** At the launch, in milliseconds since 1970: dates what it founds. */
+  readonly unixMs?: number;
+}
+
+export interface NamedPeer {
+  readonly peer: PeerKey;
+  readonly nickname: string;
+}
+
+export type MembersRequest =
+  | AdminRequest
+  /** Replaces the recovery key on this host, which becomes the only admin. */
+  | { readonly kind: "replace-key"; readonly recoveryKey: Identity }
+  /** Changes to the recovery key that another host made. The reply takes up to 28 s. */
+  | { readonly kind: "accept-key"; readonly recoveryKey: PeerKey };
+
+export type AdminRequest =
+  /** `secret`: 16 random bytes. */
+  | {
+      readonly kind: "invite";
+      readonly secret: Uint8Array;
+      readonly uses: number;
+      readonly seconds: number;
+      readonly terms?: Terms;
+    }
+  | { readonly kind: "cancel-invitation"; readonly invitation: PeerKey }
+  /** Its addresses are taken after so many seconds. Without `keepsToken` its invitation is cancelled. */
+  | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
+  /** Takes back an ejection by this host, or admits a host without an invitation. */
+  | ({ readonly kind: "admit" } & NamedPeer)
+  /** Makes this host an admin, and dismisses others. All hosts keep the state that this host knows. */
+  | { readonly kind: "recover"; readonly recoveryKey: Identity; readonly dismiss: readonly PeerKey[] };
+
+export type MembersReply =
+  | { readonly ok: true; readonly done: true }
+  | { readonly ok: false; readonly code: string; readonly message: string };
+
+export const done: MembersReply = { ok: true, done: true };
+
+export function refused(code: string, message: string): MembersReply {
+  return { ok: false, code, message };
+}
+
+export type MembersInput =
+  | Wake
+  /** A payload of the channel `members`. */
+  | { readonly kind: "merge"; readonly payload: Uint8Array }
+  /** What a peer showed in a handshake. */
+  | ({ readonly kind: "credentials"; readonly credentials: Uint8Array } & NamedPeer)
+  /** A member asks this host to admit another one. */
+  | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
+  /** Reachable or stale peers, this host included. */
+  | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
+  /** Milliseconds since 1970, by this host's clock. */
+  | { readonly kind: "unix-time"; readonly unixMs: number }
+  | { readonly kind: "request"; readonly request: number; readonly body: MembersRequest };
+
+export type MembersOutput =
+  | { readonly kind: "publish"; readonly payload: Uint8Array }
+  | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
+  | { readonly kind: "reply"; readonly request: number; readonly reply: MembersReply }
+  /** This host succeeds the authors of policies, and must sign them again before `members-changed` removes them. */
+  | { readonly kind: "sign-again" }
+  /** Hosts came, went, or changed their rights. */
+  | { readonly kind: "members-changed" }
+  | PersistOutput
+  | EventOutput;
+
+export interface MembersStatus {
+  /** The public half of the recovery key; undefined: the mesh is not closed. */
+  readonly recoveryKey: PeerKey | undefined;
+  /** Since an admin was reachable; undefined: none was since the launch. */
+  readonly adminHeardMs: Millis | undefined;
+  /** A neighbour had another recovery key within the last minute. */
+  readonly otherKeySeen: boolean;
+  /** This host's token has no secret, so an admin must learn its key in another way. */
+  readonly joinsByKey?: boolean;
+  readonly hosts: readonly HostStatus[];
+  readonly invitations: readonly InvitationStatus[];
+}
+
+export interface HostStatus extends NamedPeer {
+  readonly name: PeerName;
+  readonly state: "admin" | "member" | "ejected";
+  /** The admin that admitted or ejected it; undefined for an admin. */
+  readonly by: PeerKey | undefined;
+  /** Seconds since 1970. */
+  readonly at: number;
+  /** By which it came. */
+  readonly invitation: PeerKey | undefined;
+  readonly terms: Terms;
+}
+
+export interface InvitationStatus {
+  readonly invitation: PeerKey;
+  readonly issuer: PeerKey;
+  readonly uses: number;
+  readonly used: number;
+  readonly expires: number;
+  readonly terms: Terms;
+}

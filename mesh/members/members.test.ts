@@ -1,0 +1,505 @@
+/** Single histories of a closed mesh; random ones are in test/members/. */
+import { expect, test } from "vitest";
+import type { PeerKey } from "../../base/peer-name.ts";
+import { never } from "../../base/time.ts";
+import { identityOf } from "../../crypto/identity.ts";
+import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
+import { formatToken, parseToken, type Token } from "./invitation.ts";
+import { Members } from "./members.ts";
+import type { MembersOptions, MembersOutput, MembersRequest } from "./members-types.ts";
+import { noTerms, type Terms } from "./terms.ts";
+
+const unixMs = 1_800_000_000_000;
+const recoveryKey = identityOf(crypto, new Uint8Array(32).fill(99));
+
+class Host {
+  readonly identity;
+  readonly nickname: string;
+  disk = new Map<string, Uint8Array>();
+  members: Members;
+  sent: MembersOutput[] = [];
+
+  constructor(number: number, options: Partial<MembersOptions> = {}) {
+    this.identity = identityOf(crypto, new Uint8Array(32).fill(number));
+    this.nickname = `h${number}`;
+    this.members = this.launch(options);
+  }
+
+  launch(options: Partial<MembersOptions> = {}, nowMs = unixMs): Members {
+    const durable = {
+      get: (key: string) => this.disk.get(key),
+      keys: (prefix: string) => [...this.disk.keys()].filter((key) => key.startsWith(prefix)).toSorted(),
+    };
+    const { identity, nickname } = this;
+    this.members = new Members({ crypto, durable }, { identity, nickname, unixMs: nowMs, ...options });
+    this.take(this.members.step(0, { kind: "unix-time", unixMs: nowMs }));
+    return this.members;
+  }
+
+  take(outputs: readonly MembersOutput[]): readonly MembersOutput[] {
+    for (const output of outputs)
+      if (output.kind === "persist")
+        for (const { key, value } of output.writes)
+          if (value) this.disk.set(key, value);
+          else this.disk.delete(key);
+    this.sent.push(...outputs);
+    return outputs;
+  }
+
+  request(body: MembersRequest): string {
+    const outputs = this.take(this.members.step(0, { kind: "request", request: 1, body }));
+    const reply = outputs.find((output) => output.kind === "reply")?.reply;
+    return reply?.ok ? "done" : (reply?.code ?? "no reply");
+  }
+
+  /** A handshake with `other`: why each refuses the other one. */
+  meet(other: Host): readonly (string | undefined)[] {
+    const [ours, theirs] = [this.members.credentials(), other.members.credentials()];
+    const verdicts = [
+      this.members.whyRefuse(other.identity.key, theirs),
+      other.members.whyRefuse(this.identity.key, ours),
+    ];
+    this.take(
+      this.members.step(0, {
+        kind: "credentials",
+        peer: other.identity.key,
+        nickname: other.nickname,
+        credentials: theirs,
+      }),
+    );
+    other.take(
+      other.members.step(0, {
+        kind: "credentials",
+        peer: this.identity.key,
+        nickname: this.nickname,
+        credentials: ours,
+      }),
+    );
+    return verdicts;
+  }
+
+  /** What anti-entropy does (gossip/anti-entropy.ts). */
+  exchange(other: Host): void {
+    let [asker, asked]: [Host, Host] = [this, other];
+    let message: Uint8Array | undefined = this.members.channelState.digest();
+    for (let round = 0; message && round < 8; round++) {
+      for (const payload of asked.members.channelState.diff(message))
+        asker.take(asker.members.step(0, { kind: "merge", payload }));
+      message = asked.members.channelState.refine?.(message);
+      [asker, asked] = [asked, asker];
+    }
+  }
+
+  /** Lets the next deadline pass. */
+  wait(): void {
+    const at = this.members.wakeAt();
+    if (at < never) this.take(this.members.step(at, { kind: "wake" }));
+  }
+
+  states(): readonly string[] {
+    return this.members
+      .status()
+      .hosts.map(({ nickname, state }) => `${nickname} ${state}`)
+      .toSorted();
+  }
+
+  get key(): PeerKey {
+    return this.identity.key;
+  }
+}
+
+function invite(admin: Host, uses = 1, secret = new Uint8Array(16).fill(7)) {
+  expect(admin.request({ kind: "invite", secret, uses, seconds: 3_600 })).toBe("done");
+  const token = { recoveryKey: recoveryKey.key, secret, addresses: ["10.0.0.1:6783"] };
+  return parseToken(formatToken(token));
+}
+
+test("a host with a token is admitted by the admin that it dials, and keeps its membership over a restart", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const joiner = new Host(2, { join: invite(admin) });
+  expect(joiner.meet(admin)).toEqual(["admission-pending", "admission-pending"]);
+  expect(joiner.meet(admin)).toEqual([undefined, undefined]);
+  joiner.exchange(admin);
+  expect(joiner.launch().isMember(joiner.key)).toBe(true);
+  joiner.members.step(0, { kind: "peers", present: new Set([admin.key, joiner.key]) });
+  expect(joiner.members.status().adminHeardMs).toBe(0);
+  const hosts = admin.launch().status().hosts;
+  expect(hosts.map(({ at }) => at)).toEqual([unixMs / 1_000, unixMs / 1_000]);
+  expect(hosts.map(({ nickname, state }) => `${nickname} ${state}`).toSorted()).toEqual(["h1 admin", "h2 member"]);
+});
+
+test("a host whose invitation expired before an admin answered joins with another one", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const joiner = new Host(2, { join: invite(admin) });
+  admin.launch({}, unixMs + 7_200_000);
+  expect(joiner.meet(admin)[1]).toBe("invitation-invalid");
+  joiner.launch({ join: invite(admin, 1, new Uint8Array(16).fill(8)) });
+  joiner.meet(admin);
+  expect(joiner.meet(admin)).toEqual([undefined, undefined]);
+  joiner.exchange(admin);
+  const state = new Map(joiner.disk);
+  joiner.launch({ join: invite(admin, 1, new Uint8Array(16).fill(9)) });
+  expect(joiner.disk).toEqual(state);
+  expect(joiner.members.isMember(joiner.key)).toBe(true);
+});
+
+test("a token for one host admits no second one, and a stranger without a token is refused", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const join = invite(admin);
+  new Host(2, { join }).meet(admin);
+  const second = new Host(3, { join });
+  expect(second.meet(admin)[1]).toBe("invitation-invalid");
+  expect(admin.members.isMember(second.key)).toBe(false);
+  const stranger = new Host(4);
+  expect(stranger.meet(admin)[1]).toBe("not-a-member");
+});
+
+test("a member that is no admin passes the request on to the issuer", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const member = new Host(2, { join: invite(admin) });
+  member.meet(admin);
+  const join = invite(admin, 1, new Uint8Array(16).fill(8));
+  member.exchange(admin);
+  const joiner = new Host(3, { join });
+  expect(joiner.meet(member)[1]).toBe("admission-pending");
+  const request = member.sent.find((output) => output.kind === "unicast");
+  expect(request?.to).toBe(admin.key);
+  if (request) admin.take(admin.members.step(0, { kind: "unicast", source: member.key, payload: request.payload }));
+  expect(admin.members.isMember(joiner.key)).toBe(true);
+});
+
+test("an ejected host is refused by all that know of it, with the records that say so; its invitation is cancelled", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const join = invite(admin, 10);
+  const [first, second] = [new Host(2, { join }), new Host(3, { join })];
+  for (const host of [first, second]) {
+    host.meet(admin);
+    host.exchange(admin);
+  }
+  expect(admin.request({ kind: "eject", peer: first.key, nickname: "h2", releaseSeconds: 0 })).toBe("done");
+  second.exchange(admin);
+  expect(second.members.whyRefuse(first.key, first.members.credentials())).toBe("ejected");
+  const credentials = second.members.refusalProof(first.key);
+  first.take(first.members.step(0, { kind: "credentials", peer: second.key, nickname: "h3", credentials }));
+  expect(first.members.isMember(first.key)).toBe(false);
+  expect(new Host(4, { join }).meet(second)[1]).toBe("invitation-invalid");
+  expect(second.request({ kind: "eject", peer: admin.key, nickname: "h1", releaseSeconds: 0 })).toBe("NOT_AN_ADMIN");
+});
+
+test("the recovery key makes another admin; the hosts of the dismissed one stay", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const join = invite(admin, 10);
+  const [first, second] = [new Host(2, { join }), new Host(3, { join })];
+  for (const host of [first, second, first]) {
+    host.meet(admin);
+    host.exchange(admin);
+  }
+  const wrong = identityOf(crypto, new Uint8Array(32).fill(98));
+  const dismiss = [admin.key];
+  expect(first.request({ kind: "recover", recoveryKey: wrong, dismiss })).toBe("RECOVERY_PHRASE_WRONG");
+  expect(first.request({ kind: "recover", recoveryKey, dismiss })).toBe("done");
+  for (const host of [admin, second]) {
+    host.exchange(first);
+    // What the new admin says about hosts arrives before the dismissal holds.
+    expect(host.members.isAdmin(admin.key)).toBe(true);
+    host.wait();
+    expect([first, second, admin].map(({ key }) => host.members.isMember(key))).toEqual([true, true, true]);
+    expect([first, second, admin].map(({ key }) => host.members.isAdmin(key))).toEqual([true, false, false]);
+  }
+  expect(second.meet(first)).toEqual([undefined, undefined]);
+});
+
+/** A mesh of two admins and a host that the first one admitted. */
+function withTwoAdmins(): readonly [Host, Host, Host] {
+  const first = new Host(1, { found: recoveryKey });
+  const join = invite(first, 10);
+  const [second, member] = [new Host(2, { join }), new Host(3, { join })];
+  for (const host of [second, member]) host.meet(first);
+  second.exchange(first);
+  expect(second.request({ kind: "recover", recoveryKey, dismiss: [] })).toBe("done");
+  for (const host of [first, member]) host.exchange(second);
+  return [first, second, member];
+}
+
+test("of two admins that dismiss each other on two sides of a partition one stays, and so do all members", () => {
+  const hosts = withTwoAdmins();
+  const [first, second] = hosts;
+  expect(first.request({ kind: "recover", recoveryKey, dismiss: [second.key] })).toBe("done");
+  expect(second.request({ kind: "recover", recoveryKey, dismiss: [first.key] })).toBe("done");
+  for (let round = 0; round < 3; round++)
+    for (const host of hosts) {
+      for (const other of hosts) if (other !== host) host.exchange(other);
+      host.take(host.members.step(10_000 * (round + 1), { kind: "wake" }));
+    }
+  for (const { members } of hosts) {
+    expect(hosts.filter(({ key }) => members.isAdmin(key)).length).toBeGreaterThan(0);
+    expect(hosts.filter(({ key }) => members.isMember(key))).toEqual(hosts);
+  }
+});
+
+test("an ejection holds although the admin's disk was restored to an older copy", () => {
+  const [first, , member] = withTwoAdmins();
+  const copy = new Map(first.disk);
+  const eject = { kind: "eject", peer: member.key, nickname: "h3", releaseSeconds: 0 } as const;
+  const admit = { kind: "admit", peer: member.key, nickname: "h3" } as const;
+  for (const body of [eject, admit, eject, admit]) expect(first.request(body)).toBe("done");
+  member.exchange(first);
+  first.disk = copy;
+  first.launch({}, unixMs + 1_000);
+  expect(first.request(eject)).toBe("done");
+  first.exchange(member);
+  expect(first.members.isMember(member.key)).toBe(false);
+});
+
+const ejection = ({ key, nickname }: Host) => ({ kind: "eject", peer: key, nickname, releaseSeconds: 0 }) as const;
+
+test("a stolen admin that learns of its dismissal cannot make another admin keep its last records", () => {
+  const [stolen, other, successor] = withTwoAdmins();
+  const accomplice = new Host(4);
+  successor.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
+  other.exchange(successor);
+  stolen.request({ kind: "admit", peer: accomplice.key, nickname: "h4" });
+  other.exchange(stolen);
+  expect(other.members.isMember(accomplice.key)).toBe(true);
+  other.wait();
+  expect(other.states()).toEqual(["h1 member", "h2 admin", "h3 admin"]);
+});
+
+test("a host that a dismissed admin ejected keeps its addresses for a day, and the successor can admit it again", () => {
+  const [stolen, successor, member] = withTwoAdmins();
+  stolen.request(ejection(member));
+  successor.exchange(stolen);
+  successor.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
+  successor.members.step(0, { kind: "peers", present: new Set([successor.key]) });
+  expect(successor.states()).toContain("h3 ejected");
+  expect(successor.members.mayTakeOver(member.key)).toBe(false);
+  expect(successor.request({ kind: "admit", peer: member.key, nickname: "h3" })).toBe("done");
+});
+
+test("every host reports each change once", () => {
+  const [first, second, member] = withTwoAdmins();
+  member.launch();
+  member.sent = [];
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  second.request(ejection(first));
+  member.exchange(second);
+  member.wait();
+  expect(member.sent.filter(({ kind }) => kind === "event")).toMatchObject([
+    { name: "admin-dismissed", facts: { nickname: "h1" } },
+    { name: "host-ejected", facts: { nickname: "h1", by: "h2" } },
+  ]);
+});
+
+const newKey = identityOf(crypto, new Uint8Array(32).fill(97));
+
+test("hosts change to a new recovery key one by one, and accept each other meanwhile; the old key has no rights", () => {
+  const [first, second, third] = withTwoAdmins();
+  expect(third.request({ kind: "replace-key", recoveryKey: newKey })).toBe("done");
+  for (const host of [first, second]) {
+    host.exchange(third);
+    expect(third.members.status().otherKeySeen).toBe(true);
+    expect(host.members.status().recoveryKey).toBe(recoveryKey.key);
+    expect(host.meet(third)).toEqual([undefined, undefined]);
+    expect(third.launch().secrets()).toContainEqual(host.members.secrets()[0]);
+    host.request({ kind: "accept-key", recoveryKey: newKey.key });
+    host.exchange(third);
+    host.wait();
+    host.launch();
+    expect(host.states()).toEqual(["h1 member", "h2 member", "h3 admin"]);
+    expect([...host.disk.keys()].toSorted()).toEqual([...third.disk.keys()].toSorted());
+    expect(host.members.wasAdmin(first.key)).toBe(true);
+    expect(host.request({ kind: "recover", recoveryKey, dismiss: [] })).toBe("RECOVERY_PHRASE_WRONG");
+  }
+});
+
+test("a host accepts a new recovery key from a host that the thief of the old one ejected", () => {
+  const [thief, second, third] = withTwoAdmins();
+  thief.request(ejection(third));
+  second.exchange(thief);
+  third.request({ kind: "replace-key", recoveryKey: newKey });
+  expect(second.meet(third)[0]).toBe("ejected");
+  second.request({ kind: "accept-key", recoveryKey: newKey.key });
+  second.meet(third);
+  expect(second.meet(third)).toEqual([undefined, undefined]);
+});
+
+test("a wrong fingerprint changes nothing", () => {
+  const [first, second] = withTwoAdmins();
+  const disk = new Map(first.disk);
+  first.request({ kind: "accept-key", recoveryKey: newKey.key });
+  first.exchange(second);
+  first.wait();
+  expect(first.sent.findLast(({ kind }) => kind === "reply")).toMatchObject({
+    reply: { code: "RECOVERY_KEY_UNKNOWN" },
+  });
+  expect(first.disk).toEqual(disk);
+  expect(first.members.channelState.digest()).toEqual(second.members.channelState.digest());
+});
+
+test.each([true, false])("a mesh without admins never gets any (open: %s)", (open) => {
+  const [admin, host] = [new Host(1, { found: recoveryKey }), new Host(2, { open })];
+  admin.request({ kind: "admit", peer: host.key, nickname: "h2" });
+  for (const output of admin.sent)
+    if (output.kind === "publish") host.take(host.members.step(0, { kind: "merge", payload: output.payload }));
+  host.wait();
+  const secret = new Uint8Array(16);
+  expect(host.request({ kind: "invite", secret, uses: 1, seconds: 60 })).toBe("MESH_WITHOUT_ADMINS");
+  expect(host.members.isClosed()).toBe(false);
+});
+
+test("an ejected host that appointed itself with a stolen phrase is ejected under the new one", () => {
+  const [first, second, thief] = withTwoAdmins();
+  first.request(ejection(thief));
+  thief.request({ kind: "recover", recoveryKey, dismiss: [] });
+  for (const host of [first, thief]) second.exchange(host);
+  second.request({ kind: "replace-key", recoveryKey: newKey });
+  expect(second.states()).toEqual(["h1 member", "h2 admin", "h3 ejected"]);
+});
+
+test("the key of an ejected admin is not appointed again", () => {
+  const [stolen, second] = withTwoAdmins();
+  second.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
+  second.request(ejection(stolen));
+  stolen.exchange(second);
+  stolen.wait();
+  expect(stolen.request({ kind: "recover", recoveryKey, dismiss: [] })).toBe("NOT_AN_ADMIN");
+});
+
+test("a token stays cancelled when a host that has not heard of this dismisses the admin that cancelled it", () => {
+  const [issuer, second, successor] = withTwoAdmins();
+  const { invitation } = issuer.members.status().invitations[0]!;
+  expect(second.request({ kind: "cancel-invitation", invitation })).toBe("done");
+  successor.request({ kind: "recover", recoveryKey, dismiss: [second.key] });
+  successor.exchange(second);
+  expect(successor.members.status().invitations).toEqual([]);
+});
+
+test("a host that joined by its key, as a Kubernetes node does, advises to delete the Node", () => {
+  const node = new Host(2, { join: { recoveryKey: recoveryKey.key, secret: new Uint8Array(0), addresses: [] } });
+  expect(node.request({ kind: "eject", peer: new Host(3).key, nickname: "h3", releaseSeconds: 0 })).toBe(
+    "NOT_AN_ADMIN",
+  );
+  expect(JSON.stringify(node.sent)).toContain("kubectl delete node");
+});
+
+const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
+const cameras = { name: "cameras", number: 8, subnet: { address: 0x0a290000, prefixLength: 20 } };
+
+function inviteOn(admin: Host, uses: number, terms: Partial<Terms>, fill = 20) {
+  const secret = new Uint8Array(16).fill(fill);
+  const request = { kind: "invite", secret, uses, seconds: 864_000, terms: { ...noTerms, ...terms } } as const;
+  expect(admin.request(request)).toBe("done");
+  return { recoveryKey: recoveryKey.key, secret, addresses: [] };
+}
+
+function joined(number: number, join: Token | undefined, admin: Host): Host {
+  const host = new Host(number, { join });
+  host.meet(admin);
+  return host;
+}
+
+test("a token admits as many hosts as it has uses, also while the admins are apart", () => {
+  const [issuer, other] = withTwoAdmins();
+  const join = inviteOn(issuer, 2, {});
+  other.exchange(issuer);
+  const hosts = [joined(4, join, other), ...[5, 6, 7].map((number) => joined(number, join, issuer))];
+  other.exchange(issuer);
+  expect(hosts.map(({ key }) => other.members.isMember(key))).toEqual([false, true, true, false]);
+  expect(hosts[3]!.meet(other)[1]).toBe("invitation-invalid");
+});
+
+test("an ejection frees a use only if it keeps the token; otherwise it cancels even one that is used up", () => {
+  const [issuer, other] = withTwoAdmins();
+  const join = inviteOn(issuer, 2, {});
+  const [first, second] = [joined(4, join, issuer), joined(5, join, issuer)];
+  expect(issuer.request({ ...ejection(first), keepsToken: true })).toBe("done");
+  const third = joined(6, join, issuer);
+  expect([third, joined(7, join, issuer)].map(({ key }) => issuer.members.isMember(key))).toEqual([true, false]);
+
+  other.exchange(issuer);
+  other.sent = [];
+  other.request(ejection(second));
+  // The ejection may arrive before the cancellation.
+  const [cancellation, ejected] = other.sent.flatMap((one) => (one.kind === "publish" ? [one.payload] : []));
+  issuer.members.step(0, { kind: "merge", payload: ejected! });
+  expect(issuer.members.isMember(joined(8, join, issuer).key)).toBe(false);
+  issuer.members.step(0, { kind: "merge", payload: cancellation! });
+  issuer.request({ ...ejection(third), keepsToken: true });
+  expect(issuer.members.isMember(joined(9, join, issuer).key)).toBe(false);
+});
+
+test("a host never stores the secret of its token, and joins after a restart without it", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const join = inviteOn(admin, 2, {});
+  const host = new Host(2, { join });
+  expect([...host.disk.values()].filter((value) => Buffer.from(value).includes(Buffer.from(join.secret)))).toEqual([]);
+  host.launch();
+  host.meet(admin);
+  expect(admin.members.isMember(host.key)).toBe(true);
+});
+
+test("an ephemeral host is ejected after it has been gone for its time, and another one takes its place", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const permanent = joined(2, invite(admin), admin);
+  const join = inviteOn(admin, 1, { ephemeralSeconds: 600 });
+  const runner = joined(3, join, admin);
+  const isMemberAt = (minute: number, ...present: Host[]) => {
+    admin.members.step(60_000 * minute, { kind: "wake" });
+    admin.members.step(60_000 * minute, { kind: "peers", present: new Set([admin, ...present].map(({ key }) => key)) });
+    return admin.members.isMember(runner.key);
+  };
+  // It returns in time twice. Then the admin is cut off for an hour, which does not count.
+  const visits = [isMemberAt(0, permanent), isMemberAt(9, permanent, runner), isMemberAt(10, permanent)];
+  expect([...visits, isMemberAt(19), isMemberAt(80, permanent), isMemberAt(89, permanent)]).not.toContain(false);
+  expect(admin.members.isMember(joined(4, join, admin).key)).toBe(false);
+  expect(admin.members.wakeAt()).toBe(90 * 60_000);
+  expect(isMemberAt(90, permanent)).toBe(false);
+  expect(admin.members.isMember(joined(5, join, admin).key)).toBe(true);
+  const mayTakeOverAfter = (hours: number) => {
+    admin.members.step(90 * 60_000, { kind: "unix-time", unixMs: unixMs + hours * 3_600_000 });
+    return admin.members.mayTakeOver(runner.key);
+  };
+  expect([23, 24].map(mayTakeOverAfter)).toEqual([false, true]);
+});
+
+test("a confined host stays confined through an undone ejection, another token, a succession and a new phrase", () => {
+  const [first, second, third] = withTwoAdmins();
+  const robot = joined(4, inviteOn(first, 1, { networks: [robots, cameras] }), first);
+  const usable = ({ members }: Host) => [0, 7, 8, 9].filter((number) => members.mayUseNetwork(robot.key, number));
+  const admission = { kind: "admit", peer: robot.key, nickname: "h4" } as const;
+  expect(usable(first)).toEqual([7, 8]);
+  first.request(ejection(robot));
+  expect(usable(first)).toEqual([]);
+  first.request(admission);
+  expect(usable(first)).toEqual([7, 8]);
+
+  // The other admin has not heard of it yet.
+  robot.launch({ join: inviteOn(second, 1, { networks: [robots, { ...cameras, name: "db", number: 9 }] }, 21) });
+  robot.meet(second);
+  second.exchange(first);
+  expect(usable(second)).toEqual([7]);
+  third.exchange(second);
+  third.request({ kind: "recover", recoveryKey, dismiss: [first.key, second.key] });
+  expect(usable(third)).toEqual([7]);
+  third.request({ kind: "replace-key", recoveryKey: newKey });
+  third.launch();
+  expect(usable(third)).toEqual([7]);
+});
+
+test("a confined host that lost its admission with a dismissal is admitted again on its terms", () => {
+  const [first, second] = withTwoAdmins();
+  const robot = joined(4, inviteOn(first, 1, { networks: [robots] }), first);
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  second.exchange(first);
+  expect(second.members.isMember(robot.key)).toBe(false);
+  second.request({ kind: "admit", peer: robot.key, nickname: "h4" });
+  expect([0, 7].map((number) => second.members.mayUseNetwork(robot.key, number))).toEqual([false, true]);
+});
+
+test("an invitation with more networks than a handshake has room for is refused", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const networks = Array.from({ length: 40 }, (_, number) => ({ ...robots, number }));
+  const secret = new Uint8Array(16);
+  const request = { kind: "invite", secret, uses: 1, seconds: 60, terms: { ...noTerms, networks } } as const;
+  expect(admin.request(request)).toBe("API_REQUEST_INVALID");
+});

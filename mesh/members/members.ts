@@ -1,0 +1,364 @@
+/**
+ * Membership as a state machine without I/O: it founds a closed mesh or joins one, admits hosts with an invitation, ejects
+ * hosts, and keeps the records that all hosts share (statement.ts). Other machines ask it who is a member. A host is closed
+ * once it knows a recovery key. Cost: O(records) when admins change, otherwise O(admins).
+ */
+import { event, type Machine } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import { type Millis, never } from "../../base/time.ts";
+import type { RefusalCode } from "../../crypto/refusal.ts";
+import type { ChannelState } from "../../gossip/gossip-types.ts";
+import type { RecordChanges } from "../../gossip/record-set.ts";
+import { encodeRecords, payloadsOf } from "../../gossip/signed-record.ts";
+import { Absences } from "./absences.ts";
+import { Admin, type AdminContext } from "./admin.ts";
+import { membersChannel } from "./channel.ts";
+import { ClosedMesh, closedMeshOf, handshakeSecretOf, type MembersPorts, previousKeyOf } from "./closed-mesh.ts";
+import {
+  type AdmissionRequest,
+  decodeAdmissionRequest,
+  decodeCredentials,
+  encodeAdmissionRequest,
+  encodeCredentials,
+  type ShownInvitation,
+} from "./credentials.ts";
+import { MemberEvents } from "./events.ts";
+import { invitationKeys, signInvitation } from "./invitation.ts";
+import {
+  done,
+  type MembersInput,
+  type MembersOptions,
+  type MembersOutput,
+  type MembersReply,
+  type MembersRequest,
+  type MembersStatus,
+  type NamedPeer,
+  refused,
+} from "./members-types.ts";
+import { NextKey } from "./next-key.ts";
+import { refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
+import type { Statement } from "./statement.ts";
+import { statusOf } from "./status.ts";
+import { noTerms, type Terms } from "./terms.ts";
+
+const invitationKey = "members/invitation";
+const otherKeyShownMs: Millis = 60_000;
+const none = new Uint8Array(0);
+
+export class Members implements Machine<MembersInput, MembersOutput, MembersStatus> {
+  /** For gossip: the channel `members`. */
+  readonly channelState: ChannelState = membersChannel(
+    () => this.#next?.mesh ?? this.#mesh,
+    () => {
+      this.#otherKeySeenAt = this.#now;
+    },
+  );
+  readonly #ports: MembersPorts;
+  readonly #options: MembersOptions;
+  readonly #self: PeerKey;
+  readonly #events: MemberEvents;
+  #mesh: ClosedMesh | undefined;
+  #next: NextKey | undefined;
+  #previousKey: PeerKey | undefined;
+  #otherKeySeenAt: Millis = -never;
+  /** Until this host is a member. It admits only this host's key, so the store never has the token's secret. */
+  #invitation: ShownInvitation | undefined;
+  readonly #absences = new Absences();
+  #present: ReadonlySet<PeerKey> = new Set();
+  #now: Millis = 0;
+  #unixMs: number;
+  #adminHeardAt: Millis | undefined;
+  #started = false;
+  #wasMember = false;
+  #outputs: MembersOutput[] = [];
+
+  constructor(ports: MembersPorts, options: MembersOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#self = options.identity.key;
+    this.#unixMs = options.unixMs ?? 0;
+    const recoveryKey = closedMeshOf(ports.durable);
+    this.#mesh = recoveryKey && new ClosedMesh(ports, options.identity, recoveryKey);
+    this.#previousKey = previousKeyOf(ports.durable);
+    this.#events = new MemberEvents(this.#mesh?.membership);
+    this.#invitation = decodeCredentials(ports.durable.get(invitationKey) ?? none).invitation;
+  }
+
+  /** Whether only members may take part. */
+  isClosed(): boolean {
+    return this.#mesh !== undefined;
+  }
+
+  isMember(peer: PeerKey): boolean {
+    // The next key counts too: a thief of the old one may have ejected the hosts that have the new records.
+    return (this.#mesh?.membership.isMember(peer) ?? true) || this.#next?.mesh.membership.isMember(peer) === true;
+  }
+
+  /** In an open mesh every host may do what admins do. */
+  isAdmin(peer: PeerKey): boolean {
+    return this.#mesh?.membership.isAdmin(peer) ?? true;
+  }
+
+  wasAdmin(peer: PeerKey): boolean {
+    return this.#mesh?.membership.wasAdmin(peer) ?? false;
+  }
+
+  wasMember(peer: PeerKey): boolean {
+    return this.#mesh?.membership.wasMember(peer) ?? true;
+  }
+
+  /** Those of an ejected host stay. */
+  termsOf(peer: PeerKey): Terms {
+    const isOfNext = this.#next?.mesh.membership.isMember(peer) === true && !this.#mesh?.membership.isMember(peer);
+    return (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;
+  }
+
+  /** False if the host is not a member, or is confined to other networks. O(its networks). */
+  mayUseNetwork(peer: PeerKey, network: number): boolean {
+    return this.isMember(peer) && (this.termsOf(peer).networks?.some(({ number }) => number === network) ?? true);
+  }
+
+  /** Hosts that were ejected, or whose admission does not count any more. */
+  formerMembers(): readonly PeerKey[] {
+    return [...(this.#mesh?.membership.hosts() ?? [])].filter((peer) => !this.isMember(peer));
+  }
+
+  /** For handshakes, at most two: hosts still connect while the user replaces the recovery key on one after the other. */
+  secrets(): readonly Uint8Array[] {
+    if (!this.#mesh) return [];
+    const keys = [this.#mesh.recoveryKey, this.#next?.mesh.recoveryKey ?? this.#previousKey];
+    return keys.flatMap((key) => (key ? [handshakeSecretOf(this.#ports.crypto, key)] : []));
+  }
+
+  /** For the hello of each handshake. */
+  credentials(): Uint8Array {
+    if (!this.#mesh) return none;
+    const { proof } = this.#mesh.membership.standingOf(this.#self);
+    return encodeCredentials({ records: encodeRecords(proof), invitation: this.#invitation });
+  }
+
+  /** Why an authenticated peer that showed `credentials` may not connect. */
+  whyRefuse(peer: PeerKey, credentials: Uint8Array): RefusalCode | undefined {
+    if (!this.#mesh || this.isMember(peer)) return undefined;
+    return this.#next ? "admission-pending" : whyRefuse(this.#mesh, this.#self, peer, credentials, this.#seconds());
+  }
+
+  refusalProof(peer: PeerKey, credentials: Uint8Array = none): Uint8Array {
+    return this.#mesh ? refusalProof(this.#mesh, peer, credentials) : none;
+  }
+
+  /** Whether this host, an admin, takes the addresses of an ejected host now. */
+  mayTakeOver(peer: PeerKey): boolean {
+    return this.#mesh?.membership.heirOf(peer, this.#seconds()) === this.#self;
+  }
+
+  step(now: Millis, input: MembersInput): readonly MembersOutput[] {
+    this.#now = now;
+    this.#outputs = [];
+    if (!this.#started) this.#start();
+    if (this.#mesh && this.#mesh.wakeAt() <= now) this.#noticed(this.#mesh.wake(now));
+    if (this.#next && this.#next.decidesAt <= now) this.#decideAbout(this.#next);
+    switch (input.kind) {
+      case "wake":
+        break;
+      case "merge":
+        this.#merge(input.payload);
+        break;
+      case "credentials":
+        this.#credentialsShown(input, input.credentials);
+        break;
+      case "unicast": {
+        const request = decodeAdmissionRequest(input.payload);
+        if (request && this.#mesh && this.isMember(input.source)) this.#adminOf(this.#mesh).admitInvited(request);
+        break;
+      }
+      case "peers":
+        this.#present = input.present;
+        if (this.#mesh) this.#absences.update(now, this.#mesh.membership, this.#self, this.#present);
+        break;
+      case "unix-time":
+        this.#unixMs = input.unixMs;
+        break;
+      case "request": {
+        const reply = this.#answer(input.request, input.body);
+        if (reply) this.#outputs.push({ kind: "reply", request: input.request, reply });
+        break;
+      }
+    }
+    if (this.#mesh && this.#absences.wakeAt() <= now) this.#adminOf(this.#mesh).ejectGone(this.#absences.takeDue(now));
+    if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
+    return this.#outputs;
+  }
+
+  wakeAt(): Millis {
+    if (!this.#started) return 0;
+    return Math.min(this.#mesh?.wakeAt() ?? never, this.#next?.decidesAt ?? never, this.#absences.wakeAt());
+  }
+
+  status(): MembersStatus {
+    const adminHeardMs = this.#adminHeardAt === undefined ? undefined : this.#now - this.#adminHeardAt;
+    const otherKeySeen = this.#now - this.#otherKeySeenAt < otherKeyShownMs;
+    const joinsByKey = this.#joinsByKey;
+    return { ...statusOf(this.#ports.crypto, this.#mesh, this.#seconds()), adminHeardMs, otherKeySeen, joinsByKey };
+  }
+
+  #start(): void {
+    this.#started = true;
+    this.#wasMember = this.#mesh?.membership.isMember(this.#self) ?? false;
+    const { found, join } = this.#options;
+    if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found));
+    // Also with a stored mesh: an earlier invitation may have expired before an admin answered.
+    if (!join || (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown")) return;
+    const { crypto } = this.#ports;
+    this.#setInvitation(
+      join.secret.length > 0
+        ? { invitation: invitationKeys(crypto, join.secret).key, signature: signInvitation(crypto, join, this.#self) }
+        : undefined,
+    );
+    if (!this.#mesh) this.#changeTo(this.#emptyMesh(join.recoveryKey));
+  }
+
+  #setInvitation(invitation: ShownInvitation | undefined): void {
+    this.#invitation = invitation;
+    const value = invitation && encodeCredentials({ records: none, invitation });
+    this.#outputs.push({ kind: "persist", writes: [{ key: invitationKey, value }] });
+  }
+
+  #merge(payload: Uint8Array): void {
+    this.#next?.merge(this.#now, payload);
+    if (this.#mesh) this.#noticed(this.#mesh.merge(this.#now, payload));
+  }
+
+  #credentialsShown(peer: NamedPeer, credentials: Uint8Array): void {
+    if (!this.#mesh) return;
+    const { records, invitation } = decodeCredentials(credentials);
+    if (records.length > 0) this.#merge(this.#next ? records : withoutDismissed(this.#mesh, records));
+    const isUnknown = this.#mesh.membership.standingOf(peer.peer).state === "unknown";
+    if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation });
+  }
+
+  /** Passes the request to the issuer of the invitation. */
+  #askForAdmission(mesh: ClosedMesh, request: AdmissionRequest): void {
+    const invitation = mesh.membership.invitation(request.invitation, this.#seconds());
+    if (!invitation || !this.isMember(this.#self)) return;
+    const to = invitation.issuer;
+    if (to === this.#self) this.#adminOf(mesh).admitInvited(request);
+    else this.#outputs.push({ kind: "unicast", to, payload: encodeAdmissionRequest(request) });
+  }
+
+  /** Undefined: the reply follows later. */
+  #answer(request: number, body: MembersRequest): MembersReply | undefined {
+    const mesh = this.#mesh;
+    if (!mesh) return this.#options.open ? meshIsOpen : meshHasPassword;
+    if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
+    if (body.kind === "replace-key") {
+      this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
+      return done;
+    }
+    const reply = this.#adminOf(mesh).answer(body);
+    if (reply.ok && body.kind === "recover" && body.dismiss.length > 0) this.#outputs.unshift({ kind: "sign-again" });
+    return reply;
+  }
+
+  /** Changes to a new recovery key. `sign` writes its first records, which are stored together with the key. */
+  #create(recoveryKey: PeerKey, sign: (admin: Admin) => void): void {
+    const mesh = this.#emptyMesh(recoveryKey);
+    sign(this.#adminOf(mesh, (signer, statements) => mesh.write(this.#unixMs, signer, statements)));
+    this.#endNext(keyNotFound);
+    this.#outputs.push({ kind: "sign-again" });
+    this.#changeTo(mesh);
+    for (const payload of payloadsOf(mesh.records.records())) this.#outputs.push({ kind: "publish", payload });
+  }
+
+  #acceptKey(request: number, recoveryKey: PeerKey): MembersReply | undefined {
+    if (recoveryKey !== this.#next?.mesh.recoveryKey) this.#endNext(keyNotFound);
+    if (recoveryKey === this.#mesh?.recoveryKey) return done;
+    this.#next ??= new NextKey(this.#now, this.#emptyMesh(recoveryKey), this.#self);
+    this.#next.requests.push(request);
+    return undefined;
+  }
+
+  #decideAbout({ mesh, admitsSelf }: NextKey): void {
+    if (admitsSelf) this.#changeTo(mesh);
+    this.#endNext(admitsSelf ? done : keyNotFound);
+  }
+
+  #endNext(reply: MembersReply): void {
+    if (!this.#next) return;
+    for (const request of this.#next.requests) this.#outputs.push({ kind: "reply", request, reply });
+    this.#next = undefined;
+    this.#otherKeySeenAt = -never;
+    this.#outputs.push({ kind: "members-changed" });
+  }
+
+  #changeTo(mesh: ClosedMesh): void {
+    const before = this.#mesh;
+    this.#mesh = mesh;
+    this.#previousKey = before?.recoveryKey;
+    this.#outputs.push({ kind: "persist", writes: mesh.writesReplacing(before) });
+    if (before) this.#outputs.push(event("info", "recovery-key-replaced"));
+    this.#membersChanged(mesh, [...mesh.records.records()]);
+  }
+
+  #emptyMesh(recoveryKey: PeerKey): ClosedMesh {
+    return ClosedMesh.empty(this.#ports.crypto, this.#options.identity, recoveryKey);
+  }
+
+  get #joinsByKey(): boolean {
+    return this.#options.join?.secret.length === 0;
+  }
+
+  #adminOf(mesh: ClosedMesh, write?: AdminContext["write"]): Admin {
+    const { identity, nickname } = this.#options;
+    return new Admin({
+      crypto: this.#ports.crypto,
+      mesh,
+      identity,
+      nickname,
+      present: this.#present,
+      joinsByKey: this.#joinsByKey,
+      seconds: this.#seconds(),
+      write: write ?? ((signer, statements) => this.#publish(mesh.write(this.#unixMs, signer, statements))),
+    });
+  }
+
+  #seconds(): number {
+    return Math.floor(this.#unixMs / 1_000);
+  }
+
+  #publish(changes: RecordChanges<Statement>): void {
+    this.#noticed(changes);
+    for (const payload of payloadsOf(changes.added)) this.#outputs.push({ kind: "publish", payload });
+  }
+
+  #noticed({ added, removed, writes }: RecordChanges<Statement>): void {
+    if (!this.#mesh || writes.length === 0) return;
+    this.#outputs.push({ kind: "persist", writes });
+    if ([...added, ...removed].some(({ value }) => value.kind !== "invitations"))
+      this.#membersChanged(this.#mesh, added);
+  }
+
+  #membersChanged({ membership }: ClosedMesh, added: RecordChanges<Statement>["added"]): void {
+    this.#outputs.push({ kind: "members-changed" });
+    for (const output of this.#events.after(membership, added, this.#seconds())) this.#outputs.push(output);
+    const isMember = membership.isMember(this.#self);
+    if (isMember && this.#invitation) this.#setInvitation(undefined);
+    this.#absences.update(this.#now, membership, this.#self, this.#present);
+    if (isMember !== this.#wasMember)
+      this.#outputs.push(isMember ? event("info", "admitted") : event("error", "ejected"));
+    this.#wasMember = isMember;
+  }
+}
+
+const meshIsOpen = refused(
+  "MESH_WITHOUT_ADMINS",
+  "this mesh was launched with --open: it has no admins, and every host can join",
+);
+const meshHasPassword = refused(
+  "MESH_WITHOUT_ADMINS",
+  "this mesh has a password and no admins. Add a host with `weave launch --password-file FILE HOST`. To get admins, run `weave reset` on all hosts and start a new mesh with `weave launch`",
+);
+const keyNotFound = refused(
+  "RECOVERY_KEY_UNKNOWN",
+  "no connected host has a recovery key with this fingerprint that admits this host. Check the fingerprint, run weave connect with the host that printed it, and try again",
+);

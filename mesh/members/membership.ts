@@ -1,0 +1,253 @@
+/**
+ * Who is in a closed mesh: a pure function of its records, so hosts with the same records agree. There are no clocks, votes
+ * or orders in it.
+ *
+ * A host is a member if it is an admin, or if an admin admitted it and no admin ejects it. The recovery key alone appoints
+ * and dismisses admins. What a dismissed admin said does not count.
+ */
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { SignedRecord } from "../../gossip/record-set.ts";
+import {
+  type AdminStatement,
+  endsWithUse,
+  type HostStatement,
+  type Invitation,
+  type InvitationsStatement,
+  type Statement,
+} from "./statement.ts";
+import { noTerms, strictestOf, type Terms } from "./terms.ts";
+
+export type MemberRecord = SignedRecord<Statement>;
+type HostRecord = SignedRecord<HostStatement>;
+type AdminRecord = SignedRecord<AdminStatement>;
+
+/** Whether a host may take part, and the admin that says so. */
+export interface Standing {
+  readonly state: "admin" | "member" | "ejected" | "unknown";
+  /** The records that say so: what convinces another host. */
+  readonly proof: readonly MemberRecord[];
+  /** An admin has none. */
+  readonly terms: Terms;
+}
+
+export interface OpenInvitation extends Invitation {
+  readonly issuer: PeerKey;
+  /** Hosts that came by it, without those that an ejection replaced. */
+  readonly used: number;
+}
+
+const unknown: Standing = { state: "unknown", proof: [], terms: noTerms };
+
+export class Membership {
+  /** By the key of the admin, or of the dismissed one. */
+  readonly #appointments = new Map<PeerKey, AdminRecord>();
+  /** By the key of the host: a statement of each author. */
+  readonly #statements = new Map<PeerKey, readonly HostRecord[]>();
+  /** By author. */
+  readonly #invitations = new Map<PeerKey, InvitationsStatement>();
+  /** By invitation: the statements that name it. */
+  readonly #uses = new Map<PeerKey, Set<HostRecord>>();
+  /** Caches. */
+  readonly #standings = new Map<PeerKey, Standing>();
+  #admins: readonly AdminRecord[] | undefined;
+  #open: readonly OpenInvitation[] | undefined;
+
+  /** Follows the record set. */
+  update(added: Iterable<MemberRecord>, removed: Iterable<MemberRecord> = []): void {
+    for (const record of removed) this.#index(record, false);
+    for (const record of added) this.#index(record, true);
+  }
+
+  #index(record: MemberRecord, isAdded: boolean): void {
+    const { author, value } = record;
+    this.#open = undefined;
+    if (value.kind === "invitations") put(this.#invitations, author, isAdded && value);
+    else if (value.kind === "admin") {
+      put(this.#appointments, value.peer, isAdded && (record as AdminRecord));
+      this.#admins = undefined;
+      this.#standings.clear();
+    } else {
+      const statements = (this.#statements.get(value.peer) ?? []).filter((other) => other.author !== author);
+      if (isAdded) statements.push(record as HostRecord);
+      put(this.#statements, value.peer, statements.length > 0 && statements);
+      this.#standings.delete(value.peer);
+      if (!value.invitation) return;
+      const uses = this.#uses.get(value.invitation) ?? new Set();
+      if (isAdded) uses.add(record as HostRecord);
+      else uses.delete(record as HostRecord);
+      put(this.#uses, value.invitation, uses.size > 0 && uses);
+    }
+  }
+
+  isAdmin(peer: PeerKey): boolean {
+    return this.#appointments.get(peer)?.value.dismissed === false;
+  }
+
+  /** Once true, it stays true. */
+  wasAdmin(peer: PeerKey): boolean {
+    return this.#appointments.has(peer);
+  }
+
+  isMember(peer: PeerKey): boolean {
+    const { state } = this.standingOf(peer);
+    return state === "admin" || state === "member";
+  }
+
+  /** Whether an admin ever spoke about the host. Once true, it stays true. */
+  wasMember(peer: PeerKey): boolean {
+    return this.wasAdmin(peer) || this.#statements.has(peer);
+  }
+
+  standingOf(peer: PeerKey): Standing {
+    // Strangers can make us ask about any number of keys, which the cache must not keep.
+    if (!this.wasMember(peer)) return unknown;
+    const standing = this.#standings.get(peer) ?? this.#findStanding(peer);
+    this.#standings.set(peer, standing);
+    return standing;
+  }
+
+  /** An ejection wins. The oldest admission names the admin that admitted the host first. */
+  #findStanding(peer: PeerKey): Standing {
+    const appointment = this.#appointments.get(peer);
+    if (appointment?.value.dismissed === false) return { state: "admin", proof: [appointment], terms: noTerms };
+    const statements = this.statementsAbout(peer);
+    const [first] = statements.toSorted(
+      ({ statement: a }, { statement: b }) =>
+        Number(b.value.ejected) - Number(a.value.ejected) ||
+        a.value.releaseAt - b.value.releaseAt ||
+        a.version - b.version,
+    );
+    if (!first) return unknown;
+    return {
+      state: first.statement.value.ejected ? "ejected" : "member",
+      proof: [first.admin, first.statement],
+      terms: strictestOf(statements.map(({ statement }) => statement.value.terms)),
+    };
+  }
+
+  /**
+   * What the next statement about a host must repeat. If no admin has signed one, those of dismissed admins count here: a host
+   * that lost its admission must not return with more rights.
+   */
+  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms"> {
+    const current = this.statementsAbout(peer).map(({ statement }) => statement);
+    const statements = (current.length > 0 ? current : (this.#statements.get(peer) ?? [])).map(({ value }) => value);
+    return {
+      invitation: statements.find(({ invitation }) => invitation)?.invitation,
+      terms: strictestOf(statements.map(({ terms }) => terms)),
+    };
+  }
+
+  /** As an admin signed it; empty: unknown. */
+  nicknameOf(peer: PeerKey): string {
+    const statement = (this.standingOf(peer).proof.at(-1) ?? this.#statements.get(peer)?.[0])?.value;
+    return statement && statement.kind !== "invitations" ? statement.nickname : "";
+  }
+
+  /** By admins, each with its appointment. */
+  statementsAbout(peer: PeerKey): readonly { readonly admin: AdminRecord; readonly statement: HostRecord }[] {
+    return this.admins().flatMap((admin) => {
+      const statement = this.#statementOf(admin.value, peer);
+      return statement ? { admin, statement } : [];
+    });
+  }
+
+  /** Their appointments. */
+  admins(): readonly AdminRecord[] {
+    this.#admins ??= this.appointments().filter(({ value }) => !value.dismissed);
+    return this.#admins;
+  }
+
+  /** The dismissals of the host, and of all admins that signed a statement about it. */
+  dismissalsFor(peer: PeerKey): readonly AdminRecord[] {
+    return this.appointments().filter(
+      ({ value }) => value.dismissed && (value.peer === peer || this.#statementOf(value, peer)),
+    );
+  }
+
+  /**
+   * The admin that may take an ejected host's addresses now: the one that ejected it. If any reachable admin could, then two
+   * would take them in a partition. `seconds`: since 1970.
+   */
+  heirOf(peer: PeerKey, seconds: number): PeerKey | undefined {
+    const { state, proof } = this.standingOf(peer);
+    const statement = proof.at(-1)?.value;
+    const isReleased = state === "ejected" && statement?.kind === "host" && statement.releaseAt <= seconds;
+    return isReleased ? proof.at(-1)?.author : undefined;
+  }
+
+  /** All hosts that an admin spoke about, and all that were admins. */
+  hosts(): ReadonlySet<PeerKey> {
+    return new Set([...this.#appointments.keys(), ...this.#statements.keys()]);
+  }
+
+  /** Those that are not cancelled and may admit a host, now or after an ejection. The caller compares their expiry with its clock. */
+  invitations(): readonly OpenInvitation[] {
+    this.#open ??= this.#findInvitations();
+    return this.#open;
+  }
+
+  #findInvitations(): readonly OpenInvitation[] {
+    const issuers = this.admins().map(({ value }) => value.peer);
+    // Also by dismissed admins: a successor that had not received a cancellation must not make a leaked token valid again.
+    const cancelled = new Set(this.#cancelledBy(this.#invitations.keys()).map(({ key }) => key));
+    return issuers.flatMap((issuer) =>
+      (this.invitationsOf(issuer)?.open ?? [])
+        // An admin with a restored disk may list a used one as open.
+        .filter((one) => !cancelled.has(one.key) && !(endsWithUse(one) && this.#uses.has(one.key)))
+        .map((invitation) => ({ issuer, ...invitation, used: this.#used(invitation.key) })),
+    );
+  }
+
+  #used(invitation: PeerKey): number {
+    const isReplaced = (peer: PeerKey) => {
+      const statement = this.standingOf(peer).proof.at(-1)?.value;
+      return statement?.kind === "host" && statement.ejected && statement.keepsToken;
+    };
+    const hosts = new Set(Array.from(this.#uses.get(invitation) ?? [], ({ value }) => value.peer));
+    return [...hosts].filter((peer) => !isReplaced(peer)).length;
+  }
+
+  /** One that admits a host now. Undefined: it is unknown, used up, cancelled or expired. `seconds`: since 1970. */
+  invitation(key: PeerKey, seconds: number): OpenInvitation | undefined {
+    return this.invitations().find((one) => one.key === key && one.expires > seconds && one.used < one.uses);
+  }
+
+  /** The invitations of other admins that these admins cancelled. */
+  cancelledOfOthers(admins: ReadonlySet<PeerKey>): readonly Invitation[] {
+    const cancelled = new Set(this.#cancelledBy(admins).map(({ key }) => key));
+    return this.admins()
+      .flatMap(({ value }) => (admins.has(value.peer) ? [] : (this.invitationsOf(value.peer)?.open ?? [])))
+      .filter(({ key }) => cancelled.has(key));
+  }
+
+  #cancelledBy(admins: Iterable<PeerKey>): readonly Invitation[] {
+    return Array.from(admins).flatMap((admin) => this.invitationsOf(admin)?.cancelled ?? []);
+  }
+
+  invitationsOf(admin: PeerKey): InvitationsStatement | undefined {
+    return this.#invitations.get(admin);
+  }
+
+  /** The lowest key first. */
+  presentAdmins(present: ReadonlySet<PeerKey>): readonly PeerKey[] {
+    const admins = this.admins().map(({ value }) => value.peer);
+    return admins.filter((peer) => present.has(peer));
+  }
+
+  /** Of all admins, also the dismissed ones. */
+  appointments(): readonly AdminRecord[] {
+    // Records come in any order, and all hosts name the same admin.
+    return [...this.#appointments.values()].toSorted((a, b) => (a.value.peer < b.value.peer ? -1 : 1));
+  }
+
+  #statementOf(admin: AdminStatement, peer: PeerKey): HostRecord | undefined {
+    return this.#statements.get(peer)?.find(({ author }) => author === admin.peer);
+  }
+}
+
+/** False deletes the entry. */
+function put<T>(map: Map<PeerKey, T>, key: PeerKey, value: T | false): void {
+  if (value === false) map.delete(key);
+  else map.set(key, value);
+}

@@ -1,0 +1,37 @@
+/**
+ * A recovery key to which this host is about to change, because the user replaces the key.
+ *
+ * The host collects the key's records in memory, and changes only after they made it a member. So connections stay up, and a
+ * wrong key changes nothing.
+ */
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Millis } from "../../base/time.ts";
+import { type ClosedMesh, settleMs } from "./closed-mesh.ts";
+
+const giveUpMs: Millis = 25_000;
+
+export class NextKey {
+  readonly mesh: ClosedMesh;
+  /** The requests that wait for the outcome. */
+  readonly requests: number[] = [];
+  /** When this host changes to the key, or gives up if it is not a member. */
+  decidesAt: Millis;
+  readonly #self: PeerKey;
+
+  /** `mesh`: without records. */
+  constructor(now: Millis, mesh: ClosedMesh, self: PeerKey) {
+    this.mesh = mesh;
+    this.#self = self;
+    this.decidesAt = now + giveUpMs;
+  }
+
+  get admitsSelf(): boolean {
+    return this.mesh.membership.isMember(this.#self);
+  }
+
+  merge(now: Millis, payload: Uint8Array): void {
+    const admitted = this.admitsSelf;
+    this.mesh.merge(now, payload);
+    if (!admitted && this.admitsSelf) this.decidesAt = now + settleMs;
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * The recovery phrase: the recovery key's seed as 12 words on paper (BIP-39, 128 bits and a checksum). Whoever has it can
+ * appoint and dismiss admins.
+ */
+import { entropyToMnemonic, mnemonicToEntropy } from "@scure/bip39";
+import { wordlist } from "@scure/bip39/wordlists/english.js";
+import { utf8Encode } from "../../base/bytes.ts";
+import type { Random } from "../../base/random.ts";
+import type { Crypto } from "../../crypto/crypto-port.ts";
+import { type Identity, identityOf } from "../../crypto/identity.ts";
+
+export function newRecoveryPhrase(
+  crypto: Crypto,
+  random: Random,
+): { readonly phrase: string; readonly recoveryKey: Identity } {
+  const phrase = entropyToMnemonic(random.bytes(16), wordlist);
+  return { phrase, recoveryKey: recoveryKeyOf(crypto, phrase) as Identity };
+}
+
+/** Undefined: a word is not in the list, or the words are not in their order. */
+export function recoveryKeyOf(crypto: Crypto, phrase: string): Identity | undefined {
+  const words = phrase.trim().toLowerCase().split(/\s+/).join(" ");
+  try {
+    return identityOf(crypto, crypto.sha256(utf8Encode("weave recovery key\0"), mnemonicToEntropy(words, wordlist)));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,47 @@
+/** Why a closed mesh refuses an authenticated peer, and the records that show it to the peer. */
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { RefusalCode } from "../../crypto/refusal.ts";
+import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
+import type { ClosedMesh } from "./closed-mesh.ts";
+import { decodeCredentials, encodeCredentials } from "./credentials.ts";
+
+/** `credentials`: what the peer showed. `seconds`: since 1970. */
+export function whyRefuse(
+  mesh: ClosedMesh,
+  self: PeerKey,
+  peer: PeerKey,
+  credentials: Uint8Array,
+  seconds: number,
+): RefusalCode | undefined {
+  const { membership } = mesh;
+  if (membership.isMember(peer)) return undefined;
+  if (membership.standingOf(peer).state === "ejected") return "ejected";
+  // We do not know the mesh's members yet, or its credentials are on their way into our records: it dials again soon.
+  if (membership.standingOf(self).state === "unknown") return "admission-pending";
+  const { records, invitation } = decodeCredentials(credentials);
+  if (invitation)
+    return membership.invitation(invitation.invitation, seconds) ? "admission-pending" : "invitation-invalid";
+  return mesh.lacks(withoutDismissed(mesh, records)) ? "admission-pending" : "not-a-member";
+}
+
+/** Credentials with the host's ejection, and with dismissals of itself or of the admin that admitted it; empty: there is none. */
+export function refusalProof({ membership }: ClosedMesh, peer: PeerKey, credentials: Uint8Array): Uint8Array {
+  const signers = new Set(decodeRecords(decodeCredentials(credentials).records)?.map(authorOf));
+  const ofSigners = membership.appointments().filter(({ value }) => value.dismissed && signers.has(value.peer));
+  const records = membership.isMember(peer)
+    ? []
+    : [...new Set([...membership.standingOf(peer).proof, ...membership.dismissalsFor(peer), ...ofSigners])];
+  if (records.length === 0) return new Uint8Array(0);
+  return encodeCredentials({ records: encodeRecords(records), invitation: undefined });
+}
+
+/**
+ * The records of credentials without those of dismissed admins. A thief of such a key can sign any number, and each would make all
+ * members write to their disks.
+ */
+export function withoutDismissed({ membership }: ClosedMesh, records: Uint8Array): Uint8Array {
+  const isDismissed = (author: PeerKey) => membership.wasAdmin(author) && !membership.isAdmin(author);
+  return encodeRecords(
+    (decodeRecords(records) ?? []).flatMap((bytes) => (isDismissed(authorOf(bytes)) ? [] : { bytes })),
+  );
+}

@@ -1,0 +1,225 @@
+/**
+ * What the signed records of membership say. All hosts of a closed mesh keep the same ones (gossip/record-set.ts).
+ *
+ *   admin         by the recovery key: a host is an admin, or is dismissed
+ *   host          by an admin: a host is admitted, or ejected
+ *   invitations   by an admin: its open invitations, and those of others that it cancelled
+ *
+ * The versions of one author rise with each record, so its oldest records are those with the lowest version.
+ */
+import { decodeSafely, plain } from "../../base/bytes.ts";
+import { failed, ok, type Result } from "../../base/error.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { isPrintable, printable } from "../../base/printable.ts";
+import type { RecordKind } from "../../gossip/record-set.ts";
+import { noTerms, type Terms, termsIn, termsOut } from "./terms.ts";
+import { members as wire } from "./wire.pb.js";
+
+/** Times are in seconds since 1970. */
+export interface AdminStatement {
+  readonly kind: "admin";
+  readonly peer: PeerKey;
+  readonly dismissed: boolean;
+  readonly nickname: string;
+  readonly at: number;
+}
+
+export interface HostStatement {
+  readonly kind: "host";
+  readonly peer: PeerKey;
+  readonly ejected: boolean;
+  readonly nickname: string;
+  readonly at: number;
+  /** Of an ejected host: when an admin takes its addresses. */
+  readonly releaseAt: number;
+  /** The public key of the invitation by which it came. */
+  readonly invitation: PeerKey | undefined;
+  readonly terms: Terms;
+  /** Of an ejected host: another host may use the invitation in its place. */
+  readonly keepsToken: boolean;
+}
+
+export interface Invitation {
+  /** The public key that follows from the token's secret. */
+  readonly key: PeerKey;
+  /** How many hosts may be members by it. */
+  readonly uses: number;
+  readonly expires: number;
+  readonly terms: Terms;
+}
+
+export interface InvitationsStatement {
+  readonly kind: "invitations";
+  readonly open: readonly Invitation[];
+  readonly cancelled: readonly Invitation[];
+}
+
+export type InvitationsChange = (open: readonly Invitation[]) => readonly Invitation[];
+export type Statement = AdminStatement | HostStatement | InvitationsStatement;
+
+export const membersKindName = "member";
+export const nicknameBytesMax = 63;
+export const invitationsMax = 1_024;
+/** Dismissed ones too. */
+export const adminsMax = 256;
+const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
+/** Of one admin. Above it the oldest statements are lost, so an admin stops admitting at half of it and can always eject. */
+const statementsMax = 131_072;
+export const admissionsMax = statementsMax / 2;
+const authorBytesMax = 67_108_864;
+const clocksDifferSeconds = 86_400;
+
+/** `recoveryKey`: the only author of statements about admins. */
+export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
+  return {
+    name: membersKindName,
+    read({ author, epoch, version, content }) {
+      if (epoch !== 0 || version < 1) return failed("version");
+      const statement = decodeStatement(content);
+      if (!statement.ok) return statement;
+      if ((statement.value.kind === "admin") !== (author === recoveryKey)) return failed("author");
+      return ok({ key: keyOf(author, statement.value), value: statement.value });
+    },
+    // Once appointed, an author may write: what a dismissed admin says is kept, and does not count.
+    mayWrite: ({ author }, set) => author === recoveryKey || set.at(adminKeyOf(author)).length > 0,
+    rivalsMax: 1,
+    limit: ({ author }) =>
+      author === recoveryKey ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax },
+  };
+}
+
+export function appointmentOf(peer: PeerKey, nickname: string, dismissed: boolean, at: number): AdminStatement {
+  return { kind: "admin", peer, dismissed, nickname, at };
+}
+
+export function admissionOf({ peer, nickname }: Pick<HostStatement, "peer" | "nickname">, at: number): HostStatement {
+  return {
+    kind: "host",
+    peer,
+    ejected: false,
+    nickname,
+    at,
+    releaseAt: 0,
+    invitation: undefined,
+    terms: noTerms,
+    keepsToken: false,
+  };
+}
+
+/** Whether the invitation ends with its first host. Others stay open, because an ejection may free one of their uses. */
+export function endsWithUse({ uses, terms }: Invitation): boolean {
+  return uses === 1 && terms.ephemeralSeconds === undefined;
+}
+
+/** An admin's next statement about invitations, without those that expired. `seconds`: since 1970. */
+export function changedInvitations(
+  known: InvitationsStatement | undefined,
+  seconds: number,
+  change: InvitationsChange,
+  alsoCancelled: readonly Invitation[],
+): InvitationsStatement {
+  const cancelled = new Map([...(known?.cancelled ?? []), ...alsoCancelled].map((one) => [one.key, one]));
+  return {
+    kind: "invitations",
+    open: change(known?.open ?? []).filter(({ expires }) => expires > seconds),
+    // For longer, because the issuer's clock may be behind ours.
+    cancelled: [...cancelled.values()]
+      .filter(({ expires }) => expires + clocksDifferSeconds > seconds)
+      .map((one) => ({ ...one, terms: noTerms })),
+  };
+}
+
+export function keyOf(author: PeerKey, statement: Statement): string {
+  switch (statement.kind) {
+    case "admin":
+      return adminKeyOf(statement.peer);
+    case "host":
+      return `host/${statement.peer}/${author}`;
+    case "invitations":
+      return `invitations/${author}`;
+  }
+}
+
+export function adminKeyOf(peer: PeerKey): string {
+  return `admin/${peer}`;
+}
+
+export function encodeStatement(statement: Statement): Uint8Array {
+  return plain(wire.Statement.encode(statementOut(statement)).finish());
+}
+
+function statementOut(statement: Statement): wire.Statement.$Properties {
+  switch (statement.kind) {
+    case "admin": {
+      const { peer, dismissed, nickname, at } = statement;
+      return { admin: { key: keyBytes(peer), dismissed, nickname: printable(nickname, nicknameBytesMax), at } };
+    }
+    case "host": {
+      const { peer, ejected, nickname, at, releaseAt, invitation, keepsToken } = statement;
+      const cameBy = invitation === undefined ? {} : { invitation: keyBytes(invitation) };
+      const name = printable(nickname, nicknameBytesMax);
+      const terms = termsOut(statement.terms);
+      return {
+        host: {
+          key: keyBytes(peer),
+          ejected,
+          nickname: name,
+          at,
+          releaseAt,
+          ...cameBy,
+          terms,
+          ...(keepsToken && { keepsToken }),
+        },
+      };
+    }
+    case "invitations":
+      return {
+        invitations: { open: statement.open.map(invitationOut), cancelled: statement.cancelled.map(invitationOut) },
+      };
+  }
+}
+
+function invitationOut({ key, uses, expires, terms }: Invitation): wire.Invitation.$Properties {
+  return { key: keyBytes(key), uses, expires, terms: termsOut(terms) };
+}
+
+export function decodeStatement(bytes: Uint8Array): Result<Statement> {
+  const decoded = decodeSafely(bytes, (input) => wire.Statement.decode(input));
+  if (!decoded.ok) return decoded;
+  const { admin, host, invitations } = decoded.value;
+  if (admin) {
+    const nickname = admin.nickname ?? "";
+    if (admin.key?.length !== 32 || !isPrintable(nickname, nicknameBytesMax)) return failed("admin");
+    const peer = peerKeyOf(admin.key);
+    return ok({ kind: "admin", peer, dismissed: admin.dismissed ?? false, nickname, at: admin.at ?? 0 });
+  }
+  if (host) {
+    const nickname = host.nickname ?? "";
+    const terms = termsIn(host.terms);
+    if (host.key?.length !== 32 || !isPrintable(nickname, nicknameBytesMax) || !terms) return failed("host");
+    return ok({
+      kind: "host",
+      peer: peerKeyOf(host.key),
+      ejected: host.ejected ?? false,
+      nickname,
+      at: host.at ?? 0,
+      releaseAt: host.releaseAt ?? 0,
+      invitation: host.invitation?.length === 32 ? peerKeyOf(host.invitation) : undefined,
+      terms,
+      keepsToken: host.keepsToken ?? false,
+    });
+  }
+  if (!invitations) return failed("statement");
+  const [open, cancelled] = [invitationsIn(invitations.open), invitationsIn(invitations.cancelled)];
+  if (open === undefined || cancelled === undefined) return failed("invitations");
+  return ok({ kind: "invitations", open, cancelled });
+}
+
+function invitationsIn(list: readonly wire.Invitation.$Properties[] | null = []): readonly Invitation[] | undefined {
+  if (list === null || list.length > invitationsMax) return undefined;
+  const invitations = list.flatMap(({ key, uses, expires, terms: encoded }) => {
+    const terms = termsIn(encoded);
+    return key?.length === 32 && terms ? { key: peerKeyOf(key), uses: uses ?? 0, expires: expires ?? 0, terms } : [];
+  });
+  return invitations.length === list.length ? invitations : undefined;
+}

@@ -1,0 +1,35 @@
+/** What people see of a mesh's members. */
+import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
+import type { Crypto } from "../../crypto/crypto-port.ts";
+import { peerNameOf } from "../../crypto/identity.ts";
+import type { ClosedMesh } from "./closed-mesh.ts";
+import type { HostStatus, MembersStatus } from "./members-types.ts";
+import type { Membership } from "./membership.ts";
+
+/** `seconds`: since 1970. */
+export function statusOf(
+  crypto: Crypto,
+  mesh: ClosedMesh | undefined,
+  seconds: number,
+): Pick<MembersStatus, "recoveryKey" | "hosts" | "invitations"> {
+  if (!mesh) return { recoveryKey: undefined, hosts: [], invitations: [] };
+  const { membership, recoveryKey } = mesh;
+  return {
+    recoveryKey,
+    hosts: Array.from(membership.hosts()).flatMap((peer) => hostStatus(crypto, membership, peer) ?? []),
+    invitations: membership
+      .invitations()
+      .filter(({ expires }) => expires > seconds)
+      .map(({ key: invitation, ...rest }) => ({ invitation, ...rest })),
+  };
+}
+
+function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): HostStatus | undefined {
+  const { state, proof, terms } = membership.standingOf(peer);
+  const record = proof.at(-1);
+  if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
+  const { nickname, at } = record.value;
+  const name = peerNameOf(crypto, keyBytes(peer));
+  const invitation = record.value.kind === "host" ? record.value.invitation : undefined;
+  return { peer, name, nickname, state, at, by: state === "admin" ? undefined : record.author, invitation, terms };
+}

@@ -1,0 +1,82 @@
+/**
+ * The terms on which a host is a member (decision 0060). An invitation sets them, and every record that an admin signs about the
+ * host repeats them. The host itself signs none of this.
+ */
+import { type Cidr, networkOf } from "../../base/address.ts";
+import { isPrintable } from "../../base/printable.ts";
+import { members as wire } from "./wire.pb.js";
+
+/** A network as the admin knew it when it made the invitation. */
+export interface GrantedNetwork {
+  readonly name: string;
+  readonly number: number;
+  /** The host gets addresses only from here. */
+  readonly subnet: Cidr;
+}
+
+export interface Terms {
+  /** The host is confined to these networks. Undefined: it may use all. */
+  readonly networks: readonly GrantedNetwork[] | undefined;
+  /** An admin ejects the host after it has been gone for so long. Undefined: never. */
+  readonly ephemeralSeconds: number | undefined;
+}
+
+export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined };
+
+/** A host shows its record in each handshake, whose payload is limited (crypto/wire.ts). */
+const termsBytesMax = 512;
+const nameBytesMax = 128;
+
+/** If the records of several admins differ, the host gets only what all of them allow. */
+export function strictestOf(all: readonly Terms[]): Terms {
+  return all.reduce(stricter, noTerms);
+}
+
+function stricter(a: Terms, b: Terms): Terms {
+  if (a === noTerms) return b;
+  const times = [a.ephemeralSeconds, b.ephemeralSeconds].filter((seconds) => seconds !== undefined);
+  const isInB = (one: GrantedNetwork) => b.networks?.some((other) => isSameNetwork(one, other)) ?? true;
+  return {
+    networks: a.networks?.filter(isInB) ?? b.networks,
+    ephemeralSeconds: times.length > 0 ? Math.min(...times) : undefined,
+  };
+}
+
+export function isSameNetwork(a: Omit<GrantedNetwork, "number">, b: Omit<GrantedNetwork, "number">): boolean {
+  return a.name === b.name && a.subnet.address === b.subnet.address && a.subnet.prefixLength === b.subnet.prefixLength;
+}
+
+/** Whether a record has room for the terms. */
+export function fitsRecord(terms: Terms): boolean {
+  return wire.Terms.encode(termsOut(terms) ?? {}).finish().length <= termsBytesMax;
+}
+
+/** Null: there is nothing to encode. */
+export function termsOut({ networks, ephemeralSeconds }: Terms): wire.Terms.$Properties | null {
+  if (networks === undefined && ephemeralSeconds === undefined) return null;
+  return {
+    confined: networks !== undefined,
+    networks: (networks ?? []).map(({ name, number, subnet }) => ({ name, number, ...subnet })),
+    ephemeralSeconds: ephemeralSeconds ?? 0,
+  };
+}
+
+/** Undefined: not valid. */
+export function termsIn(terms: wire.Terms.$Properties | null | undefined): Terms | undefined {
+  if (!terms) return noTerms;
+  const networks = (terms.networks ?? []).map(({ name, number, address, prefixLength }) => ({
+    name: name ?? "",
+    number: number ?? 0,
+    subnet: { address: address ?? 0, prefixLength: prefixLength ?? 0 },
+  }));
+  const read = {
+    networks: terms.confined === true ? networks : undefined,
+    ephemeralSeconds: terms.ephemeralSeconds || undefined,
+  };
+  return networks.every(isValid) && fitsRecord(read) ? read : undefined;
+}
+
+function isValid({ name, number, subnet }: GrantedNetwork): boolean {
+  const isSubnet = subnet.prefixLength <= 32 && networkOf(subnet) === subnet.address;
+  return isPrintable(name, nameBytesMax) && number <= 0xffff && isSubnet;
+}

@@ -1,0 +1,159 @@
+/** The API over a real socket: requests become what the schemas say, errors are problems, and events arrive. */
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { type IncomingMessage, request, type Server } from "node:http";
+import { tmpdir } from "node:os";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { WeaveClient } from "../api/client.ts";
+import { isProblem } from "../api/error.ts";
+import { openApi } from "../api/generate-openapi.ts";
+import { createApiServer, listenOn } from "../api/server/http.ts";
+import { apiHandlers } from "./handlers.ts";
+import { listeners, noObjects, operations, status } from "./testing/operations.ts";
+
+const folder = mkdtempSync(`${tmpdir()}/weave-http-`);
+const socket = `${folder}/weave.sock`;
+let server: Server;
+const client = new WeaveClient({ socket });
+
+beforeAll(async () => {
+  server = createApiServer(apiHandlers(operations), () => {});
+  await listenOn(server, socket, "no-such-group");
+});
+afterAll(() => {
+  server.close();
+  rmSync(folder, { recursive: true });
+});
+
+function ask(method: string, path: string, body?: string): Promise<{ status: number; type: string; value: unknown }> {
+  return new Promise((resolve, reject) => {
+    const sent = request({ socketPath: socket, method, path, agent: false }, (response) => {
+      let text = "";
+      response.on("data", (chunk: Buffer) => (text += chunk.toString()));
+      response.on("end", () =>
+        resolve({
+          status: response.statusCode ?? 0,
+          type: response.headers["content-type"] ?? "",
+          value: JSON.parse(text),
+        }),
+      );
+    });
+    sent.on("error", reject);
+    sent.end(body);
+  });
+}
+
+test("openapi.yaml is as routes.ts has the API", () => {
+  const file = readFileSync(new URL("../api/openapi.yaml", import.meta.url), "utf8");
+  expect(file, "run: node api/generate-openapi.ts").toBe(openApi());
+});
+
+test("events arrive, until the caller hangs up", async () => {
+  const stop = new AbortController();
+  const response = await new Promise<IncomingMessage>((resolve) => {
+    request({ socketPath: socket, path: "/v1/events", signal: stop.signal, agent: false }, resolve)
+      .on("error", () => {})
+      .end();
+  });
+  const texts = (response as AsyncIterable<Buffer>)[Symbol.asyncIterator]();
+  expect((await texts.next()).value?.toString()).toBe(":\n\n");
+  const event = { time: 1, level: "info", name: "connection-up", facts: { peer: "h2" } } as const;
+  for (const take of listeners) take(event);
+  const [name, data = ""] = (await texts.next()).value?.toString().split("\n") ?? [];
+  expect([name, JSON.parse(data.slice(6))]).toEqual(["event: connection-up", event]);
+  response.on("error", () => {});
+  stop.abort();
+  await expect.poll(() => listeners.size).toBe(0);
+});
+
+describe("a request", () => {
+  test("has its query's texts as the schema wants them", async () => {
+    const verdict = vi.spyOn(operations.policy, "verdict");
+    await client.call("GET /v1/policy/verdict", { from: "n/a b&c", to: "10.32.0.1", port: 80 });
+    expect(verdict).toHaveBeenCalledWith("n/a b&c", "10.32.0.1", { port: 80, protocol: "TCP" });
+    const remove = vi.spyOn(operations.names, "remove");
+    await client.call("DELETE /v1/names", { addresses: ["10.32.0.9", "10.32.0.8"] });
+    expect(remove).toHaveBeenCalledWith(expect.anything(), ["10.32.0.9", "10.32.0.8"]);
+  });
+
+  test("has the path's parameters, the body's known fields, and defaults", async () => {
+    const attach = vi.spyOn(operations.containers, "attach");
+    await ask("POST", "/v1/containers", '{"container":"c","other":1,"__proto__":{"mtu":600}}');
+    expect(attach).toHaveBeenCalledWith({ container: "c", addresses: [] }, expect.any(AbortSignal));
+    const sent = vi.spyOn(operations, "request");
+    await client.call("PUT /v1/addresses/{container}/{interface}", {
+      container: "a/b",
+      interface: "eth0",
+      address: "10.32.0.9/12",
+    });
+    const owner = { container: "api:a/b", interface: "eth0" };
+    const address = { address: 0x0a200009, prefixLength: 12 };
+    expect(sent).toHaveBeenCalledWith({ kind: "claim", owner, address }, undefined, expect.any(AbortSignal));
+  });
+
+  test.each([
+    ["GET", "/", undefined, 404, "there is no /; api/openapi.yaml describes the API"],
+    ["GET", "/v2/status", undefined, 404, "there is no /v2/status; api/openapi.yaml describes the API"],
+    ["GET", "/v1/containers/%ff", undefined, 404, /^there is no/],
+    ["PATCH", "/v1/status", undefined, 405, "/v1/status does not support PATCH, only GET"],
+    ["GET", "/v1/trace", undefined, 400, "to is missing"],
+    ["GET", "/v1/ipam/explain?about=", undefined, 400, 'about must be a string of 1 to 4096 characters, not ""'],
+    [
+      "GET",
+      "/v1/policy/verdict?from=a&to=b&port=0",
+      undefined,
+      400,
+      "port must be a whole number from 1 to 65535, not 0",
+    ],
+    [
+      "GET",
+      "/v1/policy/verdict?from=a&to=b&port=x",
+      undefined,
+      400,
+      'port must be a whole number from 1 to 65535, not "x"',
+    ],
+    ["PUT", "/v1/policy/kubernetes", '{"namespaces":[],"policies":[]}', 400, "pods is missing"],
+    ["PUT", "/v1/log-level", '{"level":"loud"}', 400, 'level must be one of debug, info, warn, error, not "loud"'],
+    ["POST", "/v1/connect", "{", 400, /^the body is not valid JSON: /],
+    ["POST", "/v1/connect", "[]", 400, "the body must be a JSON object"],
+    ["POST", "/v1/connect", '{"targets":[1]}', 400, "targets.0 must be a string of 1 to 4096 characters, not 1"],
+    ["POST", "/v1/connect", '{"targets":["a b"]}', 400, /a b/],
+    ["POST", "/v1/containers", "{}", 400, "container is missing"],
+    [
+      "POST",
+      "/v1/containers",
+      '{"container":"c","mtu":{}}',
+      400,
+      "mtu must be a whole number from 576 to 9000, not an object",
+    ],
+    ["POST", "/v1/containers", `"${"x".repeat(70_000)}"`, 400, "the body has more than 65536 bytes"],
+    [
+      "PUT",
+      "/v1/addresses/c/eth0",
+      '{"subnet":"10.2.1.0"}',
+      400,
+      'subnet must be a subnet, such as 10.2.1.0/24, not "10.2.1.0"',
+    ],
+  ] as const)("%s %s with %s is refused", async (method, path, body, code, reason) => {
+    const answer = await ask(method, path, body);
+    expect(answer).toMatchObject({ status: code, type: "application/problem+json" });
+    expect(isProblem(answer.value)).toBe(true);
+    const { detail } = answer.value as { readonly detail: string };
+    if (typeof reason === "string") expect(detail).toBe(reason);
+    else expect(detail).toMatch(reason);
+  });
+});
+
+test("a client gets answers, and errors with the router's code", async () => {
+  expect(await client.call("GET /v1/status")).toEqual(status);
+  expect(await client.call("PUT /v1/policy/kubernetes", noObjects)).toEqual({ revision: "r" });
+  await expect(client.call("POST /v1/connect", { targets: ["a b"] })).rejects.toMatchObject({ code: "CONFIG_INVALID" });
+  await expect(new WeaveClient({ socket: `${folder}/none` }).call("GET /v1/status")).rejects.toMatchObject({
+    code: "API_UNREACHABLE",
+  });
+});
+
+test("only its owner can open the socket, and a second router is refused", async () => {
+  expect(statSync(socket).mode & 0o777).toBe(0o600);
+  const second = createApiServer({}, () => {});
+  await expect(listenOn(second, socket)).rejects.toMatchObject({ code: "ROUTER_ALREADY_RUNNING" });
+});

@@ -1,0 +1,127 @@
+/** The map's server over real connections: access, its duration, and refused requests. */
+import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { request } from "node:http";
+import { tmpdir } from "node:os";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import type { Handlers } from "../../api/routes.ts";
+import { MapAccess } from "./map-access.ts";
+import { type MapServer, serveMap } from "./map-server.ts";
+
+const handlers = {
+  "GET /v1/map": () => ({ self: "n" }),
+  "GET /v1/report": () => ({}),
+  "POST /v1/stop": () => ({ done: true }),
+} as unknown as Handlers;
+
+interface Answer {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+  readonly text: string;
+}
+
+describe("the map's server", () => {
+  let folder = "";
+  let server: MapServer;
+  let address: URL;
+  const start = async () => {
+    const options = { port: 0, self: "02:00:00:00:00:01", keyFile: `${folder}/map.key` };
+    server = await serveMap(options, handlers, (error) => {
+      throw error;
+    });
+    address = new URL(server.link().url);
+  };
+  beforeEach(async () => {
+    folder = mkdtempSync(`${tmpdir()}/weave-map-`);
+    await start();
+  });
+  afterEach(() => {
+    server.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  function ask(path: string, headers: Readonly<Record<string, string>> = {}, method = "GET"): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const sent = request({ host: "127.0.0.1", port: address.port, path, method, headers }, (response) => {
+        let text = "";
+        response.setEncoding("utf8").on("data", (chunk: string) => {
+          text += chunk;
+        });
+        response.on("end", () => resolve({ status: response.statusCode ?? 0, headers: response.headers, text }));
+      });
+      sent.on("error", reject);
+      sent.end();
+    });
+  }
+  const exchange = (url: string) =>
+    ask("/session", { authorization: `Bearer ${new URL(url).hash.slice("#link=".length)}` });
+  const sessionOf = ({ headers, text }: Answer) => ({
+    cookie: String(headers["set-cookie"]).split(";")[0] ?? "",
+    authorization: `Bearer ${text}`,
+  });
+
+  test("a link opens the map once; without a link there is no access", async () => {
+    expect((await ask("/v1/map")).status).toBe(401);
+    const { url } = server.link();
+    const opened = await exchange(url);
+    expect(String(opened.headers["set-cookie"])).toMatch(/HttpOnly; SameSite=Strict$/);
+    expect(JSON.parse((await ask("/v1/map", sessionOf(opened))).text)).toMatchObject({ self: "n" });
+    expect((await exchange(url)).status).toBe(401);
+    // What another port's server is sent by the same browser.
+    expect((await ask("/v1/map", { cookie: sessionOf(opened).cookie })).status).toBe(401);
+  });
+
+  test("a session outlives the router, but not its key, which only root reads", async () => {
+    const session = sessionOf(await exchange(server.link().url));
+    expect(statSync(`${folder}/map.key`).mode & 0o777).toBe(0o600);
+    server.close();
+    await start();
+    expect((await ask("/v1/map", session)).status).toBe(200);
+    server.close();
+    rmSync(`${folder}/map.key`);
+    await start();
+    expect((await ask("/v1/map", session)).status).toBe(401);
+  });
+
+  test("answers GET of what the page needs, and nothing else", async () => {
+    const session = sessionOf(await exchange(server.link().url));
+    expect((await ask("/v1/report", session)).status).toBe(404);
+    expect((await ask("/v1/stop", session, "POST")).status).toBe(405);
+    for (const path of ["/../package.json", "/assets/../index.html", "/assets/%2e%2e%2findex.html"])
+      expect((await ask(path)).status).toBe(404);
+  });
+
+  test("a name that was made to lead here gets nothing", async () => {
+    expect((await ask("/", { host: "evil.example:6785" })).status).toBe(421);
+    expect((await exchangeAs("evil.example")).status).toBe(421);
+  });
+  const exchangeAs = (host: string) =>
+    ask("/session", { host, authorization: `Bearer ${address.hash.slice("#link=".length)}` });
+
+  test("a page may load and run nothing but its own files", async () => {
+    const { headers } = await ask("/");
+    expect(headers["content-security-policy"]).toMatch(/^default-src 'none'; script-src 'self';/);
+    expect(headers["content-security-policy"]).not.toContain("unsafe");
+  });
+
+  test("a taken port is a warning that says what to do", async () => {
+    const taken = { port: Number(address.port), self: "n", keyFile: `${folder}/map.key` };
+    const second = await serveMap(taken, handlers, () => {});
+    expect(second.warning).toMatch(/EADDRINUSE.*--map-port/);
+    expect(() => second.link()).toThrow(/--map-port/);
+  });
+});
+
+test("links expire after a minute, sessions after twelve hours, and forged ones are refused", () => {
+  let now = 1_000;
+  const access = new MapAccess(new Uint8Array(32), () => now);
+  const [soon, late] = [access.newLink(), access.newLink()];
+  const session = access.exchange(soon) ?? { cookie: "", word: "" };
+  expect(access.admits(session)).toBe(true);
+  now += 60_001;
+  expect(access.exchange(late)).toBeUndefined();
+  const [end = "", proof = ""] = session.cookie.split(".");
+  expect(access.admits({ ...session, cookie: `${Number(end) + 1}.${proof}` })).toBe(false);
+  expect(new MapAccess(new Uint8Array(32).fill(1), () => now).admits(session)).toBe(false);
+  now += 12 * 3_600_000;
+  expect(access.admits(session)).toBe(false);
+});

@@ -1,0 +1,143 @@
+/** What a map tells of hosts that said something, and of those that did not; and rates between two looks. */
+import { expect, test } from "vitest";
+import type { ContainerView } from "../../api/containers.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { Description } from "../../gossip/survey/description.ts";
+import type { RouterStatus } from "../status/router-status.ts";
+import { mapView } from "./map-view.ts";
+import { SelfDescription } from "./self-description.ts";
+
+const nameOf = (key: string) => `02:00:00:00:00:0${key}`;
+
+function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }): RouterStatus {
+  const peer = (key: string, rest: object) => ({
+    key,
+    name: nameOf(key),
+    nickname: `h${key}`,
+    underlay: undefined,
+    connections: [{ peer: "1" }],
+    reachable: true,
+    stale: false,
+    ...rest,
+  });
+  const peers = [peer("3", { reachable: false }), peer("1", {}), peer("2", {}), peer("4", { stale: true })];
+  const counts = { framesIn: 0, framesOut: 0, bytesIn: bytes, bytesOut: 2 * bytes, probes: bytes / 100, probesLost: 1 };
+  return {
+    mesh: { key: "1", name: nameOf("1"), peers: new Map(peers.map((one) => [one.key, one])) },
+    ipam: {
+      owners: [],
+      remembered: new Map(),
+      range: { address: 0x0a20_0000, prefixLength: 24 },
+      parts: () => [
+        { start: 0x0a20_0000, end: 0x0a20_0080, owner: "2", isDisputed: false, free: 127 },
+        { start: 0x0a20_0080, end: 0x0a20_0100, owner: undefined, isDisputed: false, free: 128 },
+      ],
+    },
+    datapath: {
+      asOf,
+      encrypted: true,
+      peers: [{ key: "2", path, why: "it answers", session: {}, candidates: [], drops: {}, ...counts }],
+    },
+  } as unknown as RouterStatus;
+}
+
+const container = (id: string, address: string, hostInterface: string | null = "v"): ContainerView => {
+  return { id, interface: "ethwe", hostInterface, mac: null, addresses: [`${address}/12`], ipv6: [] };
+};
+const facts = {
+  mtu: 1_376,
+  fastPath: null,
+  warnings: ["look"],
+  time: 10_000,
+  routed: undefined,
+  events: [
+    { time: 1_000, level: "debug", name: "mac-learned", facts: {} } as const,
+    ...Array.from({ length: 20 }, (_, at) => ({ time: 9_000 + at, level: "info", name: `${at}`, facts: {} }) as const),
+  ],
+  containers: [container("a", "10.32.0.1"), container("a", "10.32.0.2"), container("gone", "10.32.0.3", null)],
+};
+
+test("rates are those of the last two seconds; without two readings, or after a long time, there are none", () => {
+  const self = new SelfDescription();
+  const after = (at: number, bytes: number, path?: object) =>
+    self.describe(statusWith(bytes, at, path), at, facts).paths[0];
+  const first = after(1_000, 0);
+  expect(first).toMatchObject({ to: nameOf("2"), path: "sleeve", encrypted: true, loss: null, bytesInPerSecond: null });
+  expect(after(1_300, 9_000)).toMatchObject({ loss: null, bytesInPerSecond: null });
+  expect(after(2_000, 10_000)).toMatchObject({ loss: 0, bytesInPerSecond: 10_000, bytesOutPerSecond: 20_000 });
+  expect(after(3_000, 10_000)).toMatchObject({ bytesInPerSecond: 5_000 });
+  expect(after(4_000, 12_000, { kind: "relay", via: "4" })).toMatchObject({ path: "relay", bytesInPerSecond: 1_000 });
+  expect(after(4_000, 12_000)).toMatchObject({ path: "sleeve", bytesInPerSecond: 1_000 });
+  expect(after(6_000, 100)).toMatchObject({ loss: null, bytesInPerSecond: 0 });
+  expect(after(900_000, 10_000)?.bytesInPerSecond).toBeNull();
+  // Plain routes carry plaintext, and are counted by flows alone; a relay is named.
+  const routes = new SelfDescription();
+  const routedAt = (at: number, bytes: number) => {
+    const routed = new Map([["2" as PeerKey, { bytesIn: bytes, bytesOut: 3 * bytes }]]);
+    return routes.describe(statusWith(0, at, { kind: "fast" }), at, { ...facts, ...(bytes > 0 && { routed }) })
+      .paths[0];
+  };
+  expect(routedAt(1_000, 0)).toMatchObject({ path: "fast", encrypted: false, bytesInPerSecond: null });
+  expect(routedAt(2_000, 0)?.bytesInPerSecond).toBeNull();
+  expect([routedAt(4_000, 1_000), routedAt(6_000, 5_000)][1]).toMatchObject({
+    bytesInPerSecond: 2_000,
+    bytesOutPerSecond: 6_000,
+  });
+  // What is an hour old is left out of the sum, and another way has other counters.
+  expect(routedAt(8_000, 100)?.bytesInPerSecond).toBeNull();
+  expect(routes.describe(statusWith(900_000, 10_000), 10_000, facts).paths[0]?.bytesInPerSecond).toBeNull();
+  const [relayed] = new SelfDescription().describe(statusWith(0, 0, { kind: "relay", via: "4" }), 0, facts).paths;
+  expect(relayed).toMatchObject({ path: "relay", via: nameOf("4") });
+});
+
+test("a container is one whatever interfaces it has, and gone ones are none", () => {
+  const { containers, warnings } = new SelfDescription().describe(statusWith(0), 0, facts);
+  expect(containers).toEqual([{ id: "a", name: null, addresses: ["10.32.0.1", "10.32.0.2"] }]);
+  expect(warnings).toEqual(["look"]);
+});
+
+test("of what happened the last sixteen are told, with their ages", () => {
+  const { events } = new SelfDescription().describe(statusWith(0), 0, facts);
+  expect(events.map(({ name }) => Number(name))).toEqual(Array.from({ length: 16 }, (_, at) => at + 4));
+  expect(events.at(-1)).toEqual({ ageMs: 981, level: "info", name: "19", facts: {} });
+});
+
+test("the map has all hosts, what they said and how old that is, with names and the ring", () => {
+  const said: Description = {
+    version: "9",
+    containers: [{ id: "b", name: "db", addresses: ["10.32.0.9"] }],
+    paths: [],
+    warnings: [],
+    events: [],
+    more: { containers: 3, paths: 0 },
+  };
+  const name = { owner: "b", services: {}, host: { name: "", nickname: "" }, away: false };
+  const map = mapView(statusWith(0), {
+    time: 7,
+    now: 5_000,
+    own: new SelfDescription().describe(statusWith(0), 0, facts),
+    descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
+    names: [{ ...name, name: "db.weave.local", addresses: ["10.32.0.9"] }],
+  });
+  expect(map).toMatchObject({ self: nameOf("1"), time: 7 });
+  expect(map.hosts.map(({ nickname, state, describedMs, version }) => [nickname, state, describedMs, version])).toEqual(
+    [
+      ["h1", "self", 0, expect.any(String)],
+      ["h2", "reachable", 4_000, "9"],
+      ["h3", "away", null, null],
+      ["h4", "stale", null, null],
+    ],
+  );
+  expect(map.hosts[1]).toMatchObject({
+    connections: [nameOf("1")],
+    more: { containers: 3 },
+    containers: [{ id: "b", name: "db", names: ["db.weave.local"] }],
+  });
+  expect(map.ring).toEqual({
+    range: "10.32.0.0/24",
+    parts: [
+      { first: "10.32.0.0", last: "10.32.0.127", owner: nameOf("2"), free: 127, disputed: false },
+      { first: "10.32.0.128", last: "10.32.0.255", owner: "", free: 128, disputed: false },
+    ],
+  });
+});

@@ -1,0 +1,105 @@
+/** Everything about one host: its containers, and how packets go between it and each other host, with the reasons. */
+import type { MapContainerView, MapHostView } from "../../../api/mesh-map.ts";
+import { count, formatAge } from "./format.ts";
+import { stateTexts } from "./hosts.tsx";
+import { mesh } from "./live.ts";
+import { byNickname, type Mesh, type Pair, pairId, rangeOf, tones } from "./mesh.ts";
+import { PathBadge, PathFigures } from "./pair-text.tsx";
+import { addressOf, open, selected } from "./place.ts";
+
+export function HostPage() {
+  const known = mesh.value;
+  const name = selected.value;
+  if (known === undefined || name === undefined) return null;
+  const host = known.hosts.get(name);
+  return (
+    <aside class="host-page" aria-label="Host">
+      <header>
+        <h2>{host?.nickname ?? name}</h2>
+        <button type="button" aria-label="Close" onClick={() => open(undefined)}>
+          ✕
+        </button>
+      </header>
+      {host === undefined ? <p>This host is not in the mesh any more.</p> : <About host={host} mesh={known} />}
+    </aside>
+  );
+}
+
+function About({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh }) {
+  const pairs = [...mesh.hosts.keys()].flatMap((other) => mesh.pairs.get(pairId(host.name, other)) ?? []);
+  const ranges = mesh.view.ring?.parts.filter(({ owner }) => owner === host.name) ?? [];
+  return (
+    <>
+      <dl class="facts">
+        <Fact name="State" value={stateTexts[host.state] ?? host.state} />
+        <Fact name="Name" value={host.name} />
+        <Fact name="Underlay" value={host.underlay ?? "not known"} />
+        <Fact name="Version" value={host.version ?? "not known"} />
+        <Fact name="Described" value={host.describedMs === null ? "never" : `${formatAge(host.describedMs)} ago`} />
+        {ranges.length > 0 && <Fact name="Addresses" value={ranges.slice(0, 4).map(rangeOf).join(", ")} />}
+      </dl>
+      {host.warnings.length > 0 && (
+        <ul class="warnings" aria-label="Warnings">
+          {host.warnings.map((warning) => (
+            <li key={warning}>{warning}</li>
+          ))}
+        </ul>
+      )}
+      <h3>{count(host.containers.length + host.more.containers, "container")}</h3>
+      <ul class="containers">
+        {host.containers.map((container) => (
+          <Container key={container.id} container={container} />
+        ))}
+        {host.more.containers > 0 && <li>and {host.more.containers} more</li>}
+      </ul>
+      <h3>Paths</h3>
+      <ul class="paths">
+        {pairs.toSorted(worstFirst(host)).map((pair) => (
+          <Path key={pair.id} pair={pair} host={host} />
+        ))}
+        {host.more.paths > 0 && <li>and {host.more.paths} more, with less traffic</li>}
+      </ul>
+    </>
+  );
+}
+
+function Fact({ name, value }: { readonly name: string; readonly value: string }) {
+  return (
+    <div>
+      <dt>{name}</dt>
+      <dd>{value}</dd>
+    </div>
+  );
+}
+
+function Container({ container: { id, name, addresses, names } }: { readonly container: MapContainerView }) {
+  return (
+    <li>
+      <b>{name ?? names[0] ?? id.slice(0, 12)}</b> <code>{addresses.join(" ")}</code>
+      {names.length > 0 && <small>{names.join(" ")}</small>}
+    </li>
+  );
+}
+
+/** As the host itself says, or, when it does not, as the other one does. */
+function Path({ pair, host }: { readonly pair: Pair; readonly host: MapHostView }) {
+  const isFirst = pair.a === host;
+  const other = isFirst ? pair.b : pair.a;
+  const own = isFirst ? pair.there : pair.back;
+  const path = own ?? (isFirst ? pair.back : pair.there);
+  return (
+    <li>
+      <h4>
+        {own === undefined && path !== undefined ? "from" : "to"}{" "}
+        <a href={addressOf({ host: other.name })}>{other.nickname}</a> {path && <PathBadge path={path} />}
+      </h4>
+      {path === undefined ? <p>Connected; no traffic lately.</p> : <p>{path.why}</p>}
+      {path !== undefined && path.path !== "idle" && <PathFigures path={path} />}
+    </li>
+  );
+}
+
+function worstFirst(host: MapHostView): (one: Pair, other: Pair) => number {
+  const other = ({ a, b }: Pair) => (a === host ? b : a);
+  return (one, two) => tones.indexOf(one.tone) - tones.indexOf(two.tone) || byNickname(other(one), other(two));
+}

@@ -1,0 +1,125 @@
+/** The mesh's admins, members and ejected hosts, and its open invitations. Loaded while the view is open. */
+import { useEffect } from "preact/hooks";
+import type { InvitationView, MembersView, MemberView } from "../../../api/members.ts";
+import { count, formatAge } from "./format.ts";
+import { followMembers, members, mesh } from "./live.ts";
+import { addressOf, search } from "./place.ts";
+import { Scroll } from "./scroll.tsx";
+
+const rowsMax = 500;
+const outdatedMs = 60_000;
+
+const withoutMembers = {
+  open: "This mesh is open: every host that reaches it can join.",
+  password: "This mesh has a password: every host that knows it can join.",
+};
+
+export function Members() {
+  useEffect(() => {
+    const end = new AbortController();
+    followMembers(end.signal);
+    return () => end.abort();
+  }, []);
+  const view = members.value;
+  if (view === undefined) return <p class="empty">Loading the members…</p>;
+  if (view.mesh !== "closed") return <p class="empty">{withoutMembers[view.mesh]}</p>;
+  const wanted = search.value.trim().toLowerCase();
+  const found = view.members.filter(({ nickname, name, state }) =>
+    `${nickname} ${name} ${state}`.toLowerCase().includes(wanted),
+  );
+  return (
+    <section class="members" aria-label="Members">
+      <Summary view={view} />
+      <Scroll name="Invitations and hosts">
+        {view.invitations.length > 0 && <Invitations invitations={view.invitations} />}
+        <table>
+          <thead>
+            <tr>
+              <th>Host</th>
+              <th>State</th>
+              <th>Decision</th>
+              <th class="number">When</th>
+            </tr>
+          </thead>
+          <tbody>
+            {found.slice(0, rowsMax).map((member) => (
+              <Member key={member.key} member={member} />
+            ))}
+          </tbody>
+        </table>
+      </Scroll>
+      {found.length > rowsMax && <p>And {found.length - rowsMax} more; search to find them.</p>}
+    </section>
+  );
+}
+
+function Summary({ view }: { readonly view: MembersView }) {
+  const hosts = (wanted: MemberView["state"]) => view.members.filter(({ state }) => state === wanted).length;
+  const { admin, adminHeardMs } = view;
+  const silence = adminHeardMs === null ? "since the launch" : `for ${formatAge(adminHeardMs)}`;
+  return (
+    <>
+      <p>
+        {count(hosts("admin"), "admin")}, {count(hosts("member"), "other member")},{" "}
+        {count(hosts("ejected"), "ejected host")}, {count(view.invitations.length, "open invitation")}.
+      </p>
+      {!admin && (adminHeardMs === null || adminHeardMs > outdatedMs) && (
+        <p class="grave">No admin was reachable {silence}: this list may be outdated.</p>
+      )}
+    </>
+  );
+}
+
+const decisions = { admin: "appointed", member: "admitted", ejected: "ejected" };
+
+function Member({ member: { name, nickname, state, by, at, reachable, networks } }: { readonly member: MemberView }) {
+  const title = <b>{nickname || name}</b>;
+  return (
+    <tr class={state === "ejected" ? "grave" : ""}>
+      <td>
+        {mesh.value?.hosts.has(name) ? <a href={addressOf({ host: name })}>{title}</a> : title} <code>{name}</code>
+      </td>
+      <td>
+        {state} <Confined networks={networks} /> {state !== "ejected" && !reachable && <small>not reachable</small>}
+      </td>
+      <td>
+        {decisions[state]} by {by ?? "the recovery phrase"}
+      </td>
+      <td class="number">{formatAge(Date.now() - 1_000 * at)} ago</td>
+    </tr>
+  );
+}
+
+function Confined({ networks }: Pick<MemberView, "networks">) {
+  return networks && <small>confined to {networks.map(({ name }) => name).join(", ") || "no network"}</small>;
+}
+
+/** The router knows only an invitation's public key, so the page cannot show a token. */
+function Invitations({ invitations }: { readonly invitations: readonly InvitationView[] }) {
+  return (
+    <table>
+      <thead>
+        <tr>
+          <th>Invitation</th>
+          <th>For</th>
+          <th>Made by</th>
+          <th class="number">Expires</th>
+        </tr>
+      </thead>
+      <tbody>
+        {invitations.map(({ id, uses, used, networks, by, expires }) => (
+          <tr key={id}>
+            <td>
+              <code>{id}</code>
+            </td>
+            <td>
+              {uses === 1 ? "one host" : `${uses} hosts, ${used} joined`} <Confined networks={networks} />
+            </td>
+            <td>{by}</td>
+            <td class="number">in {formatAge(1_000 * expires - Date.now())}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

@@ -1,0 +1,68 @@
+/** What is known of the way between two hosts: each direction as its own end tells it. */
+import type { MapHostView, MapPathView } from "../../../api/mesh-map.ts";
+import { formatMicros, formatRate, formatShare } from "./format.ts";
+import { mesh } from "./live.ts";
+import { lossOf, type Pair, titleOf, toneOfPath, toneTexts } from "./mesh.ts";
+
+export function PairText({ pair }: { readonly pair: Pair }) {
+  const { a, b, there, back } = pair;
+  return (
+    <>
+      <Way from={a} to={b} path={there} />
+      <Way from={b} to={a} path={back} />
+    </>
+  );
+}
+
+function Way({
+  from,
+  to,
+  path,
+}: {
+  readonly from: MapHostView;
+  readonly to: MapHostView;
+  readonly path: MapPathView | undefined;
+}) {
+  return (
+    <section class="way">
+      <h4>
+        {from.nickname} → {to.nickname}{" "}
+        {path === undefined ? <small>connected, no traffic lately</small> : <PathBadge path={path} />}
+      </h4>
+      {path !== undefined && <PathFigures path={path} />}
+      {path !== undefined && <p>{path.why}</p>}
+    </section>
+  );
+}
+
+export function PathBadge({ path }: { readonly path: MapPathView }) {
+  const tone = toneOfPath(path);
+  const via =
+    path.path === "relay" && path.via !== null
+      ? `over ${titleOf(mesh.value?.hosts ?? new Map(), path.via)}`
+      : undefined;
+  return (
+    <span class={`badge ${tone}`}>{tone === "lossy" ? `${via ?? path.path}, lossy` : (via ?? toneTexts[tone])}</span>
+  );
+}
+
+export function PathFigures({ path }: { readonly path: MapPathView }) {
+  return (
+    <dl class="figures">
+      <Figure name="round trip" value={formatMicros(path.rttMicros)} />
+      <Figure name="loss" value={formatShare(lossOf(path))} />
+      <Figure name="out" value={formatRate(path.bytesOutPerSecond)} />
+      <Figure name="in" value={formatRate(path.bytesInPerSecond)} />
+      <Figure name="encrypted" value={path.encrypted ? "yes" : "no"} />
+    </dl>
+  );
+}
+
+function Figure({ name, value }: { readonly name: string; readonly value: string }) {
+  return (
+    <div>
+      <dt>{name}</dt>
+      <dd>{value}</dd>
+    </div>
+  );
+}

@@ -1,0 +1,150 @@
+/** Describes this host for the map of the mesh, on this host and on others that ask. */
+
+import type { ContainerView } from "../../api/containers.ts";
+import type { EventView, MapPathView } from "../../api/mesh-map.ts";
+import { version } from "../../api/version.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Exchanged } from "../../features/flows/exchanged.ts";
+import {
+  type DescribedContainer,
+  type DescribedEvent,
+  type Description,
+  eventsMax,
+} from "../../gossip/survey/description.ts";
+import { networkOfBridge } from "../../host/network-devices.ts";
+import type { RouterStatus } from "../status/router-status.ts";
+import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
+
+export interface SelfFacts extends Pick<ShellFacts, "mtu" | "fastPath" | "warnings"> {
+  readonly containers: readonly ContainerView[];
+  /** Of the last hour, oldest first. */
+  readonly events: readonly EventView[];
+  /** Wall time, as that of the events. */
+  readonly time: number;
+  /** What flows tell of plain routes, of which the kernel counts nothing by peer. */
+  readonly routed: Exchanged | undefined;
+}
+
+/** What passed on the way to a peer, since its counters began. */
+interface Passed {
+  /** As flows of the last hour tell, of which old ones go. */
+  readonly isByFlows: boolean;
+  readonly bytesIn: number | undefined;
+  readonly bytesOut: number | undefined;
+  readonly probes: number;
+  readonly probesLost: number;
+}
+
+interface Reading {
+  /** When the datapath process counted. */
+  readonly at: Millis;
+  readonly passed: ReadonlyMap<string, Passed>;
+}
+
+type Rates = Pick<MapPathView, "loss" | "bytesInPerSecond" | "bytesOutPerSecond">;
+
+/** Counted over less, bursts would be told for rates; a mean over a longer time would be none of now. */
+const countingMs = { least: 900, wanted: 2_000, most: 60_000 };
+const noRates: Rates = { loss: null, bytesInPerSecond: null, bytesOutPerSecond: null };
+
+/** Describes this host repeatedly: everything is current, and rates and losses are those of the last two seconds. */
+export class SelfDescription {
+  /** Oldest first; the first one alone may be older than what is wanted. */
+  #readings: readonly Reading[] = [];
+
+  describe(status: RouterStatus, now: Millis, facts: SelfFacts): Description {
+    const named = namesIn(status);
+    const peers = status.datapath.peers.map((peer) => {
+      const { path } = peer;
+      const via = path.kind === "relay" ? named(path.via).name : null;
+      const routed = facts.routed?.get(peer.key);
+      return { ...datapathPeerView(peer, status.datapath, { ...facts, now }, named), via, routed };
+    });
+    const at = status.datapath.asOf - (status.datapath.process?.answeredMs ?? 0);
+    const rates = this.#count({ at, passed: new Map(peers.map((peer) => [peer.name, passedOf(peer)])) });
+    const paths = peers.map((peer): MapPathView => {
+      const { name: to, path, via, why, rttMicros } = peer;
+      const encrypted = status.datapath.encrypted && path !== "fast";
+      return { to, path, via, why, rttMicros, ...(rates.get(to) ?? noRates), encrypted };
+    });
+    return {
+      version,
+      containers: containersOf(facts.containers),
+      paths: paths.toSorted((a, b) => weightOf(b) - weightOf(a)),
+      warnings: facts.warnings,
+      events: eventsOf(facts),
+      more: { containers: 0, paths: 0 },
+    };
+  }
+
+  #count(reading: Reading): ReadonlyMap<string, Rates> {
+    const { least, wanted, most } = countingMs;
+    const last = this.#readings.at(-1);
+    if (last === undefined || reading.at > last.at) {
+      const readings = [...this.#readings, reading].filter(({ at }) => at >= reading.at - most);
+      const first = readings.findLastIndex(({ at }) => at <= reading.at - wanted);
+      this.#readings = readings.slice(Math.max(0, first));
+    }
+    const [from, to] = [this.#readings[0] as Reading, this.#readings.at(-1) as Reading];
+    if (to.at - from.at < least) return new Map();
+    return new Map(
+      [...to.passed].map(([peer, now]) => {
+        const then = from.passed.get(peer);
+        return [peer, then === undefined ? noRates : ratesBetween(then, now, to.at - from.at)];
+      }),
+    );
+  }
+}
+
+type CountedPeer = ReturnType<typeof datapathPeerView> & {
+  readonly routed: ReturnType<Exchanged["get"]>;
+};
+
+function passedOf({ path, bytesIn, bytesOut, probes, probesLost, fast, routed }: CountedPeer): Passed {
+  const isByFlows = path === "fast" && (fast?.bytesIn ?? null) === null;
+  return {
+    isByFlows,
+    bytesIn: isByFlows ? routed?.bytesIn : bytesIn + (fast?.bytesIn ?? 0),
+    bytesOut: isByFlows ? routed?.bytesOut : bytesOut + (fast?.bytesOut ?? 0),
+    probes: probes + (fast?.probes ?? 0),
+    probesLost: probesLost + (fast?.probesLost ?? 0),
+  };
+}
+
+function ratesBetween(then: Passed, now: Passed, ms: Millis): Rates {
+  const rate = (to: number | undefined, from: number | undefined) => {
+    if (to === undefined || from === undefined || now.isByFlows !== then.isByFlows) return null;
+    if (now.isByFlows && to < from) return null;
+    // A path that begins anew counts from nothing.
+    return Math.round((1_000 * Math.max(0, to - from)) / ms);
+  };
+  const probes = now.probes - then.probes;
+  return {
+    loss: probes > 0 ? Math.min(1, Math.max(0, now.probesLost - then.probesLost) / probes) : null,
+    bytesInPerSecond: rate(now.bytesIn, then.bytesIn),
+    bytesOutPerSecond: rate(now.bytesOut, then.bytesOut),
+  };
+}
+
+/** The most important paths come first, because the number of paths is limited. */
+function weightOf({ path, bytesInPerSecond, bytesOutPerSecond }: MapPathView): number {
+  return (path === "idle" ? 0 : 1) + (bytesInPerSecond ?? 0) + (bytesOutPerSecond ?? 0);
+}
+
+/** With an interface, and without the host itself; one that has several is one. */
+function containersOf(containers: readonly ContainerView[]): readonly DescribedContainer[] {
+  const here = containers.filter(
+    ({ hostInterface }) => hostInterface !== null && networkOfBridge(hostInterface) === undefined,
+  );
+  return [...Map.groupBy(here, ({ id }) => id)].map(([id, interfaces]) => ({
+    id,
+    name: interfaces.find(({ name }) => name !== undefined)?.name ?? null,
+    addresses: interfaces.flatMap((one) => [...one.addresses, ...one.ipv6]).map((text) => text.split("/")[0] ?? ""),
+  }));
+}
+
+/** The last ones that a log at its usual level has. Their ages are told, since hosts' clocks differ. */
+function eventsOf({ events, time: now }: SelfFacts): readonly DescribedEvent[] {
+  const told = events.filter(({ level }) => level !== "debug").slice(-eventsMax);
+  return told.map(({ time, ...event }) => ({ ...event, ageMs: Math.max(0, now - time) }));
+}

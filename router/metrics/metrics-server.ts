@@ -1,0 +1,138 @@
+/**
+ * Serves metrics and readiness over HTTP for monitors and probes that cannot open the API's socket: `GET /metrics` and
+ * `GET /ready` (200 or 503). It gives nothing to write and holds no secret, but names every host of the mesh, so it listens
+ * on this host only unless told otherwise. A port that is taken does not keep the router from running: it is a warning.
+ *
+ * Limits: `connectionsMax` at a time, a request within `requestMs`; one scrape is made at a time, others share it.
+ */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { closeNow, isAskedByAddress, isLoopback, listenAt } from "../../api/server/loopback.ts";
+import type { ReadyView } from "../../api/status.ts";
+import { type Endpoint, formatEndpoint } from "../../base/address.ts";
+import type { Distribution } from "../../base/histogram.ts";
+import type { Metric } from "../../base/metric.ts";
+import { metrics } from "./metrics.ts";
+import type { Reading } from "./reading.ts";
+
+// Not by `import`, which would load all that the module could ever need: 13 MB and 50 ms (decision 0007).
+const { createServer } = process.getBuiltinModule("node:http");
+
+export interface MetricsSources {
+  readonly reading: () => Promise<Reading>;
+  readonly ready: () => Promise<ReadyView>;
+}
+
+export interface MetricsServer {
+  /** Why metrics cannot be scraped; undefined: they can. */
+  readonly warning: string | undefined;
+  close(): void;
+}
+
+const connectionsMax = 16;
+const requestMs = 5_000;
+
+/** Never throws: the router must run even if its metrics cannot be read. */
+export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSources): Promise<MetricsServer> {
+  if (at === undefined) return { warning: undefined, close: () => {} };
+  const server = createServer({
+    requestTimeout: requestMs,
+    headersTimeout: requestMs,
+    // How often Node checks the time limits.
+    connectionsCheckingInterval: 1_000,
+  });
+  server.maxConnections = connectionsMax;
+  const isOwnOnly = isLoopback(at);
+  let scrape: Promise<ReturnType<typeof metricsText>> | undefined;
+  const scraped = () => {
+    scrape ??= sources
+      .reading()
+      .then((reading) => metricsText(reading))
+      .finally(() => {
+        scrape = undefined;
+      });
+    return scrape;
+  };
+  server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+    answer(request, response, { scraped, ready: sources.ready, isOwnOnly }).catch((error: unknown) => {
+      if (!response.headersSent) send(response, 500, "text/plain", `${(error as Error).message}\n`);
+    });
+  });
+  try {
+    await listenAt(server, at);
+    return { warning: undefined, close: () => closeNow(server) };
+  } catch (error) {
+    const why = (error as Error).message;
+    const warning = `metrics are not served at ${formatEndpoint(at)}: ${why}; choose another --metrics-addr, or leave it empty`;
+    return { warning, close: () => closeNow(server) };
+  }
+}
+
+interface Answers {
+  scraped(): Promise<ReturnType<typeof metricsText>>;
+  readonly ready: () => Promise<ReadyView>;
+  /** It listens for this host only. */
+  readonly isOwnOnly: boolean;
+}
+
+async function answer(request: IncomingMessage, response: ServerResponse, answers: Answers): Promise<void> {
+  if (answers.isOwnOnly && !isAskedByAddress(request.headers.host))
+    return send(response, 421, "text/plain", "ask by address, or for localhost\n");
+  const path = (request.url ?? "").split("?", 1)[0];
+  if (request.method !== "GET" && request.method !== "HEAD") return send(response, 405, "text/plain", "GET only\n");
+  if (path === "/metrics") {
+    const { type, text } = await answers.scraped();
+    return send(response, 200, type, text);
+  }
+  if (path === "/ready") {
+    const ready = await answers.ready();
+    return send(response, ready.ready ? 200 : 503, "application/json", `${JSON.stringify(ready)}\n`);
+  }
+  send(response, 404, "text/plain", "here are /metrics and /ready\n");
+}
+
+function send(response: ServerResponse, status: number, type: string, text: string): void {
+  response.writeHead(status, { "content-type": type, "content-length": Buffer.byteLength(text) });
+  response.end(text);
+}
+
+/** The text of a scrape (exposition format 0.0.4 of Prometheus), and its content type. */
+export function metricsText(reading: Reading): { readonly type: string; readonly text: string } {
+  const text = metrics.map((metric) => metricText(metric, metric.read(reading))).join("");
+  return { type: "text/plain; version=0.0.4; charset=utf-8", text };
+}
+
+function metricText(
+  { name, kind, help, labels }: Metric<Reading>,
+  samples: ReturnType<Metric<Reading>["read"]>,
+): string {
+  const lines = samples.flatMap(([value, given = {}]) => {
+    if (value === null) return [];
+    if (typeof value === "number") return [`${name}${labelsText(labels, given)} ${value}\n`];
+    return distributionLines(name, labels, given, value);
+  });
+  return `# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n${lines.join("")}`;
+}
+
+function distributionLines(
+  name: string,
+  labels: readonly string[],
+  given: Readonly<Record<string, string>>,
+  { upTo, count, sum }: Distribution,
+): readonly string[] {
+  const buckets = [...upTo, ["+Inf", count] as const].map(
+    ([bound, below]) => `${name}_bucket${labelsText([...labels, "le"], { ...given, le: String(bound) })} ${below}\n`,
+  );
+  const series = labelsText(labels, given);
+  return [...buckets, `${name}_sum${series} ${sum}\n`, `${name}_count${series} ${count}\n`];
+}
+
+function labelsText(names: readonly string[], given: Readonly<Record<string, string>>): string {
+  const pairs = names.map((name) => `${name}="${escaped(given[name] ?? "")}"`);
+  return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+}
+
+/** A nickname is a user's text. */
+function escaped(value: string): string {
+  return value.replaceAll("\\", "\\\\").replaceAll("\n", "\\n").replaceAll('"', '\\"');
+}

@@ -1,0 +1,216 @@
+/** What a scrape holds: names, bounds, and that the documentation lists every metric. */
+import { get } from "node:http";
+import { expect, test } from "vitest";
+import type { PolicyStateView, PolicyView } from "../../api/policy.ts";
+import type { DatapathPeerView, StatusView } from "../../api/status.ts";
+import { rulesMax } from "../../features/policy/metrics.ts";
+import type { GossipStatus } from "../../gossip/gossip-types.ts";
+import { metrics } from "./metrics.ts";
+import { metricsText, serveMetrics } from "./metrics-server.ts";
+import { peersMax } from "./peer-metrics.ts";
+import type { Reading } from "./reading.ts";
+import { Times } from "./times.ts";
+
+const peerView = (number: number): DatapathPeerView => ({
+  name: `02:00:00:00:00:${String(number).padStart(2, "0")}`,
+  nickname: `h${number}`,
+  path: "sleeve",
+  via: null,
+  why: "the direct path answers",
+  suite: "nacl",
+  refusal: null,
+  mtu: 1_500,
+  mtuState: "complete",
+  rttMicros: 250,
+  heardMs: 100,
+  echoMs: 200,
+  framesIn: number,
+  framesOut: 2,
+  bytesIn: 1_000 * number,
+  bytesOut: 200,
+  relayed: 0,
+  relayedBytes: 0,
+  relayedForBytes: 0,
+  relayedForBytesPerSecond: 0,
+  probes: 10,
+  probesLost: 1,
+  drops: { dropBadTag: 3 },
+  fast: {
+    packetsIn: 5,
+    packetsOut: null,
+    bytesIn: 7_000,
+    bytesOut: null,
+    probes: 20,
+    probesLost: 2,
+    mtu: 1_426,
+    rttMicros: 80,
+  },
+  candidates: [],
+});
+
+function reading(peers: readonly DatapathPeerView[]): Reading {
+  const status = {
+    router: { version: "1.2.3", uptimeMs: 1_500, encryption: true, fenced: null, warnings: [] },
+    peers: [],
+    connections: [],
+    targets: [],
+    ipam: { state: "ready", allocated: 2, disputed: [], owners: [] },
+    gossip: { channels: [], neighbours: [], counters: { sent: 4 } },
+    datapath: {
+      floodFilter: { dropped: 0 },
+      running: true,
+      answeredMs: 500,
+      starts: 1,
+      macs: 3,
+      spoofed: null,
+      stormed: null,
+      fastPath: { strangers: 4, unconsented: 0 },
+      totals: { framesFromTap: 7, dropNoRoute: 2, macsLearned: 5 },
+      peers,
+    },
+  } as unknown as StatusView;
+  const ready = { ready: true, checks: [{ name: "bridge", ok: true, detail: "" }] } as const;
+  const policy = { state: "unused", trouble: null, dropped: { egress: 0, ingress: 0 }, policies: [] } as const;
+  const questions = { answered: 3, unknown: 1, forwarded: 2, failed: 0 };
+  const names = {
+    domain: "weave.local",
+    ttl: 1,
+    listening: [],
+    failures: {},
+    upstream: [],
+    questions,
+    names: [],
+    approvals: [],
+  };
+  const times = new Times().read({ channels: [{ channel: "ring", lag }] } as unknown as GossipStatus);
+  return { status, ready, policy, names, times, events: { "direct-path-died": 1 }, residentBytes: 1, cpuSeconds: 1 };
+}
+
+const lag = { upTo: [[0.5, 2] as const, [1, 3] as const], count: 4, sum: 9.5 };
+
+test("a distribution has a series for each bound, one for all, and sum and count", () => {
+  const lines = metricsText(reading([])).text.split("\n");
+  const at = lines.indexOf("# TYPE weave_gossip_lag_seconds histogram");
+  expect(lines.slice(at + 1, at + 6)).toEqual([
+    'weave_gossip_lag_seconds_bucket{channel="ring",le="0.5"} 2',
+    'weave_gossip_lag_seconds_bucket{channel="ring",le="1"} 3',
+    'weave_gossip_lag_seconds_bucket{channel="ring",le="+Inf"} 4',
+    'weave_gossip_lag_seconds_sum{channel="ring"} 9.5',
+    'weave_gossip_lag_seconds_count{channel="ring"} 4',
+  ]);
+});
+
+test("a scrape has the numbers in base units, with reasons and directions as labels", () => {
+  const { text } = metricsText(reading([peerView(1)]));
+  const labels = 'peer="02:00:00:00:00:01",nickname="h1"';
+  for (const line of [
+    'weave_build_info{version="1.2.3"} 1',
+    "weave_uptime_seconds 1.5",
+    "weave_datapath_answer_age_seconds 0.5",
+    'weave_datapath_frames_total{direction="out"} 7',
+    'weave_datapath_dropped_packets_total{reason="no_route"} 2',
+    'weave_datapath_events_total{event="macs_learned"} 5',
+    `weave_peer_rtt_seconds{${labels}} 0.00025`,
+    `weave_peer_dropped_packets_total{${labels},reason="bad_tag"} 3`,
+    `weave_peer_path{${labels},path="sleeve"} 1`,
+    `weave_peer_path{${labels},path="relay"} 0`,
+    `weave_peer_probes_lost_total{${labels}} 1`,
+    "weave_peers_omitted 0",
+  ])
+    expect(text.split("\n")).toContain(line);
+});
+
+test("the peers with most traffic have series, and the others are counted", () => {
+  const { text } = metricsText(reading(Array.from({ length: peersMax + 5 }, (_, at) => peerView(at))));
+  expect(text.split("\n").filter((line) => line.startsWith("weave_peer_rtt_seconds{"))).toHaveLength(peersMax);
+  expect(text).toContain(`nickname="h${peersMax + 4}"`);
+  expect(text).not.toContain('nickname="h0"');
+  expect(text).toContain("weave_peers_omitted 5");
+});
+
+test("a nickname of any text stays within its quotes", () => {
+  const { text } = metricsText(reading([{ ...peerView(1), nickname: 'a"b\\c\nd' }]));
+  expect(text.split("\n")).toContain('weave_peer_mtu_bytes{peer="02:00:00:00:00:01",nickname="a\\"b\\\\c\\nd"} 1500');
+});
+
+const inForce = { state: "in-force", trouble: null } as const;
+
+function policyReading(rules: number, state: PolicyStateView = inForce): Reading {
+  const policy = (name: string, pods: readonly string[]): PolicyView => ({
+    namespace: "shop",
+    name,
+    sides: ["ingress"],
+    pods,
+    rules: Array.from({ length: rules }, (_, at) => ({ rule: `ingress ${at + 1}`, connections: at })),
+  });
+  const policies = [policy("here", ["shop/db"]), policy("elsewhere", [])];
+  return { ...reading([]), policy: { ...state, dropped: { egress: null, ingress: 5 }, policies } };
+}
+const policyLines = (of: Reading) =>
+  metricsText(of)
+    .text.split("\n")
+    .filter((line) => line.startsWith("weave_policy_"));
+
+test("policies are counted by rule where they select a pod of this host, and what they dropped by side", () => {
+  expect(policyLines(policyReading(2))).toEqual([
+    "weave_policy_in_force 1",
+    'weave_policy_dropped_connections_total{side="ingress"} 5',
+    'weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 2"} 1',
+    'weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 1"} 0',
+    "weave_policy_rules_omitted 0",
+  ]);
+  expect(policyLines(policyReading(1, { state: "failing", trouble: "nft" }))[0]).toBe("weave_policy_in_force 0");
+  expect(policyLines(reading([]))).toEqual([]);
+});
+
+test("the rules that allowed most have series, and the others are counted", () => {
+  const lines = policyLines(policyReading(rulesMax + 5));
+  const rules = lines.filter((line) => line.includes('rule="'));
+  expect(rules).toHaveLength(rulesMax);
+  expect(rules.at(-1)).toBe('weave_policy_allowed_connections_total{policy="shop/here",rule="ingress 6"} 5');
+  expect(lines.at(-1)).toBe("weave_policy_rules_omitted 5");
+});
+
+test("what has no value has no sample", () => {
+  const { text } = metricsText(reading([{ ...peerView(1), rttMicros: null }]));
+  expect(text).toContain("# TYPE weave_peer_rtt_seconds gauge\n# HELP");
+});
+
+test("names follow the conventions", () => {
+  for (const { name, kind } of metrics)
+    expect(name).toMatch(kind === "counter" ? /^weave_\w+_total$/ : /^weave_(?!.*_total$)\w+$/);
+});
+
+test("over HTTP: metrics, readiness as a status, nothing else; a port that is taken is a warning", async () => {
+  const at = { host: "127.0.0.1", port: 23_000 + (process.pid % 3_000) };
+  let ready = false;
+  const sources = {
+    metrics,
+    reading: async () => reading([peerView(1)]),
+    ready: async () => ({ ready, checks: [] }),
+  };
+  const server = await serveMetrics(at, sources);
+  expect(server.warning).toBeUndefined();
+  const ask = async (path: string) => {
+    const response = await fetch(`http://127.0.0.1:${at.port}${path}`);
+    return [response.status, await response.text()] as const;
+  };
+  expect((await ask("/metrics"))[1]).toContain("# HELP weave_ready ");
+  expect((await ask("/ready"))[0]).toBe(503);
+  ready = true;
+  expect(await ask("/ready")).toEqual([200, '{"ready":true,"checks":[]}\n']);
+  expect((await ask("/v1/status"))[0]).toBe(404);
+  const asks = (host: string) =>
+    new Promise((resolve, reject) => {
+      get({ ...at, path: "/metrics", headers: { host } }, (response) => resolve(response.resume().statusCode)).on(
+        "error",
+        reject,
+      );
+    });
+  expect(await asks(`localhost:${at.port}`)).toBe(200);
+  expect(await asks(`[::1]:${at.port}`)).toBe(200);
+  expect(await asks(`rebound.example:${at.port}`)).toBe(421);
+  const second = await serveMetrics(at, sources);
+  expect(second.warning).toMatch(/EADDRINUSE.*--metrics-addr/);
+  server.close();
+});

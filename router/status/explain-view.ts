@@ -1,0 +1,244 @@
+/**
+ * The answer of `weave ipam ADDRESS|PEER`: the ring's explanation (ipam-crdt/ipam-types.ts) with names of peers, a
+ * sentence for each step and finding, and remedies. Pure, O(answer).
+ */
+import type { ClaimView, ExplainView, PeerExplainView } from "../../api/diagnosis.ts";
+import { formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { toHex } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { AddressExplanation, ClaimExplanation, Origin, PeerExplanation } from "../../ipam-crdt/ipam-types.ts";
+import type { Range } from "../../ipam-crdt/range.ts";
+import { peerKeyOf } from "./peer-lookup.ts";
+import type { RouterStatus } from "./router-status.ts";
+import { namesIn, shown } from "./status-view.ts";
+
+type Shown = (key: PeerKey) => string;
+
+/** What `about` means: an IPv4 address, with or without a prefix length, or a peer. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+export function explainView(status: RouterStatus, about: string): ExplainView {
+  const address = parseIpv4(about.split("/")[0] ?? "");
+  return address === undefined
+    ? peerAnswer(status, about, peerKeyOf(status, about))
+    : addressAnswer(status, about, address);
+}
+
+function addressAnswer(status: RouterStatus, about: string, address: Ipv4): ExplainView {
+  const found = status.ipam.explainAddress(address);
+  const name = naming(status);
+  const owners = [...new Set(found.claims.map(({ owner }) => owner))];
+  const disputed = owners.length > 1;
+  const { holding } = found;
+  const todo = addressTodo(found, status, name);
+  return {
+    about,
+    sentence: addressSentence(found, status, name),
+    attention: todo.length > 0,
+    todo,
+    address: {
+      address: formatIpv4(address),
+      inRange: found.inRange,
+      disputed,
+      holding: holding.kind,
+      container: holding.kind === "here" ? { id: holding.owner.container, interface: holding.owner.interface } : null,
+      saidUsedBy: holding.kind === "elsewhere" ? holding.peers.map(namesIn(status)) : [],
+      restsMs: holding.kind === "resting" ? Math.round(holding.leftMs) : null,
+      claims: found.claims.map((claim) => claimView(claim, status)),
+    },
+    peer: null,
+  };
+}
+
+function addressSentence(found: AddressExplanation, status: RouterStatus, name: Shown): string {
+  const { ipam } = status;
+  const text = formatIpv4(found.address);
+  const held = found.holding.kind === "here" ? found.holding.owner : undefined;
+  const bearer = held && `container ${held.container} (${held.interface}) of this host`;
+  if (!ipam.range) return `there is no ring yet, so no host owns ${text}${bearer ? `; ${bearer} uses it` : ""}`;
+  if (!found.inRange)
+    return `${text} is outside the mesh's range ${formatCidr(ipam.range)}${bearer ? `; ${bearer} uses it, because the user asked for it` : ", so no host gives it out"}`;
+  const owners = [...new Set(found.claims.map(({ owner }) => owner))];
+  const [owner] = owners;
+  if (owner === undefined) return `no host owns ${text} yet: a host that the first boot named has not joined`;
+  if (owners.length > 1)
+    return `${text} is claimed by ${listed(owners.map(name))}: no host gives it out${bearer ? `; ${bearer} uses it` : ""}`;
+  const isOurs = owner === status.mesh.key;
+  const owning = isOurs ? "this host" : name(owner);
+  switch (found.holding.kind) {
+    case "here":
+      return isOurs
+        ? `${text} is used by ${bearer}`
+        : `${bearer} uses ${text}, which belongs to ${owning}; this host is asking for it`;
+    case "elsewhere": {
+      const { peers } = found.holding;
+      const isOwners = peers.length === 1 && peers[0] === owner;
+      return isOwners
+        ? `${text} was given to a container by ${owning}`
+        : `${text} belongs to ${owning}; ${listed(peers.map(name))} ${peers.length === 1 ? "has" : "have"} a container that uses it`;
+    }
+    case "withheld":
+      return `${text} is reserved: this host's restored state does not show which container uses it`;
+    case "resting":
+      return `${text} was released; this host gives it out again in ${Math.ceil(found.holding.leftMs / 1_000)} s`;
+    case "free":
+      return isReserved(found.address, status)
+        ? `${text} is the first or last address of the range, which no container gets`
+        : `${text} is free; ${owning} may give it out`;
+  }
+}
+
+function isReserved(address: Ipv4, { ipam: { range } }: RouterStatus): boolean {
+  if (!range) return false;
+  return address === range.address || address === range.address + 2 ** (32 - range.prefixLength) - 1;
+}
+
+function addressTodo(found: AddressExplanation, { ipam, mesh }: RouterStatus, name: Shown): readonly string[] {
+  const text = formatIpv4(found.address);
+  const owners = [...new Set(found.claims.map(({ owner }) => owner))];
+  if (owners.length > 1) return disputeTodo(owners, ipam, name);
+  const [owner] = owners;
+  const { kind } = found.holding;
+  if (kind === "withheld")
+    return [
+      `attach its container again with ${text}, or give it back: DELETE /v1/addresses/CONTAINER/INTERFACE?address=${text}`,
+    ];
+  if (owner === undefined || owner === mesh.key || kind !== "here") return [];
+  const reachable = ipam.owners.find(({ key }) => key === owner)?.reachable ?? false;
+  return [
+    reachable
+      ? `if this does not change, ${name(owner)} has given it to another container: run weave ipam ${text} there, and detach one of the two`
+      : `restart ${name(owner)}, or remove it with weave eject (in a mesh without admins: weave rmpeer)`,
+  ];
+}
+
+function disputeTodo(
+  owners: readonly PeerKey[],
+  { owners: known }: RouterStatus["ipam"],
+  name: Shown,
+): readonly string[] {
+  const gone = owners.filter((owner) => !known.find(({ key }) => key === owner)?.reachable);
+  return [
+    "containers keep their addresses of this range, and one of the hosts hands the unused ones to the other automatically",
+    `run weave ps on ${listed(owners.map(name))}, and on one of them weave detach the containers that use this range`,
+    ...gone.map(
+      (owner) =>
+        `if ${name(owner)} is gone for good, remove it with weave eject (in a mesh without admins: weave rmpeer)`,
+    ),
+  ];
+}
+
+function rangeText({ start, end }: Range): string {
+  return `${formatIpv4(start)}-${formatIpv4(end - 1)}`;
+}
+
+function claimView({ owner, range, origin }: ClaimExplanation, status: RouterStatus): ClaimView {
+  const name = naming(status);
+  return {
+    ...namesIn(status)(owner),
+    self: owner === status.mesh.key,
+    range: rangeText(range),
+    origin: originText(origin, name),
+  };
+}
+
+function originText(origin: Origin, name: Shown): string {
+  switch (origin.kind) {
+    case "first-boot":
+      return `first boot gave it to ${name(origin.peer)}`;
+    case "gift":
+      return `${name(origin.from)} gave it to ${name(origin.peer)}`;
+    case "unconfirmed":
+      return `${name(origin.from)} gave it to ${name(origin.peer)}, and no admin has confirmed that yet`;
+    case "confirmed":
+      return `another host gave it to ${name(origin.peer)}, and the admin ${name(origin.from)} confirmed that`;
+    case "decision":
+      return `decision ${origin.number} gave it to ${name(origin.peer)}, because its owner was removed`;
+  }
+}
+
+function peerAnswer(status: RouterStatus, about: string, key: PeerKey): ExplainView {
+  const found = status.ipam.explainPeer(key);
+  const name = naming(status);
+  const foreign = status.ipam.foreignPeers.find((one) => one.key === key);
+  const peer = status.mesh.peers.get(key);
+  const self = key === status.mesh.key;
+  const todo = peerTodo(found, status, name);
+  const share = status.ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
+  const reachable = self || (peer?.reachable ?? false);
+  return {
+    about,
+    sentence: peerSentence(found, { name: name(key), share, reachable, otherMeshId: foreign && toHex(foreign.meshId) }),
+    attention: todo.length > 0,
+    todo,
+    address: null,
+    peer: {
+      ...namesIn(status)(key),
+      key,
+      self,
+      reachable,
+      otherMeshId: foreign ? toHex(foreign.meshId) : null,
+      ranges: found.ranges.map(rangeText),
+      addresses: found.addresses,
+      used: found.used,
+      share: share / 100,
+      disputed: found.disputed.map(({ range, claims }) => ({
+        range: rangeText(range),
+        claims: claims.map((claim) => claimView(claim, status)),
+      })),
+      votes: found.votes,
+      records: found.records,
+      quarantined: quarantinedOf(found, status),
+    },
+  };
+}
+
+/** Invalid records and messages from the peer, on any channel. */
+function quarantinedOf(found: PeerExplanation, { mesh, gossip }: RouterStatus): PeerExplainView["quarantined"] {
+  const topology = mesh.refusedRecords.filter(({ peer }) => peer === found.key);
+  const malformed = gossip.neighbours.find(({ peer }) => peer === found.key)?.malformed ?? 0;
+  return [
+    ...found.quarantined.map(({ reason, count }) => ({ reason, count, meaning: meaningOf(reason) })),
+    ...topology.map(({ reason, count }) => ({ reason, count, meaning: "an invalid topology record" })),
+    ...(malformed > 0 ? [{ reason: "gossip-malformed", count: malformed, meaning: "a malformed gossip message" }] : []),
+  ];
+}
+
+interface PeerFacts {
+  readonly name: string;
+  readonly share: number;
+  readonly reachable: boolean;
+  readonly otherMeshId: string | undefined;
+}
+
+function peerSentence(found: PeerExplanation, { name, share, reachable, otherMeshId }: PeerFacts): string {
+  const state = reachable ? "" : ", and is not reachable";
+  if (otherMeshId !== undefined) return `${name} belongs to another mesh, ${otherMeshId}${state}`;
+  if (found.addresses === 0 && found.disputed.length === 0) return `${name} owns no addresses${state}`;
+  const ranges = `${found.ranges.length} range${found.ranges.length === 1 ? "" : "s"}`;
+  return `${name} owns ${found.addresses} addresses in ${ranges} (${share.toFixed(1)}% of the range, ${found.used} in use)${state}`;
+}
+
+function peerTodo(found: PeerExplanation, status: RouterStatus, name: Shown): readonly string[] {
+  const todo: string[] = [];
+  const claimants = new Set(found.disputed.flatMap(({ claims }) => claims.map(({ owner }) => owner)));
+  if (claimants.size > 0) todo.push(...disputeTodo([...claimants], status.ipam, name));
+  if (quarantinedOf(found, status).length > 0)
+    todo.push(`${name(found.key)} sends invalid records, which are ignored; check its version and its log`);
+  return todo;
+}
+
+/** Why a record is invalid. `reason` is a code of the decoders. */
+function meaningOf(reason: string): string {
+  if (reason === "signature") return "its signature is invalid";
+  if (reason.endsWith("outside-range")) return "it contains addresses outside the range";
+  if (reason.startsWith("seed-claim")) return "it claims a seeded name that is not its signer's";
+  return "it is malformed";
+}
+
+function naming(status: RouterStatus): Shown {
+  const named = namesIn(status);
+  return (key) => shown(named(key));
+}
+
+function listed(names: readonly string[]): string {
+  return names.length < 2 ? (names[0] ?? "no host") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}

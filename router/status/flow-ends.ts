@@ -1,0 +1,34 @@
+/** Names and hosts of addresses, for the list of flows. */
+
+import type { ContainerView } from "../../api/containers.ts";
+import type { FlowEndView } from "../../api/mesh-map.ts";
+import type { NamesView } from "../../api/names.ts";
+import { parseIpv4 } from "../../base/address.ts";
+import type { RouterStatus } from "./router-status.ts";
+import { namesIn } from "./status-view.ts";
+
+/** Looks an address up among the mesh's names, this host's containers, and the ring, which knows the host that allocated it. */
+export function endsKnown(
+  status: RouterStatus,
+  names: NamesView["names"],
+  containers: readonly ContainerView[],
+): (address: string) => FlowEndView {
+  const self = status.mesh.name;
+  const known = new Map<string, Omit<FlowEndView, "address">>();
+  for (const { id, name, addresses, ipv6 } of containers)
+    for (const text of [...addresses, ...ipv6]) known.set(text.split("/")[0] ?? "", { name: name ?? id, host: self });
+  for (const { name, addresses, host } of names)
+    for (const address of addresses) known.set(address, { name, host: host.name || null });
+  const named = namesIn(status);
+  const hostOf = (address: string) => {
+    const ipv4 = parseIpv4(address);
+    if (ipv4 === undefined) return null;
+    const { holding } = status.ipam.explainAddress(ipv4);
+    const [peer] = holding.kind === "elsewhere" ? holding.peers : [];
+    return peer === undefined ? null : named(peer).name;
+  };
+  return (address) => {
+    const { name, host } = known.get(address) ?? { name: null, host: hostOf(address) };
+    return { address, name, host };
+  };
+}

@@ -1,0 +1,42 @@
+/** Finds the peer that a user names. Pure; O(peers). */
+import { apiError } from "../../api/error.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { RouterStatus } from "./router-status.ts";
+
+/** By key, name, or a nickname that only one peer has. Peers that are gone count only if no present peer matches. */
+export function peerKeyOf(status: RouterStatus, peer: string): PeerKey {
+  const { ipam } = status;
+  const known = knownHosts(status);
+  const present = matching(known, peer);
+  const matches = present.length > 0 ? present : matching(ipam.remembered, peer);
+  const [only] = matches;
+  if (only === undefined)
+    throw apiError("PEER_UNKNOWN", `no host is called ${peer}; weave status ipam lists the hosts that own addresses`, {
+      peer,
+    });
+  if (matches.length === 1) return only[0];
+  const shown = matches.map(([, { name }]) => name).join(", ");
+  throw apiError("PEER_AMBIGUOUS", `several hosts are called ${peer}: ${shown}; use the name instead of the nickname`, {
+    peer,
+    matches: shown,
+  });
+}
+
+/** All that are members, own addresses or take part in the mesh, this host included. */
+export function knownHosts({ members, mesh, ipam }: RouterStatus): ReadonlyMap<PeerKey, Called> {
+  const known = new Map<PeerKey, Called>();
+  for (const key of ipam.disputed.flatMap(({ claimants }) => claimants))
+    known.set(key, { name: key.slice(0, 12), nickname: "" });
+  for (const { peer, name, nickname } of members.hosts) known.set(peer, { name, nickname });
+  for (const { key, name, nickname } of ipam.owners) known.set(key, { name, nickname });
+  for (const { key, name, nickname } of mesh.peers.values()) known.set(key, { name, nickname });
+  return known;
+}
+
+type Called = { readonly name: string; readonly nickname: string };
+
+function matching(known: ReadonlyMap<PeerKey, Called>, peer: string): readonly (readonly [PeerKey, Called])[] {
+  const text = peer.toLowerCase();
+  const exact = [...known].filter(([key, { name }]) => name === text || (text.length >= 12 && key.startsWith(text)));
+  return exact.length > 0 ? exact : [...known].filter(([, { nickname }]) => nickname === peer);
+}

@@ -1,0 +1,120 @@
+/**
+ * Ready means that allowed packets can pass, not only that a process runs. All checks must succeed:
+ *
+ * - `datapath`: the packet thread answered within `answerMsMax` (it tells its counters every second);
+ * - `bridge`: the bridge and the TAP device exist and are up;
+ * - `addresses`: this host can give out addresses, or will once the first one is asked for;
+ * - `peers`: at least one host with an established control connection has a path that works. A host without connections
+ * is ready: otherwise hosts that start together would wait for each other;
+ * - `protection`: the kernel has accepted all rules and settings that protect containers (host/protections.ts);
+ * - `policy`: the rules of NetworkPolicy are in force, if there are any.
+ *
+ * Pure, but for `bridgeTrouble`, which asks the kernel (two programs, the answer kept for a second).
+ */
+import type { ReadyView } from "../../api/status.ts";
+import type { Millis } from "../../base/time.ts";
+import { eagerPeersMax } from "../../datapath/control-peer.ts";
+import { isRoutedTap } from "../../datapath/kernel/routed.ts";
+import { overlayBridge } from "../../host/bridge.ts";
+import { showLink } from "../../host/link.ts";
+import { overlayTap } from "../../host/tap.ts";
+import { exclusionOf } from "./exclusion.ts";
+import { describeIpam } from "./ipam-text.ts";
+import type { RouterStatus } from "./router-status.ts";
+
+/** Three of the reports that come every second. */
+const answerMsMax: Millis = 3_000;
+
+type Check = ReadyView["checks"][number];
+
+/** What is wrong; undefined: nothing. */
+export interface Troubles {
+  readonly bridge: string | undefined;
+  readonly protection: string | undefined;
+  readonly policy: string | undefined;
+}
+
+/** `now`: of the clock that drives the machines. */
+export function readiness(status: RouterStatus, now: Millis, { bridge, protection, policy }: Troubles): ReadyView {
+  const checks: readonly Check[] = [
+    datapathCheck(status, now),
+    bridgeCheck(bridge),
+    addressesCheck(status),
+    peersCheck(status),
+    { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
+    { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
+  ];
+  return { ready: checks.every(({ ok }) => ok), checks };
+}
+
+function datapathCheck({ datapath }: RouterStatus, now: Millis): Check {
+  const name = "datapath" as const;
+  if (!datapath.process) return { name, ok: false, detail: "the datapath process is not running; weave logs says why" };
+  const { answeredMs, pid } = datapath.process;
+  if (answeredMs === undefined)
+    return { name, ok: false, detail: `process ${pid} is up, and its packet thread has not answered yet` };
+  const silentMs = answeredMs + now - datapath.asOf;
+  const late = Math.round(silentMs / 1_000);
+  if (silentMs > answerMsMax)
+    return { name, ok: false, detail: `the packet thread of process ${pid} has not answered for ${late} s` };
+  return { name, ok: true, detail: `the packet thread of process ${pid} answers` };
+}
+
+function bridgeCheck(trouble: string | undefined): Check {
+  return { name: "bridge", ok: trouble === undefined, detail: trouble ?? `${overlayBridge} and ${overlayTap} are up` };
+}
+
+function addressesCheck({ ipam, mesh, members }: RouterStatus): Check {
+  const name = "addresses" as const;
+  if (mesh.fenced) return { name, ok: false, detail: `fenced: ${mesh.fenced.reason}` };
+  const excluded = exclusionOf({ members, mesh });
+  if (excluded !== undefined) return { name, ok: false, detail: excluded };
+  const mayCreateRing = ipam.state === "idle" && members.recoveryKey === undefined;
+  const ok = ipam.state === "ready" || ipam.state === "unconfirmed" || mayCreateRing;
+  return { name, ok, detail: describeIpam({ ipam, members, mesh }) };
+}
+
+function peersCheck({ mesh, datapath }: RouterStatus): Check {
+  const name = "peers" as const;
+  const connected = new Set(
+    mesh.connections.flatMap(({ state, peer }) => (state === "established" && peer !== undefined ? [peer] : [])),
+  );
+  for (const peer of connected) if (mesh.peers.get(peer)?.isControlOnly) connected.delete(peer);
+  if (connected.size === 0) return { name, ok: true, detail: "no other host is connected" };
+  const working = datapath.peers.filter(
+    ({ key, candidates }) => connected.has(key) && candidates.some(({ state }) => state === "in-use"),
+  ).length;
+  const detail = `${working} of ${connected.size} connected hosts answer probes`;
+  // With many neighbours there is a session only where there is traffic, so none may have been probed.
+  const idle = datapath.peers.filter(({ key, session, handshaking }) => connected.has(key) && !session && !handshaking);
+  const isIdle = idle.length === connected.size && connected.size > eagerPeersMax;
+  return { name, ok: working > 0 || isIdle, detail: isIdle ? "no path is in use" : detail };
+}
+
+const freshMs: Millis = 1_000;
+let looked: { readonly at: Millis; readonly trouble: Promise<string | undefined> } | undefined;
+
+/** What is wrong with bridge or TAP device; undefined: nothing. */
+export function bridgeTrouble(): Promise<string | undefined> {
+  const now = performance.now();
+  if (looked === undefined || now - looked.at > freshMs) looked = { at: now, trouble: lookAtBridge() };
+  return looked.trouble;
+}
+
+async function lookAtBridge(): Promise<string | undefined> {
+  try {
+    const [bridge, tap] = await Promise.all([showLink(overlayBridge), showLink(overlayTap)]);
+    for (const [name, link] of [
+      [overlayBridge, bridge],
+      [overlayTap, tap],
+    ] as const) {
+      if (link === undefined) return `the interface ${name} is gone; launch the router again to make it`;
+      if (!link.flags.includes("UP")) return `the interface ${name} is down: ip link set dev ${name} up`;
+    }
+    return tap?.master === overlayBridge || isRoutedTap(tap?.ifalias)
+      ? undefined
+      : `${overlayTap} is not a port of ${overlayBridge}`;
+  } catch (error) {
+    return `interfaces cannot be read: ${(error as Error).message}`;
+  }
+}

@@ -1,0 +1,416 @@
+/**
+ * Converts the state machines' status for the API: keys become names, addresses become text, and states become
+ * sentences with a remedy. Pure, O(peers + connections + rows of gossip).
+ */
+
+import type {
+  ConnectionView,
+  DatapathPeerView,
+  DatapathView,
+  FastTrafficView,
+  FloodFilterView,
+  GossipView,
+  IpamView,
+  OtherMeshView,
+  PeerView,
+  RouterView,
+  StatusView,
+  TargetView,
+  TrafficView,
+} from "../../api/status.ts";
+import { version } from "../../api/version.ts";
+import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
+import { toHex } from "../../base/bytes.ts";
+import { formatIpv6Prefix } from "../../base/ipv6.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
+import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../datapath/datapath-types.ts";
+import type { FastPathCounters } from "../../datapath/kernel/fast-path-entries.ts";
+import type { PortDrops } from "../../host/spoof.ts";
+import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
+import { exclusionOf } from "./exclusion.ts";
+import { describeIpam } from "./ipam-text.ts";
+import { meshKindOf, nameOf, otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
+import { relayWarnings } from "./relay-warnings.ts";
+import type { RouterStatus } from "./router-status.ts";
+
+/** Heartbeats of control connections fail after seconds. */
+const longStallMs = 1_000;
+
+/** What the shell knows beside the machines. */
+export interface ShellFacts
+  extends Required<Pick<RouterView, "pid" | "uptimeMs" | "mtu" | "bridge" | "stateDirectory" | "logFile" | "policy">> {
+  /** The clock that the machines are driven by; ages are told as of now, not as of a machine's last step. */
+  readonly now: number;
+  readonly warnings: readonly string[];
+  readonly datapathStarts: number;
+  /** The longest time of the last ten minutes that the router was held up. */
+  readonly longestStallMs: number;
+  readonly portDrops: PortDrops | undefined;
+  readonly floodFilter: FloodFilterView;
+  /** Null without a guard. */
+  readonly fastPath: FastPathCounters | null;
+}
+
+export function statusView(status: RouterStatus, facts: ShellFacts): StatusView {
+  const named = namesIn(status);
+  const otherMeshes = otherMeshesView(status, named, facts.now);
+  return {
+    router: routerView(status, facts, otherMeshes),
+    peers: peersView(status, named),
+    connections: status.mesh.connections.map((connection) => connectionView(connection, status, facts)),
+    targets: status.mesh.targets.map((target) => targetView(target, status.mesh)),
+    ipam: ipamView(status, named, otherMeshes),
+    gossip: gossipView(status, named),
+    datapath: datapathView(status, facts, named),
+  };
+}
+
+export interface Named {
+  readonly name: string;
+  readonly nickname: string;
+}
+
+/** An unknown peer is shown by the beginning of its key. */
+export function namesIn(status: RouterStatus): (key: PeerKey) => Named {
+  const owners = new Map(status.ipam.owners.map((owner) => [owner.key, owner]));
+  return (key) => {
+    const peer = status.mesh.peers.get(key);
+    const owner = owners.get(key) ?? status.ipam.remembered.get(key);
+    return { name: peer?.name ?? owner?.name ?? key.slice(0, 12), nickname: peer?.nickname ?? owner?.nickname ?? "" };
+  };
+}
+
+function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readonly OtherMeshView[]): RouterView {
+  const { mesh, ipam } = status;
+  const warnings = [...facts.warnings, ...otherMeshWarnings(status, otherMeshes)];
+  warnings.push(...quarantineTexts(status));
+  if (status.members.otherKeySeen)
+    warnings.push(
+      "a connected host has another recovery key, so ejections do not reach all hosts. weave status members --json shows each host's fingerprint; weave recover --accept FINGERPRINT changes it",
+    );
+  if (ipam.refused > 0)
+    warnings.push(`${ipam.refused} address records were refused because a limit was reached; see weave status gossip`);
+  if (status.values.crowding !== undefined)
+    warnings.push(
+      `the mesh's store of names and labels is full. ${nameOf(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
+    );
+  const [disputed] = ipam.disputed;
+  if (disputed)
+    warnings.push(
+      `several hosts claim the same part of the range; weave ipam ${formatIpv4(disputed.first)} shows which, and what to do`,
+    );
+  warnings.push(...flappingTexts(status), ...forgeryTexts(status), ...relayWarnings(status, namesIn(status)));
+  if (facts.longestStallMs >= longStallMs)
+    warnings.push(
+      `this router was held up for ${(facts.longestStallMs / 1_000).toFixed(1)} s within the last ten minutes: it was suspended, or is short of processor time (weave_router_longest_stall_seconds)`,
+    );
+  return {
+    version,
+    protocol: { min: mesh.protocolMin, max: mesh.protocolMax },
+    name: mesh.name,
+    nickname: mesh.nickname,
+    key: mesh.key,
+    pid: facts.pid,
+    uptimeMs: facts.uptimeMs,
+    longestStallMs: Math.round(facts.longestStallMs),
+    encryption: mesh.encrypted,
+    mesh: meshKindOf(status),
+    discovery: mesh.discovery,
+    connectionLimit: mesh.connectionLimit,
+    sparse: mesh.sparse,
+    port: mesh.port,
+    mtu: facts.mtu,
+    bridge: facts.bridge,
+    stateDirectory: facts.stateDirectory,
+    logFile: facts.logFile,
+    policy: facts.policy,
+    fenced: mesh.fenced
+      ? `${mesh.fenced.reason}${mesh.fenced.addresses.length > 0 ? ` (seen at ${mesh.fenced.addresses.join(" and ")})` : ""}`
+      : null,
+    excluded: exclusionOf(status) ?? null,
+    warnings,
+  };
+}
+
+/** Invalid records are harmless, but the host that sends them needs a check. */
+function quarantineTexts(status: RouterStatus): readonly string[] {
+  const { ipam, mesh } = status;
+  const named = namesIn(status);
+  const text = (count: number, what: string, source: PeerKey | undefined) => {
+    const hint = source === undefined ? "weave status gossip" : `weave ipam ${nameOf(named(source))}`;
+    return `${count} invalid ${what} records were ignored; ${hint} shows why`;
+  };
+  const refused = sumOf(mesh.refusedRecords);
+  return [
+    ...(ipam.quarantined.count > 0
+      ? [text(ipam.quarantined.count, "address", ipam.quarantined.latest[0]?.source)]
+      : []),
+    ...(refused > 0 ? [text(refused, "topology", mesh.refusedRecords.at(-1)?.peer)] : []),
+  ];
+}
+
+const forgersShownMax = 3;
+
+function flappingTexts(status: RouterStatus): readonly string[] {
+  const named = namesIn(status);
+  const host = (key: PeerKey | undefined) => (key === undefined ? "this host" : shown(named(key)));
+  return status.datapath.flapping.map(
+    ({ mac, between: [one, other] }) =>
+      `${host(one)} and ${host(other)} both have a container with MAC ${mac}, so packets do not reliably reach either; change one of the two MACs`,
+  );
+}
+
+function forgeryTexts(status: RouterStatus): readonly string[] {
+  const named = namesIn(status);
+  return status.datapath.peers
+    .flatMap(({ key, forgedAddress }) =>
+      forgedAddress === undefined ? [] : { key, address: formatIpv4(forgedAddress) },
+    )
+    .slice(0, forgersShownMax)
+    .map(
+      ({ key, address }) =>
+        `this host drops packets that ${shown(named(key))} sends from ${address}, because that host does not own the address (weave ipam ${address}). If this continues, eject that host. Only if a container there must route for others, run weave route approve SUBNET HOST`,
+    );
+}
+
+function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): PeerView[] {
+  return [...mesh.peers.values()]
+    .map((peer) => ({
+      name: peer.name,
+      nickname: peer.nickname,
+      key: peer.key,
+      self: peer.key === mesh.key,
+      reachable: peer.reachable || peer.key === mesh.key,
+      stale: peer.stale,
+      underlay: peer.underlay ? formatEndpoint(peer.underlay) : null,
+      connections: peer.connections.map(({ peer: other, outbound, remote }) => ({
+        ...named(other),
+        remote,
+        outbound,
+      })),
+    }))
+    .sort((a, b) => Number(b.self) - Number(a.self) || compare(a.nickname, b.nickname) || compare(a.name, b.name));
+}
+
+function connectionView(
+  connection: ConnectionStatus,
+  { mesh, datapath, ipam }: RouterStatus,
+  facts: ShellFacts,
+): ConnectionView {
+  const { peer, reason, failedAt } = connection;
+  // The topology soon forgets a host that is gone.
+  const called = connection.name === undefined && peer !== undefined ? ipam.remembered.get(peer) : connection;
+  const overlay = datapath.peers.find(({ key }) => key === peer);
+  return {
+    remote: connection.address,
+    outbound: connection.outbound,
+    state: connection.state,
+    name: called?.name ?? null,
+    nickname: called?.nickname ?? null,
+    encrypted: mesh.encrypted,
+    oneWay: connection.oneWay ?? false,
+    translated: connection.translated ?? false,
+    clockAheadMs: connection.clockAheadMs === undefined ? null : Math.round(connection.clockAheadMs),
+    reason: reasonOf(connection),
+    reasonAgeMs: reason && failedAt !== undefined ? Math.max(0, Math.round(facts.now - failedAt)) : null,
+    retryInMs: connection.retryInMs ?? null,
+    path: overlay ? pathOf(overlay) : null,
+    ...(overlay?.path.kind === "fast" && overlay.path.carrier && { carrier: overlay.path.carrier }),
+    why: overlay?.why ?? "",
+    suite: overlay ? suiteOf(overlay, datapath) : null,
+    refusal: overlay ? refusalOf(overlay) : null,
+    mtu: overlay ? mtuOf(overlay, datapath) : null,
+    rttMicros: overlay?.rttMicros ?? (connection.rttMs === undefined ? null : Math.round(connection.rttMs * 1_000)),
+    traffic: overlay ? trafficOf(overlay, facts) : null,
+  };
+}
+
+export function reasonOf({ reason }: ConnectionStatus): string {
+  if (!reason) return "";
+  return `${reason.byRemote ? "the other end says: " : ""}${reason.message} (${reason.code})`;
+}
+
+function targetView(target: string, { connections, ejectedTargets }: RouterStatus["mesh"]): TargetView {
+  if (ejectedTargets?.has(target))
+    return { target, state: "ejected", reason: "weave forget removes this target", retryInMs: null };
+  const connection = connections.find((one) => one.target === target);
+  if (!connection) return { target, state: "connected otherwise", reason: "", retryInMs: null };
+  return { target, state: connection.state, reason: reasonOf(connection), retryInMs: connection.retryInMs ?? null };
+}
+
+function ipamView(
+  { ipam, mesh, members }: RouterStatus,
+  named: (key: PeerKey) => Named,
+  otherMeshes: readonly OtherMeshView[],
+): IpamView {
+  const ejected = new Set(members.hosts.filter(({ state }) => state === "ejected").map(({ peer }) => peer));
+  const owners = ipam.owners.map((owner) => ({
+    ...named(owner.key),
+    self: owner.key === mesh.key,
+    addresses: owner.addresses,
+    used: owner.used,
+    share: owner.percent / 100,
+    reachable: owner.reachable,
+    ejected: ejected.has(owner.key),
+  }));
+  return {
+    state: ipam.state,
+    detail: describeIpam({ ipam, members, mesh }),
+    range: ipam.range ? formatCidr(ipam.range) : null,
+    mode: ipam.mode ?? null,
+    defaultSubnet: ipam.defaultSubnet ? formatCidr(ipam.defaultSubnet) : null,
+    ipv6Prefix: ipam.ipv6Prefix ? formatIpv6Prefix(ipam.ipv6Prefix) : null,
+    meshId: ipam.meshId ? toHex(ipam.meshId) : null,
+    allocated: ipam.allocations.reduce((sum, allocation) => sum + allocation.addresses.length, 0),
+    otherMeshes,
+    disputed: ipam.disputed.map(({ first, last }) => `${formatIpv4(first)}-${formatIpv4(last)}`),
+    owners: owners.sort((a, b) => Number(b.self) - Number(a.self) || compare(a.nickname, b.nickname)),
+  };
+}
+
+function sumOf(rejected: RouterStatus["mesh"]["refusedRecords"]): number {
+  return rejected.reduce((sum, { count }) => sum + count, 0);
+}
+
+function gossipView({ gossip, ipam, mesh }: RouterStatus, named: (key: PeerKey) => Named): GossipView {
+  return {
+    channels: gossip.channels.map((channel) => ({
+      channel: channel.channel,
+      published: channel.published,
+      merges: channel.channel === "ring" ? ipam.merges : channel.broadcastsDelivered + channel.exchangesDelivered,
+      repeats: channel.repeats,
+      digestBytes: channel.digestBytes,
+      quarantined: channel.channel === "ring" ? ipam.quarantined.count : sumOf(mesh.refusedRecords),
+      refused: channel.channel === "ring" ? ipam.refused : 0,
+    })),
+    neighbours: gossip.pairs.map((pair) => {
+      const neighbour = gossip.neighbours.find((one) => one.peer === pair.peer);
+      return {
+        channel: pair.channel,
+        ...named(pair.peer),
+        lagMs: pair.lagMs ?? null,
+        mismatches: pair.mismatches,
+        bytesIn: pair.bytesIn,
+        bytesOut: pair.bytesOut,
+        queueBytes: neighbour?.backlogBytes ?? 0,
+        slow: neighbour?.slow ?? false,
+      };
+    }),
+    counters: { ...gossip.counters },
+  };
+}
+
+function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key: PeerKey) => Named): DatapathView {
+  const sinceStep = Math.max(0, facts.now - datapath.asOf);
+  return {
+    running: datapath.process !== undefined,
+    pid: datapath.process?.pid ?? null,
+    tap: datapath.process?.tap ?? null,
+    port: datapath.process?.port ?? null,
+    answeredMs: agedMs(datapath.process?.answeredMs, sinceStep),
+    starts: facts.datapathStarts,
+    macs: datapath.macs,
+    spoofed: facts.portDrops?.spoofed ?? null,
+    floodFilter: facts.floodFilter,
+    stormed: facts.portDrops?.stormed ?? null,
+    fastPath: facts.fastPath && { strangers: facts.fastPath.strangers, unconsented: facts.fastPath.unconsented },
+    suites: datapath.suites,
+    cryptoLibrary: datapath.process?.cryptoLibrary ?? null,
+    relayKbits: datapath.relayKbits ?? null,
+    totals: datapath.totals,
+    peers: datapath.peers.map((peer) => datapathPeerView(peer, datapath, facts, named)),
+  };
+}
+
+export function datapathPeerView(
+  peer: DatapathPeerStatus,
+  datapath: DatapathStatus,
+  facts: Pick<ShellFacts, "now" | "mtu" | "fastPath">,
+  named: (key: PeerKey) => Named,
+): DatapathPeerView {
+  const sinceStep = Math.max(0, facts.now - datapath.asOf);
+  return {
+    ...named(peer.key),
+    path: pathOf(peer),
+    via: peer.path.kind === "relay" ? shown(named(peer.path.via)) : null,
+    why: peer.why,
+    suite: suiteOf(peer, datapath),
+    refusal: refusalOf(peer),
+    mtu: mtuOf(peer, datapath),
+    mtuState: peer.session === undefined ? null : (peer.mtu?.state ?? null),
+    rttMicros: peer.rttMicros ?? null,
+    heardMs: agedMs(peer.heardMs, sinceStep),
+    echoMs: agedMs(peer.echoMs, sinceStep),
+    ...trafficOf(peer, facts),
+    candidates: peer.candidates.map(({ kind, via, state, carrier, why, blocked, rttMicros, load }) => ({
+      path: kind,
+      via: via === undefined ? null : shown(named(via)),
+      state,
+      ...(carrier && { carrier }),
+      why,
+      blocked: blocked ?? null,
+      rttMicros: rttMicros ?? null,
+      load: load ?? null,
+    })),
+  };
+}
+
+function agedMs(ageMs: number | undefined, sinceStep: number): number | null {
+  return ageMs === undefined ? null : Math.round(ageMs + sinceStep);
+}
+
+/** An earlier refusal does not matter while a session works. */
+function refusalOf({ session, refusal }: DatapathPeerStatus): DatapathPeerView["refusal"] {
+  return session === undefined ? (refusal?.code ?? null) : null;
+}
+
+function trafficOf(peer: DatapathPeerStatus, facts: Pick<ShellFacts, "mtu" | "fastPath">): TrafficView {
+  const { framesIn, framesOut, bytesIn, bytesOut, relayed, relayedBytes, probes, probesLost, drops } = peer;
+  const relayedFor = { relayedForBytes: peer.relayedFor, relayedForBytesPerSecond: peer.relayedForRate };
+  const fast = peer.fast === undefined ? null : fastTrafficOf(peer.fast, facts);
+  const frames = { framesIn, framesOut, bytesIn, bytesOut };
+  return { ...frames, relayed, relayedBytes, ...relayedFor, probes, probesLost, drops, fast };
+}
+
+function fastTrafficOf(
+  { address, rttMicros, probes, probesLost }: FastPathProbes,
+  { mtu, fastPath }: Pick<ShellFacts, "mtu" | "fastPath">,
+): FastTrafficView {
+  const [received, sent] = [fastPath?.received.get(address), fastPath?.sent.get(address)];
+  return {
+    packetsIn: received?.packets ?? null,
+    packetsOut: sent?.packets ?? null,
+    bytesIn: received?.bytes ?? null,
+    bytesOut: sent?.bytes ?? null,
+    probes,
+    probesLost,
+    // Ethernet, VXLAN and UDP headers, and the underlay's IP header.
+    mtu: mtu + 30 + (address.includes(":") ? 40 : 20),
+    rttMicros: rttMicros ?? null,
+  };
+}
+
+/** Before anything was sent directly: what the underlay takes. */
+function mtuOf(peer: DatapathPeerStatus, { process }: DatapathStatus): number | null {
+  return peer.session === undefined ? null : (peer.mtu?.bytes ?? process?.underlayMtu ?? null);
+}
+
+/** The session encrypts what uses the sleeve. The kernel's path is not encrypted. */
+function suiteOf(peer: DatapathPeerStatus, { encrypted }: DatapathStatus): string | null {
+  if (peer.path.kind === "fast" && encrypted) return "plaintext";
+  return peer.session?.suite ?? null;
+}
+
+function pathOf(peer: DatapathPeerStatus): DatapathPeerView["path"] {
+  if (peer.path.kind === "none" || peer.path.kind === "fast") return peer.path.kind;
+  if (peer.session === undefined) return "idle";
+  return peer.path.kind === "relay" ? "relay" : "sleeve";
+}
+
+export function shown({ name, nickname }: Named): string {
+  return nickname === "" ? name : `${name}(${nickname})`;
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

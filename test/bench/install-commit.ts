@@ -1,0 +1,22 @@
+/** Installs another commit of this repository, so that a benchmark can compare it with the working tree. */
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../host/run.ts";
+
+const root = join(import.meta.dirname, "../..");
+
+/** The path of a commit's `weave`. The first call installs it below `build/`, which takes some minutes. */
+export async function installCommit(name: string): Promise<string> {
+  const commit = execFileSync("git", ["rev-parse", `${name}^{commit}`], { cwd: root, encoding: "utf8" }).trim();
+  const folder = join(root, "build/commits", commit);
+  if (!existsSync(join(folder, "build/ready"))) {
+    rmSync(join(root, "build/commits"), { recursive: true, force: true });
+    mkdirSync(folder, { recursive: true });
+    await run("sh", ["-c", 'git -C "$1" archive "$2" | tar -x --touch -C "$3"', "sh", root, commit, folder]);
+    // As `test/bench/run` installs this clone. Otherwise the commit would encrypt with a slower library.
+    const kind = existsSync(join(folder, "datapath/native/boringssl.sh")) ? ["boringssl"] : [];
+    await run(join(folder, "weave"), ["--install", ...kind], { timeoutMs: 900_000 });
+  }
+  return join(folder, "weave");
+}

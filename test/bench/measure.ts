@@ -1,0 +1,123 @@
+/** The figures of a row that is up, one after the other. A figure that a program could not take is left out. */
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { run } from "../../host/run.ts";
+import type { Condition, Ground } from "./ground.ts";
+import { runPrioritized } from "./priority.ts";
+import { usageOf } from "./process-usage.ts";
+import { busySeconds, pingTimes, tcpReading, udpBytesPerSecond } from "./readings.ts";
+import type { Way } from "./row.ts";
+import { summaryOf } from "./statistics.ts";
+
+export const figures = {
+  tcp1: "TCP, one stream, Gbit/s",
+  tcp4: "TCP, four streams, Gbit/s",
+  udp100k: "UDP 64 B received, sender limited to 100 kpps, kpps",
+  udpMax: "UDP 64 B received, sender not limited, kpps",
+  rttIdle: "ping RTT idle, ms",
+  rttLoaded: "ping RTT under a TCP stream, ms",
+  cpuPerGigabyte: "CPU seconds per gigabyte, whole machine",
+  memory: "resident memory of one host's processes, MB",
+} as const;
+export type Figure = keyof typeof figures;
+export type Reading = Partial<Record<Figure, number>>;
+
+export interface MeasureOptions {
+  /** Of each figure that takes time. */
+  readonly seconds: number;
+  readonly condition: Condition;
+  /** All by default. */
+  readonly figures?: readonly Figure[] | undefined;
+}
+
+const datagramBytes = 64;
+const pingsPerSecond = 100;
+/** Until a TCP stream has found its speed. */
+const rampUpSeconds = 0.3;
+const reachableMsMax = 20_000;
+const anyStatus = Array.from({ length: 256 }, (_, status) => status);
+
+/** Starts the receiving end of all figures. It ends with the ground. */
+export async function serve(way: Way, ground: Ground): Promise<void> {
+  await awaitReachable(way);
+  await ground.start(way.to, "iperf3", ["--server"]);
+  await sleep(300);
+}
+
+/** Call `serve` first. */
+export async function measure(way: Way, { seconds, condition, figures: wanted }: MeasureOptions): Promise<Reading> {
+  // For the socket: a namespace may not use a default that the machine does not allow to all users.
+  const congestion = condition === "cubic" ? ["--congestion=cubic"] : [];
+  let stream: Promise<Reading> | undefined;
+  const oneStream = () => (stream ??= streamWithCost(way, seconds, congestion));
+  const takers: Readonly<Record<Figure, () => Promise<number | undefined>>> = {
+    rttIdle: () => roundTrip(way, seconds),
+    tcp1: async () => (await oneStream()).tcp1,
+    cpuPerGigabyte: async () => (await oneStream()).cpuPerGigabyte,
+    tcp4: async () => tcpReading(await iperf(way, seconds, [...congestion, "--parallel=4"]))?.gigabitsPerSecond,
+    udp100k: () => kilopacketsReceived(way, seconds, 100_000),
+    udpMax: () => kilopacketsReceived(way, seconds, 0),
+    rttLoaded: async () => (await Promise.all([loadedRoundTrip(way, seconds), iperf(way, seconds, congestion)]))[0],
+    memory: async () => memoryOf(way.processes),
+  };
+  const reading: Reading = {};
+  for (const figure of Object.keys(takers) as Figure[]) {
+    const value = wanted?.includes(figure) === false ? undefined : await takers[figure]();
+    if (value !== undefined) reading[figure] = value;
+  }
+  return reading;
+}
+
+async function streamWithCost(way: Way, seconds: number, words: readonly string[]): Promise<Reading> {
+  const busy = () => busySeconds(readFileSync("/proc/stat", "utf8")) ?? 0;
+  const before = busy();
+  const stream = tcpReading(await iperf(way, seconds, words));
+  if (stream === undefined) return {};
+  return { tcp1: stream.gigabitsPerSecond, cpuPerGigabyte: (busy() - before) / (stream.bytes / 1e9) };
+}
+
+/**
+ * A second; a `limit` of 0 is none. The share of lost packets would mislead: on the kernel's paths the sender does the
+ * receiver's work too, so it sends less and loses nothing.
+ */
+async function kilopacketsReceived(way: Way, seconds: number, limit: number): Promise<number | undefined> {
+  const words = ["--udp", `--length=${datagramBytes}`, `--bitrate=${datagramBytes * 8 * limit}`];
+  const bytes = udpBytesPerSecond(await iperf(way, seconds, words));
+  return bytes && bytes / datagramBytes / 1_000;
+}
+
+async function awaitReachable({ from, address }: Way): Promise<void> {
+  for (const deadline = performance.now() + reachableMsMax; performance.now() < deadline; ) {
+    const { status } = await run("ping", ["-n", "-c", "1", "-W", "1", address], {
+      netns: from,
+      acceptStatus: anyStatus,
+    });
+    if (status === 0) return;
+  }
+  throw new Error(`${address} is not reached within ${reachableMsMax / 1_000} s`);
+}
+
+async function iperf({ from, address }: Way, seconds: number, words: readonly string[]): Promise<string> {
+  const common = ["--client", address, "--json", `--time=${seconds}`, ...words];
+  const options = { netns: from, timeoutMs: 1_000 * (seconds + 20), acceptStatus: anyStatus };
+  return (await runPrioritized("iperf3", common, options)).stdout;
+}
+
+/** The median, in milliseconds. */
+async function roundTrip({ from, address }: Way, seconds: number): Promise<number | undefined> {
+  const words = ["-n", `-c${Math.round(seconds * pingsPerSecond)}`, `-i${1 / pingsPerSecond}`, "-W1", address];
+  const options = { netns: from, acceptStatus: anyStatus, timeoutMs: 1_000 * (2 * seconds + 20) };
+  return summaryOf(pingTimes((await runPrioritized("ping", words, options)).stdout))?.median;
+}
+
+/** Ends before the stream does: ping often takes longer than its interval. */
+async function loadedRoundTrip(way: Way, seconds: number): Promise<number | undefined> {
+  await sleep(1_000 * rampUpSeconds);
+  return roundTrip(way, 0.6 * (seconds - rampUpSeconds));
+}
+
+/** Megabytes (10^6 bytes); undefined for rows without a process. */
+function memoryOf(processes: readonly number[]): number | undefined {
+  if (processes.length === 0) return undefined;
+  return processes.reduce((sum, pid) => sum + usageOf(pid).residentBytes, 0) / 1e6;
+}

@@ -1,0 +1,112 @@
+/**
+ * What handing policies in costs the first host's router: everything at once, then single changes, each until it is in force in the
+ * kernel; and what its memory grows by.
+ */
+import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import type { PodObject, PolicyObject } from "../../api/policy-types.ts";
+import { run } from "../../host/run.ts";
+import { podsHere } from "./policy-cluster.ts";
+import type { PolicyGround } from "./policy-ground.ts";
+import type { PolicyHost } from "./policy-host.ts";
+import { usageOf } from "./process-usage.ts";
+
+export interface UpdatesReport {
+  /** Of everything, into a router that has nothing. */
+  readonly loadMs: number;
+  /** Of each change, by kind: of pods on other hosts, and of what this host's pods are judged by. */
+  readonly changeMs: Readonly<Record<"elsewhere" | "here", Changes>>;
+  readonly memory: Readonly<Record<"before" | "loaded" | "changed", Memory>>;
+}
+
+export type Changes = Readonly<Record<string, readonly number[]>>;
+
+/** Megabytes (10^6 bytes). */
+export interface Memory {
+  readonly resident: number;
+  /** In use after a collection of garbage. */
+  readonly heap: number;
+}
+
+const heapProgram = fileURLToPath(new URL("heap-program.ts", import.meta.url));
+const changesOfEachKind = 40;
+/** Changes come one by one, as where nothing is rolled out. */
+const restMs = 150;
+
+export async function measureUpdates(
+  { hosts: [host], objects }: PolicyGround,
+  signal: AbortSignal,
+): Promise<UpdatesReport> {
+  process.kill(host.pid, "SIGUSR1");
+  const before = await memoryOf(host);
+  const loadMs = await timed(() => host.replace(objects));
+  const loaded = await memoryOf(host);
+  // The second copy of the rules is written while the router is idle.
+  await setTimeout(1_000);
+  const changeMs = { elsewhere: {}, here: {} };
+  const here = new Set(podsHere().map(({ uid }) => uid));
+  const podsOf = (isHere: boolean) => objects.pods.filter(({ uid }) => here.has(uid) === isHere);
+  for (let number = 0; number < changesOfEachKind; number++) {
+    signal.throwIfAborted();
+    await changeElsewhere(host, itemAt(podsOf(false), number), number, into(changeMs.elsewhere));
+    await changeHere(host, itemAt(podsOf(true), number), into(changeMs.here));
+  }
+  return { loadMs, changeMs, memory: { before, loaded, changed: await memoryOf(host) } };
+}
+
+type Time = (kind: string, change: () => Promise<void>) => Promise<void>;
+
+function into(times: Record<string, number[]>): Time {
+  return async (kind, change) => {
+    await setTimeout(restMs);
+    times[kind] = [...(times[kind] ?? []), await timed(change)];
+  };
+}
+
+/** One more pod like the one given comes and goes, as the API server tells it. */
+async function changeElsewhere(host: PolicyHost, pod: PodObject, number: number, time: Time): Promise<void> {
+  const added = { ...pod, name: `${pod.name}-next`, uid: `next-${pod.uid}`, addresses: [] };
+  const placed = { ...added, addresses: [`10.46.0.${number}`, `fd00::a2e:${number.toString(16)}`] };
+  await time("pod added", () => host.set({ pods: [added] }));
+  await time("pod given an address", () => host.set({ pods: [placed] }));
+  await time("pod relabelled", () => host.set({ pods: [relabelled(placed)] }));
+  await time("pod removed", () => host.remove("pods", `${added.namespace}/${added.name}`));
+}
+
+async function changeHere(host: PolicyHost, pod: PodObject, time: Time): Promise<void> {
+  await time("pod relabelled", () => host.set({ pods: [relabelled(pod)] }));
+  await host.set({ pods: [pod] });
+  const policyFor = (port: number): PolicyObject => ({
+    metadata: { namespace: pod.namespace, name: "one-more" },
+    spec: {
+      podSelector: { matchLabels: { app: pod.labels["app"] as string } },
+      ingress: [{ from: [{ podSelector: { matchLabels: { tier: "frontend" } } }], ports: [{ port }] }],
+    },
+  });
+  await time("policy added", () => host.set({ policies: [policyFor(5_432)] }));
+  await time("policy edited", () => host.set({ policies: [policyFor(6_379)] }));
+  await time("policy removed", () => host.remove("policies", `${pod.namespace}/one-more`));
+}
+
+/** As one of another application, which other policies are about. */
+function relabelled(pod: PodObject): PodObject {
+  const app = pod.labels["app"] === "web" ? "files" : "web";
+  return { ...pod, labels: { ...pod.labels, app } };
+}
+
+/** Spread over all of them. */
+function itemAt<T>(items: readonly T[], number: number): T {
+  return items[Math.floor((number / changesOfEachKind) * items.length)] as T;
+}
+
+async function timed(work: () => Promise<void>): Promise<number> {
+  const since = performance.now();
+  await work();
+  return performance.now() - since;
+}
+
+async function memoryOf({ pid, netns }: PolicyHost): Promise<Memory> {
+  const resident = usageOf(pid).residentBytes / 1e6;
+  const { stdout } = await run(process.execPath, [heapProgram], { netns, timeoutMs: 30_000 });
+  return { resident, heap: Number(stdout) / 1e6 };
+}

@@ -1,0 +1,82 @@
+/**
+ * `./test/bench/run --policy`: what NetworkPolicy costs with 1,000 policies and 5,000 pods, 100 of them here: until it is in force, in
+ * memory, and of connections, beside Weave Net's way.
+ */
+import { policyGround } from "./policy-ground.ts";
+import { measureTraffic, reference, type TrafficReading, type TrafficReport } from "./policy-traffic.ts";
+import { type Changes, measureUpdates, type UpdatesReport } from "./policy-updates.ts";
+import { debianProgram, missingInstruments, reasonOf } from "./programs.ts";
+import { quantileOf, ratioOf, summaryOf } from "./statistics.ts";
+
+export interface PolicyReport {
+  readonly updates: UpdatesReport;
+  readonly traffic: TrafficReport;
+}
+
+/** Undefined when all is there. */
+export async function missingForPolicy(): Promise<string | undefined> {
+  const own = reasonOf([
+    await debianProgram("ipset", "ipset", ["--version"]),
+    await debianProgram("iptables", "iptables-legacy", ["--version"]),
+    await debianProgram("python3", "python3", ["--version"]),
+  ]);
+  return own ?? (await missingInstruments());
+}
+
+/** Undefined when it was interrupted. */
+export async function measurePolicy(
+  rounds: number,
+  say: (line: string) => void,
+  signal: AbortSignal,
+): Promise<PolicyReport | undefined> {
+  try {
+    await using ground = await policyGround(say, signal);
+    say("handing in everything, then changes");
+    const updates = await measureUpdates(ground, signal);
+    return { updates, traffic: await measureTraffic(ground, { rounds, say, signal }) };
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
+  }
+}
+
+export function policyText({ updates: { loadMs, changeMs, memory }, traffic }: PolicyReport): string {
+  const megabytes = (name: keyof typeof memory.before) =>
+    `${memory.before[name].toFixed(0)} MB before, ${memory.loaded[name].toFixed(0)} with them, ${memory.changed[name].toFixed(0)} after changes`;
+  return [
+    `everything handed in: ${loadMs.toFixed(0)} ms`,
+    `router's memory: resident ${megabytes("resident")}; heap in use ${megabytes("heap")}`,
+    "",
+    `${"until in force, ms".padEnd(32)}${"p50".padStart(8)}${"p99".padStart(8)}`,
+    ...changesText("pods of other hosts", changeMs.elsewhere),
+    ...changesText("pods here, and their policies", changeMs.here),
+    "",
+    `${"".padEnd(26)}${["connections/s", "ratio", "us each", "ratio", "Gbit/s", "ratio"].map((name) => name.padStart(14)).join("")}`,
+    ...Object.entries(traffic).map(
+      ([name, readings]) => `${name.padEnd(26)}${trafficText(readings, traffic[reference])}`,
+    ),
+  ].join("\n");
+}
+
+function changesText(name: string, changes: Changes): readonly string[] {
+  const line = (what: string, times: readonly number[]) =>
+    what.padEnd(32) + [0.5, 0.99].map((part) => (quantileOf(times, part)?.toFixed(0) ?? "-").padStart(8)).join("");
+  return [
+    line(name, Object.values(changes).flat()),
+    ...Object.entries(changes).map(([kind, times]) => line(`  ${kind}`, times)),
+  ];
+}
+
+function trafficText(readings: readonly TrafficReading[], references: readonly TrafficReading[] = []): string {
+  const figure = (digits: number, read: (reading: TrafficReading) => number | undefined) => {
+    const [values, others] = [readings.map(read), references.map(read)];
+    const median = summaryOf(values.filter((value) => value !== undefined))?.median;
+    return [median?.toFixed(digits), ratioOf(values, others)?.toFixed(2)];
+  };
+  const figures = [
+    ...figure(0, ({ perSecond }) => perSecond),
+    ...figure(0, ({ microseconds }) => microseconds),
+    ...figure(1, ({ gigabitsPerSecond }) => gigabitsPerSecond),
+  ];
+  return figures.map((text) => (text ?? "-").padStart(14)).join("");
+}

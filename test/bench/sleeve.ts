@@ -1,0 +1,141 @@
+/**
+ * Our own rows, started as a user would: `weave launch` on the first host, `weave launch ADDRESS` on the second, and
+ * `weave attach`. The hosts share the machine's files, so each has its run directory, state and log in the ground's folder.
+ */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import type { StatusView } from "../../api/status.ts";
+import { run } from "../../host/run.ts";
+import { containerMtu, type Ground } from "./ground.ts";
+import { nameBefore, type Row } from "./row.ts";
+
+const weave = fileURLToPath(new URL("../../weave", import.meta.url));
+const readyMsMax = 30_000;
+
+export interface OurRow {
+  readonly name: string;
+  readonly what: string;
+  /** Words of `weave launch`; the row is measured only where it knows their flags. */
+  readonly words: readonly string[];
+  readonly path: "sleeve" | "fast";
+  /** As `weave status connections` calls it; none: the mesh is not encrypted. */
+  readonly cipher?: string;
+  /** In a routed mesh: what must carry the path `fast`. */
+  readonly carrier?: "vxlan";
+  /** Changes the underlay before the launch. */
+  readonly prepare?: (ground: Ground) => Promise<void>;
+  /** The `weave` that launches the routers and attaches; this tree's by default. */
+  readonly program?: string;
+  /** A separate network to create for the containers. */
+  readonly network?: string;
+}
+
+export function ours(row: OurRow): Row {
+  const { name, what, words, path, cipher, carrier, prepare, program = weave, network } = row;
+  return {
+    name,
+    what,
+    withProgram: (other) => ours({ ...row, name: nameBefore(name), program: other }),
+    async missing() {
+      const { stdout } = await run(program, ["launch", "--help"]);
+      const unknown = words.find((word) => !stdout.includes(`${word.split("=")[0]} `));
+      return unknown === undefined ? undefined : `weave launch has no ${unknown}`;
+    },
+    async start(ground) {
+      await prepare?.(ground);
+      const [one, two] = ground.places;
+      const password = `${ground.folder}/password`;
+      writeFileSync(password, "bench\n", { mode: 0o600 });
+      const common = [
+        ...words,
+        `--mtu=${containerMtu}`,
+        cipher === undefined ? "--open" : `--password-file=${password}`,
+      ];
+      await launch(ground, 0, program, common);
+      await launch(ground, 1, program, [...common, one.address]);
+      if (network !== undefined) await createNetwork(ground, network);
+      const joining = network === undefined ? [] : [`--network=${network}`];
+      await attach(ground, 0, program, joining);
+      const address = await attach(ground, 1, program, joining);
+      // A path is made when traffic comes.
+      await run("ping", ["-c", "1", "-W", "1", address], { netns: one.container, acceptStatus: [0, 1] });
+      if (carrier !== undefined) {
+        for (const index of [0, 1])
+          await status(ground, index, ({ connections }) => connections.some((one) => one.carrier === carrier));
+      }
+      const { router, datapath } = await established(ground, 0, path, cipher);
+      return {
+        from: one.container,
+        to: two.container,
+        address,
+        processes: [router.pid, ...(datapath.pid === null ? [] : [datapath.pid])],
+      };
+    },
+  };
+}
+
+async function launch(ground: Ground, index: number, program: string, words: readonly string[]): Promise<void> {
+  const { host } = ground.places[index] as (typeof ground.places)[number];
+  const folder = folderOf(ground, index);
+  mkdirSync(folder, { recursive: true });
+  const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--nickname=h${index + 1}`];
+  const quiet = ["--metrics-addr="];
+  await ground.start(
+    host,
+    program,
+    ["launch", "--foreground", ...own, ...quiet, ...words],
+    environmentOf(ground, index),
+  );
+  const { datapath } = await status(ground, index, ({ datapath }) => datapath.pid !== null);
+  if (datapath.pid !== null) ground.adopt(datapath.pid);
+}
+
+/** Returns when both hosts know it. */
+async function createNetwork(ground: Ground, name: string): Promise<void> {
+  const on = (index: 0 | 1, ...words: string[]) =>
+    run(weave, ["network", ...words], { netns: ground.places[index].host, environment: environmentOf(ground, index) });
+  await on(0, "create", name);
+  for (const deadline = performance.now() + readyMsMax; !(await on(1, "ls")).stdout.includes(name); await sleep(200))
+    if (performance.now() > deadline) throw new Error(`host 2 does not learn of the network ${name}`);
+}
+
+async function attach(ground: Ground, index: number, program: string, words: readonly string[]): Promise<string> {
+  const { host, container } = ground.places[index] as (typeof ground.places)[number];
+  const { stdout } = await run(program, ["attach", container, "--json", ...words], {
+    netns: host,
+    environment: environmentOf(ground, index),
+    timeoutMs: readyMsMax,
+  });
+  const { addresses } = JSON.parse(stdout) as { addresses: readonly string[] };
+  return (addresses[0] as string).replace(/\/.*/, "");
+}
+
+/** The path that is measured stands, and is no other. */
+function established(ground: Ground, index: number, path: string, cipher: string | undefined): Promise<StatusView> {
+  return status(
+    ground,
+    index,
+    ({ connections, datapath }) =>
+      connections.some(({ state }) => state === "established") &&
+      datapath.peers.some((peer) => peer.path === path && (cipher === undefined || peer.suite === cipher)),
+  );
+}
+
+async function status(ground: Ground, index: number, isEnough: (view: StatusView) => boolean): Promise<StatusView> {
+  const { host } = ground.places[index] as (typeof ground.places)[number];
+  for (const deadline = performance.now() + readyMsMax; ; await sleep(200)) {
+    const options = { netns: host, environment: environmentOf(ground, index), acceptStatus: [0, 1, 4, 5, 6, 7, 8, 9] };
+    const { stdout } = await run(weave, ["status", "--json"], options);
+    const view = stdout === "" ? undefined : (JSON.parse(stdout) as StatusView);
+    if (view?.router !== undefined && isEnough(view)) return view;
+    if (performance.now() > deadline) throw new Error(`the router of host ${index + 1} is not ready: ${stdout}`);
+  }
+}
+
+const folderOf = (ground: Ground, index: number) => `${ground.folder}/h${index + 1}`;
+
+const environmentOf = (ground: Ground, index: number) => ({
+  WEAVE_RUN_DIR: `${folderOf(ground, index)}/run`,
+  WEAVE_MACHINE_FACTS: folderOf(ground, index),
+});

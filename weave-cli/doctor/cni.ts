@@ -1,0 +1,20 @@
+/** Whether container runtimes take weave's network, where its configuration is installed. */
+import { existsSync } from "node:fs";
+import { earlierNetworks, networkFile } from "../../host/cni-files.ts";
+import { type Finding, ok, warn } from "./finding.ts";
+
+/** `confDir`: where runtimes look for networks. */
+export function cniFindings(confDir: string): readonly Finding[] {
+  const file = networkFile({ confDir });
+  if (!existsSync(file)) return [];
+  const earlier = earlierNetworks({ confDir });
+  if (earlier.length === 0) return [ok("cni", `runtimes take ${file} first`)];
+  return [
+    warn(
+      "cni",
+      `runtimes take ${earlier.join(" and ")} before ${file}`,
+      "containerd, CRI-O and kubelet put containers on the first network by file name, which is not weave's",
+      `remove ${earlier.join(" and ")}, or rename ${earlier.length === 1 ? "it" : "them"} to come after 10-weave.conflist`,
+    ),
+  ];
+}

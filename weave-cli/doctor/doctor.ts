@@ -1,0 +1,213 @@
+/**
+ * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has the reason and what to do. Exit status 0: no
+ * problem found; 1: at least one failure or warning.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { WeaveClient } from "../../api/client.ts";
+import { parseConfigFile } from "../../api/config-file.ts";
+import {
+  defaultMetricsPort,
+  defaultMtu,
+  defaultPort,
+  defaultRange,
+  defaultStateDirectory,
+  tunnelBytes,
+} from "../../api/defaults.ts";
+import type { TraceView } from "../../api/diagnosis.ts";
+import { configFile } from "../../api/launch-options.ts";
+import { runPaths } from "../../api/paths.ts";
+import type { ReportView } from "../../api/report.ts";
+import type { StatusView } from "../../api/status.ts";
+import { type Cidr, parseCidr, parseHostPort } from "../../base/address.ts";
+import { WeaveError } from "../../base/error.ts";
+import { programPath } from "../../host/program.ts";
+import { run } from "../../host/run.ts";
+import { type MeshFacts, meshFindings } from "../doctor-mesh.ts";
+import { seenAt, waysOf, waysToTargets } from "../doctor-ways.ts";
+import { exitStatuses } from "../exit-code.ts";
+import { print } from "../output.ts";
+import { plural } from "../render.ts";
+import { commandVersion } from "../version.ts";
+import { type Finding, type FindingLevel, fail, ok } from "./finding.ts";
+import { type InspectOptions, inspectHost } from "./inspect.ts";
+import type { StateRefusal } from "./state.ts";
+
+/** A probe of a host that does not answer takes seconds. */
+const probedMax = 64;
+const probesAtOnce = 16;
+const secondOpinionMs = 1_500;
+
+export interface DoctorView {
+  /** The worst last, because a terminal shows the end. */
+  readonly findings: readonly Finding[];
+  readonly failures: number;
+  readonly warnings: number;
+}
+
+export async function doctor(options: { readonly json?: boolean }): Promise<void> {
+  const client = new WeaveClient({ timeoutMs: 15_000 });
+  const { report, trouble } = await reportIfAny(client);
+  const configuration = configurationIn(configFile);
+  const directory =
+    report?.status.router.stateDirectory ?? configuration.settings.get("state-dir")?.value ?? defaultStateDirectory;
+  const [mesh, refusals] = await Promise.all([
+    report === undefined ? undefined : meshFacts(client, report.status),
+    stateRefusals(directory),
+  ]);
+  const host = await inspectHost({
+    ...optionsOf(report, mesh, configuration),
+    stateDirectory: directory,
+    stateRefusals: refusals,
+  });
+  // The host may know better why no router answers.
+  const isExplained = trouble.level === "ok" && host.some(({ code }) => code === trouble.code);
+  const others = mesh !== undefined ? meshFindings(mesh) : isExplained ? [] : [trouble];
+  const all = [...configuration.findings, ...host, ...others];
+  const levels: readonly FindingLevel[] = ["ok", "warn", "fail"];
+  const [, warnings = [], failures = []] = levels.map((level) => all.filter((finding) => finding.level === level));
+  const findings = all.toSorted((one, other) => levels.indexOf(one.level) - levels.indexOf(other.level));
+  const view: DoctorView = { findings, failures: failures.length, warnings: warnings.length };
+  print({ json: options.json ?? false }, view, doctorText);
+  if (failures.length + warnings.length > 0) process.exitCode = exitStatuses.failed.status;
+}
+
+/** @example "FAIL  disk  the disk of /var/lib/weave is full …\n      why: …\n      do:  …" */
+export function doctorText({ findings, failures, warnings }: DoctorView): string {
+  const width = Math.max(...findings.map(({ code }) => code.length));
+  const lines = findings.flatMap(({ code, level, what, why, next }) =>
+    level === "ok"
+      ? [`ok    ${code.padEnd(width)}  ${what}`]
+      : ["", `${level.toUpperCase()}  ${code}  ${what}`, `      why: ${why}`, `      do:  ${next}`],
+  );
+  const result =
+    failures + warnings === 0 ? "no problems found" : `${plural(failures, "failure")}, ${plural(warnings, "warning")}`;
+  return [...lines, "", result].join("\n");
+}
+
+async function reportIfAny(client: WeaveClient): Promise<{ report: ReportView | undefined; trouble: Finding }> {
+  const none = ok("router", "no router runs on this host, so the mesh was not checked; weave launch starts one");
+  try {
+    return { report: await client.call("GET /v1/report"), trouble: none };
+  } catch (error) {
+    if (!(error instanceof WeaveError)) throw error;
+    if (error.code === "API_UNREACHABLE") return { report: undefined, trouble: none };
+    const why = "the mesh cannot be checked without it";
+    return {
+      report: undefined,
+      trouble: fail(
+        "router",
+        `the router does not answer: ${error.message}`,
+        why,
+        "weave logs; weave stop, then weave launch",
+      ),
+    };
+  }
+}
+
+/** Settings of the running router, else of the configuration file, else defaults. */
+function optionsOf(
+  report: ReportView | undefined,
+  mesh: MeshFacts | undefined,
+  { settings, targets }: Configuration,
+): Omit<InspectOptions, "stateDirectory" | "stateRefusals"> {
+  const given = (name: string) => settings.get(name)?.value || undefined;
+  const status = mesh?.status;
+  const metricsAt = report?.options["metricsAt"];
+  const port = status?.router.port ?? numberOf(given("port")) ?? defaultPort;
+  return {
+    port,
+    metricsPort:
+      typeof metricsAt === "string"
+        ? (JSON.parse(metricsAt) as { port: number }).port
+        : (parseHostPort(given("metrics-addr") ?? "", defaultMetricsPort)?.port ?? defaultMetricsPort),
+    overlayMtu: status?.router.mtu ?? numberOf(given("mtu")) ?? defaultMtu,
+    tunnelBytes,
+    range: parseCidr(status?.ipam.range ?? given("ipalloc-range") ?? defaultRange) ?? (parseCidr(defaultRange) as Cidr),
+    passwordFiles: passwordFiles(given("password-file")),
+    ours: status === undefined ? [] : [status.router.pid, status.datapath.pid].filter((pid) => pid !== null),
+    ways: mesh === undefined ? waysToTargets(targets, port) : waysOf(mesh.status, mesh.probes),
+    seenAt: status === undefined ? [] : seenAt(status),
+  };
+}
+
+/** The router's own code judges, in a process of its own, since the command may not import it. */
+async function stateRefusals(directory: string): Promise<readonly StateRefusal[]> {
+  // Its files are root's.
+  if (process.geteuid?.() !== 0 || !existsSync(directory)) return [];
+  const program = [...process.execArgv, programPath("router/state-check"), directory];
+  return run(process.execPath, program).then(
+    ({ stdout }) => JSON.parse(stdout) as readonly StateRefusal[],
+    (error: WeaveError) => [{ code: error.code, message: error.message, file: undefined }],
+  );
+}
+
+function passwordFiles(configured: string | undefined): readonly string[] {
+  // Where a launch puts a password that came from the environment.
+  const handedOver = `${runPaths(process.env).directory}/password`;
+  return [...(configured === undefined ? [] : [configured]), ...(existsSync(handedOver) ? [handedOver] : [])];
+}
+
+interface Configuration {
+  readonly settings: ReadonlyMap<string, { readonly value: string }>;
+  readonly targets: readonly string[];
+  readonly findings: readonly Finding[];
+}
+
+/** The settings in the configuration file, and whether the file is valid. */
+function configurationIn(path: string): Configuration {
+  const nothing = { settings: new Map(), targets: [] };
+  const code = "configuration";
+  try {
+    return { ...parseConfigFile(readFileSync(path, "utf8"), path), findings: [ok(code, `${path} can be read`)] };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return { ...nothing, findings: [] };
+    const matters = "the router cannot start";
+    const found =
+      error instanceof WeaveError
+        ? fail(code, error.message, matters, `correct ${path}; see weave launch --help`)
+        : fail(code, `${path} cannot be read: ${(error as Error).message}`, matters, `chmod u+r ${path}`);
+    return { ...nothing, findings: [found] };
+  }
+}
+
+function numberOf(text: string | undefined): number | undefined {
+  return text !== undefined && /^\d{1,5}$/.test(text) ? Number(text) : undefined;
+}
+
+/** On a first probe a relay may answer before the direct path does, so a bad result is checked again. */
+async function probed(client: WeaveClient, host: string): Promise<TraceView> {
+  const first = await client.call("GET /v1/trace", { to: host });
+  if (first.candidates.every(({ blocked }) => !blocked)) return first;
+  await sleep(secondOpinionMs);
+  return client.call("GET /v1/trace", { to: host });
+}
+
+async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshFacts> {
+  // The Kubernetes controller has no port to probe.
+  const withoutDatapath = new Set(status.peers.filter(({ underlay }) => underlay === null).map(({ name }) => name));
+  const connected = [
+    ...new Set(
+      status.connections.flatMap(({ state, name }) => (state === "established" && name !== null ? [name] : [])),
+    ),
+  ].filter((name) => !withoutDatapath.has(name));
+  const names = connected.slice(0, probedMax);
+  const probes: TraceView[] = [];
+  const worker = async () => {
+    for (let name = names.shift(); name !== undefined; name = names.shift()) {
+      const probe = await probed(client, name).catch(() => undefined);
+      // The host may have left in the meantime.
+      if (probe !== undefined) probes.push(probe);
+    }
+  };
+  await Promise.all(Array.from({ length: probesAtOnce }, worker));
+  const [ready, router] = await Promise.all([client.call("GET /v1/ready"), client.call("GET /v1/version")]);
+  return {
+    status: await client.call("GET /v1/status"),
+    ready,
+    router,
+    version: commandVersion(),
+    probes: probes.toSorted((a, b) => (a.to.nickname < b.to.nickname ? -1 : 1)),
+    unprobed: connected.length - Math.min(connected.length, probedMax),
+  };
+}

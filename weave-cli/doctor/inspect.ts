@@ -1,0 +1,255 @@
+/**
+ * Looks at this host and says what it finds: gathers facts, then judges them by the files beside this one, which are pure.
+ * Every fact that cannot be had (not root, a program missing) makes its check say so or drop out; nothing is changed, but
+ * for kernel modules that the kernel loads for a device in a namespace that is thrown away. About 20 programs, 0.2 s; a
+ * second or two more where other hosts do not answer.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { access, constants, stat, statfs } from "node:fs/promises";
+import { dirname } from "node:path";
+import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
+import { hostPortsRules } from "../../datapath/kernel/fast-path-rules.ts";
+import { ipv4Addresses } from "../../host/link.ts";
+import { bridgeOf, defaultNetwork, separateNetworks } from "../../host/network-devices.ts";
+import { check } from "../../host/nftables/kernel.ts";
+import { checkRequirements } from "../../host/preflight.ts";
+import { isProgram } from "../../host/program.ts";
+import { routesOverlapping } from "../../host/route.ts";
+import { run } from "../../host/run.ts";
+import { newPortTable, newSpoofTable } from "../../host/spoof-rules.ts";
+import { readSysctl } from "../../host/sysctl.ts";
+import { underlayDevices } from "../../host/underlay-devices.ts";
+import { cniFindings } from "./cni.ts";
+import type { Finding } from "./finding.ts";
+import { firewallFindings } from "./firewall.ts";
+import { type KernelFacts, kernelFindings } from "./kernel.ts";
+import { lookAtWays, type Way } from "./look-at-ways.ts";
+import { type ResourceFacts, resourceFindings } from "./resources.ts";
+import { judgeRules } from "./ruleset.ts";
+import { type StateFacts, type StateRefusal, stateFindings } from "./state.ts";
+import { type Listener, underlayFindings } from "./underlay.ts";
+import { waysFindings } from "./ways.ts";
+
+/** What the router has, or would have. */
+export interface InspectOptions {
+  readonly port: number;
+  readonly metricsPort: number;
+  readonly overlayMtu: number;
+  readonly tunnelBytes: number;
+  readonly range: Cidr;
+  readonly stateDirectory: string;
+  /** Why a launch would refuse the state directory, as the router's own code says. */
+  readonly stateRefusals: readonly StateRefusal[];
+  readonly passwordFiles: readonly string[];
+  /** Process ids of this host's router and datapath process. */
+  readonly ours: readonly number[];
+  /** To other hosts. */
+  readonly ways: readonly Way[];
+  /** Underlay addresses of this host, as others see them. */
+  readonly seenAt: readonly string[];
+}
+
+export async function inspectHost(options: InspectOptions): Promise<readonly Finding[]> {
+  const { port, metricsPort, overlayMtu, tunnelBytes, range, ours, ways, seenAt } = options;
+  const devices = await underlayDevices(ways.map(({ address }) => address));
+  const packetBytes = Math.min(overlayMtu + tunnelBytes, ...devices.map(({ mtu }) => mtu));
+  const [
+    kernel,
+    rules,
+    filtered,
+    forwards,
+    legacyRules,
+    firewalld,
+    listeners,
+    overlapping,
+    resources,
+    state,
+    waysFound,
+  ] = await Promise.all([
+    kernelFacts(port),
+    judgeRules(port).catch(() => undefined),
+    bridgedFramesAreFiltered(),
+    forwardsForContainers(range),
+    readLegacyRules(),
+    printed("firewall-cmd", ["--state"]).then((text) => text?.trim() === "running"),
+    readListeners(),
+    routesOverlapping(range).catch(() => []),
+    resourceFacts(options),
+    stateFacts(options),
+    lookAtWays(ways, { packetBytes, seenAt }),
+  ]);
+  const weaves = weavesAmong(listeners);
+  const ufw = /^ENABLED=yes/m.test(textOf("/etc/ufw/ufw.conf") ?? "");
+  const amiss = ways.some(({ isCutOff, cannotDialUs }) => isCutOff || cannotDialUs);
+  return [
+    ...kernelFindings(kernel),
+    ...firewallFindings({
+      rules,
+      legacyRules,
+      firewalld,
+      ufw,
+      bridgedFramesAreFiltered: filtered,
+      forwards,
+      port,
+      amiss,
+    }),
+    ...underlayFindings({
+      port,
+      metricsPort,
+      listeners,
+      ours: [...ours, ...weaves.values()],
+      bereft: weaves.size === 1 ? weaves.get(datapathProgram) : undefined,
+      devices,
+      overlayMtu,
+      tunnelBytes,
+      range: formatCidr(range),
+      overlapping,
+    }),
+    ...waysFindings({ ways: waysFound, packetBytes, tunnelBytes, port }),
+    ...cniFindings("/etc/cni/net.d"),
+    ...stateFindings(state),
+    ...resourceFindings(resources),
+  ];
+}
+
+async function kernelFacts(port: number): Promise<KernelFacts> {
+  const root = process.geteuid?.() === 0;
+  const requirements = await checkRequirements();
+  const programs = requirements.filter(({ name, met }) => !met && name !== "root" && !name.startsWith("/"));
+  const made = (...words: readonly string[]) => (root ? works("unshare", ["--net", "--", ...words]) : undefined);
+  const tun = requirements.find(({ name }) => name === "/dev/net/tun");
+  return {
+    tunDevice: tun?.met ? "ok" : existsSync("/dev/net/tun") ? "denied" : "missing",
+    bridge: await made("ip", "link", "add", "wd0", "type", "bridge"),
+    btf: existsSync("/sys/kernel/btf/vmlinux"),
+    refusedRules: root ? await refusedRules(port) : [],
+    vxlan: await made("ip", "link", "add", "wd0", "type", "vxlan", "id", "1", "dstport", "4789"),
+    missingPrograms: programs.map(({ name, remedy }) => ({ name, remedy })),
+    root,
+    settingsRemedy: requirements.find(({ name, met }) => name === "/proc/sys" && !met)?.remedy,
+  };
+}
+
+/** Tries the tables without which no router starts. */
+async function refusedRules(port: number): Promise<readonly string[]> {
+  const reasons: string[] = [];
+  for (const table of [newSpoofTable(), newPortTable(), hostPortsRules(port, port ^ 1)])
+    await check(table).catch(({ message }: Error) => reasons.push(message));
+  return reasons;
+}
+
+/** Whether bridged frames pass the host's IP firewall, where others' forward rules judge them. */
+async function bridgedFramesAreFiltered(): Promise<boolean> {
+  const settings = ["bridge-nf-call-iptables", "bridge-nf-call-ip6tables"];
+  const values = await Promise.all(settings.map((name) => readSysctl(`net/bridge/${name}`)));
+  return values.includes("1");
+}
+
+/** Undefined: the host has no address of the mesh that containers could use as their gateway. */
+async function forwardsForContainers(range: Cidr): Promise<boolean | undefined> {
+  const networks = [defaultNetwork, ...(await separateNetworks().catch(() => []))];
+  const found = await Promise.all(networks.map((network) => ipv4Addresses(bridgeOf(network)).catch(() => [])));
+  // The single address that each host has for `weave route` does not make it a gateway (gateway-routes.ts).
+  const addresses = found.flat().filter(({ prefixLength }) => prefixLength < 32);
+  if (!addresses.some(({ address }) => cidrContains(range, address))) return undefined;
+  return (await readSysctl("net/ipv4/ip_forward")) === "1";
+}
+
+/** Asked only where the kernel has such a table, or the question would make one. */
+async function readLegacyRules(): Promise<readonly string[]> {
+  if (!(textOf("/proc/net/ip_tables_names") ?? "").includes("filter")) return [];
+  return ((await printed("iptables-legacy", ["-w", "5", "-S"])) ?? "").split("\n");
+}
+
+async function readListeners(): Promise<readonly Listener[]> {
+  return listenersIn((await printed("ss", ["-H", "-l", "-n", "-t", "-u", "-p"])) ?? "");
+}
+
+const datapathProgram = "datapath/process";
+
+/** Process ids of what of weave listens, by program, whether or not its router answers. */
+function weavesAmong(listeners: readonly Listener[]): ReadonlyMap<string, number> {
+  const found = new Map<string, number>();
+  for (const { pid } of listeners) {
+    if (pid === undefined) continue;
+    const words = (textOf(`/proc/${pid}/cmdline`) ?? "").split("\0");
+    for (const program of ["router/main", datapathProgram])
+      if (words.some((word) => isProgram(word, program))) found.set(program, pid);
+  }
+  return found;
+}
+
+/** Lines such as `udp UNCONN 0 0 0.0.0.0:6783 0.0.0.0:* users:(("node",pid=7,fd=20))`. */
+export function listenersIn(text: string): readonly Listener[] {
+  return text.split("\n").flatMap((line) => {
+    const [protocol, , , , local = ""] = line.split(/\s+/);
+    const colon = local.lastIndexOf(":");
+    const port = Number(local.slice(colon + 1));
+    if ((protocol !== "tcp" && protocol !== "udp") || colon < 0 || !Number.isInteger(port)) return [];
+    const [, program, pid] = /users:\(\("([^"]*)",pid=(\d+)/.exec(line) ?? [];
+    return [
+      { protocol, address: local.slice(0, colon), port, program, pid: pid === undefined ? undefined : Number(pid) },
+    ];
+  });
+}
+
+async function resourceFacts(options: InspectOptions): Promise<ResourceFacts> {
+  const [routerPid] = options.ours;
+  const available = /^MemAvailable:\s+(\d+) kB/m.exec(textOf("/proc/meminfo") ?? "")?.[1];
+  const limits = textOf(`/proc/${routerPid ?? "self"}/limits`) ?? textOf("/proc/self/limits") ?? "";
+  const files = /^Max open files\s+\S+\s+(\S+)/m.exec(limits)?.[1];
+  return {
+    running: routerPid !== undefined,
+    memoryAvailableBytes: available === undefined ? Number.POSITIVE_INFINITY : 1_024 * Number(available),
+    openFilesMax: files === undefined || files === "unlimited" ? Number.MAX_SAFE_INTEGER : Number(files),
+    year: new Date().getUTCFullYear(),
+    passwordFiles: await Promise.all(options.passwordFiles.map(async (path) => ({ path, mode: await modeOf(path) }))),
+  };
+}
+
+async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: InspectOptions): Promise<StateFacts> {
+  let nearest = path;
+  while (!existsSync(nearest) && nearest !== "/") nearest = dirname(nearest);
+  const disk = await statfs(nearest).catch(() => undefined);
+  const writable = access(nearest, constants.W_OK).then(
+    () => true,
+    () => false,
+  );
+  return {
+    path,
+    exists: existsSync(path),
+    writable: await writable,
+    freeBytes: disk === undefined ? Number.POSITIVE_INFINITY : disk.bavail * disk.bsize,
+    // Some file systems count none.
+    freeFiles: disk === undefined || disk.files === 0 ? Number.POSITIVE_INFINITY : disk.ffree,
+    identityMode: await modeOf(`${path}/identity.json`),
+    refusals,
+  };
+}
+
+async function modeOf(path: string): Promise<number | undefined> {
+  return stat(path).then(
+    ({ mode }) => mode,
+    () => undefined,
+  );
+}
+
+function textOf(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
+}
+
+/** What a program prints; undefined when it is not there or fails: then there is nothing to be seen. */
+async function printed(command: string, args: readonly string[]): Promise<string | undefined> {
+  return run(command, args).then(
+    ({ stdout }) => stdout,
+    () => undefined,
+  );
+}
+
+async function works(command: string, args: readonly string[]): Promise<boolean> {
+  return (await printed(command, args)) !== undefined;
+}

@@ -1,0 +1,117 @@
+/**
+ * Tries the ways to other hosts from here: pings that must not be fragmented, a TCP connection that is closed as soon as it
+ * stands, and a question to the kernel whether it would drop what comes from there. A shell file; about a second where
+ * something does not answer, and at most `atOnce` hosts at a time.
+ */
+import { connect, isIPv4, isIPv6 } from "node:net";
+import { networkInterfaces } from "node:os";
+import { run } from "../../host/run.ts";
+import { readSysctl } from "../../host/sysctl.ts";
+import { lossMax, type WayFacts } from "./ways.ts";
+
+export interface Way {
+  readonly name: string;
+  readonly address: string;
+  /** To be dialled; undefined: it is behind a NAT, or nothing of it listens. */
+  readonly port: number | undefined;
+  readonly isConnected: boolean;
+  readonly cannotDialUs: boolean;
+  /** Packets do not pass as they should: reason to look for what drops them. */
+  readonly isCutOff: boolean;
+  /** As probes of the datapath found it; for hosts that answer no pings. */
+  readonly mtu: number | undefined;
+  /** The share of its probes that were lost since they are counted, 0 to 1: reason to look how it is now. */
+  readonly lost: number;
+}
+
+const atOnce = 16;
+const patienceSeconds = 1;
+/** Common MTUs of tunnels and clouds, and IPv6's least. */
+const sizes = [1_492, 1_480, 1_460, 1_450, 1_420, 1_400, 1_350, 1_280];
+
+/** `seenAt`: this host's addresses, as others see them. */
+export async function lookAtWays(
+  ways: readonly Way[],
+  { packetBytes, seenAt }: { readonly packetBytes: number; readonly seenAt: readonly string[] },
+): Promise<readonly WayFacts[]> {
+  const waiting = [...ways];
+  const found: WayFacts[] = [];
+  const worker = async () => {
+    for (let way = waiting.shift(); way !== undefined; way = waiting.shift()) {
+      const { name, address, port, isConnected, cannotDialUs, isCutOff } = way;
+      const [lost, mtu, dialled, droppedOn] = await Promise.all([
+        way.lost > lossMax ? lossTo(address) : 0,
+        largestTo(address, packetBytes),
+        port === undefined ? undefined : dial(address, port),
+        isCutOff ? dropsFrom(address, seenAt) : undefined,
+      ]);
+      found.push({ name, mtu: mtu ?? way.mtu, isConnected, dialled, cannotDialUs, droppedOn, lost });
+    }
+  };
+  await Promise.all(Array.from({ length: atOnce }, worker));
+  return found.toSorted((one, other) => one.name.localeCompare(other.name));
+}
+
+/** Undefined where no ping is answered, as behind many firewalls. */
+async function largestTo(address: string, packetBytes: number): Promise<number | undefined> {
+  if (await passes(address, packetBytes)) return packetBytes;
+  const smaller = sizes.filter((size) => size < packetBytes);
+  // The first one again: a single packet may be lost by chance.
+  const tried = await Promise.all(
+    [packetBytes, ...smaller].map(async (size) => ((await passes(address, size)) ? size : 0)),
+  );
+  return Math.max(...tried) || undefined;
+}
+
+/**
+ * The share of a hundred pings within a second that got no answer. Undefined where all are lost: the host may not
+ * answer pings.
+ */
+async function lossTo(address: string): Promise<number> {
+  const args = ["-n", "-q", "-c100", "-i0.01", `-W${patienceSeconds}`, address];
+  const { stdout } = await run("ping", args, { acceptStatus: [0, 1] }).catch(() => ({ stdout: "" }));
+  const share = Number(/([\d.]+)% packet loss/.exec(stdout)?.[1] ?? 100) / 100;
+  return share === 1 ? 0 : share;
+}
+
+async function passes(address: string, bytes: number): Promise<boolean> {
+  const payload = bytes - (isIPv6(address) ? 48 : 28);
+  const args = ["-n", "-q", "-c1", `-W${patienceSeconds}`, "-M", "do", "-s", String(payload), address];
+  return run("ping", args).then(
+    () => true,
+    () => false,
+  );
+}
+
+function dial(host: string, port: number): Promise<WayFacts["dialled"]> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port });
+    const end = (how: WayFacts["dialled"]) => {
+      resolve(how);
+      socket.destroy();
+    };
+    socket.setTimeout(2_000 * patienceSeconds, () => end("silent"));
+    socket.once("connect", () => end("open"));
+    socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "refused" : "silent"));
+  });
+}
+
+/** The kernel answers for a packet as it would come in (`iif`); it refuses the one that its filter drops. */
+async function dropsFrom(address: string, seenAt: readonly string[]): Promise<string | undefined> {
+  if (!isIPv4(address)) return undefined;
+  for (const [device, rows = []] of Object.entries(networkInterfaces()))
+    for (const { address: own } of rows) {
+      if (!isIPv4(own) || !seenAt.includes(own) || !(await isStrict(device))) continue;
+      const { status } = await run("ip", ["route", "get", own, "from", address, "iif", device], {
+        acceptStatus: [0, 2],
+      });
+      if (status !== 0) return device;
+    }
+  return undefined;
+}
+
+/** The kernel takes the larger one. */
+async function isStrict(device: string): Promise<boolean> {
+  const setting = async (name: string) => Number((await readSysctl(`net/ipv4/conf/${name}/rp_filter`)) ?? 0);
+  return Math.max(await setting("all"), await setting(device)) === 1;
+}

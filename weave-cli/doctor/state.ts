@@ -1,0 +1,97 @@
+/** The state directory: whether it can be written, has room, is intact, and belongs to this host alone. Pure. */
+import { permissionsText } from "../../host/secret-file.ts";
+import { type Finding, fail, ok, warn } from "./finding.ts";
+
+export interface StateFacts {
+  readonly path: string;
+  readonly exists: boolean;
+  /** It, or the nearest parent that exists. */
+  readonly writable: boolean;
+  readonly freeBytes: number;
+  /** How many more files fit on the disk. */
+  readonly freeFiles: number;
+  /** Permission bits of the host's secret key; undefined when there is none. */
+  readonly identityMode: number | undefined;
+  /** Why a launch would refuse it, with the router's codes. */
+  readonly refusals: readonly StateRefusal[];
+}
+
+export interface StateRefusal {
+  readonly code: string;
+  readonly message: string;
+  readonly file: string | undefined;
+}
+
+const mebibyte = 1 << 20;
+const bytesLow = 256 * mebibyte;
+const bytesLeast = 16 * mebibyte;
+const filesLeast = 16;
+const matters = "identity and addresses are kept there, and written before any answer";
+
+export function stateFindings(facts: StateFacts): readonly Finding[] {
+  const { path, exists, writable } = facts;
+  if (writable)
+    return [
+      ok("state-directory", exists ? `${path} is writable` : `${path} can be made`),
+      disk(facts),
+      ...files(facts),
+      ...identityFile(facts),
+    ];
+  const what = `${path} cannot be written${exists ? "" : ", nor made"}`;
+  return [fail("state-directory", what, matters, "mount it writable, or weave launch --state-dir elsewhere")];
+}
+
+function disk({ path, freeBytes, freeFiles }: StateFacts): Finding {
+  const left = `${Math.floor(freeBytes / mebibyte)} MB`;
+  if (freeBytes < bytesLeast || freeFiles < filesLeast)
+    return fail(
+      "disk",
+      `the disk of ${path} is full: ${freeBytes < bytesLeast ? left : `room for ${freeFiles} files`} left`,
+      `${matters}; without room the router ends, and is started again and again`,
+      `free some space there (df ${path}); the router comes back by itself`,
+    );
+  if (freeBytes >= bytesLow) return ok("disk", `the disk of ${path} has room`);
+  return warn(
+    "disk",
+    `the disk of ${path} has ${left} left`,
+    `${matters}; without room the router ends`,
+    "free some space",
+  );
+}
+
+function files({ path, exists, refusals }: StateFacts): readonly Finding[] {
+  if (refusals.length > 0) return refusals.map((refusal) => refused(path, refusal));
+  return exists ? [ok("state-files", `a launch takes what is in ${path}`)] : [];
+}
+
+function refused(path: string, { code, message, file }: StateRefusal): Finding {
+  const noLaunch = "no router can be launched with it; one that runs goes on until it ends";
+  if (code === "IDENTITY_MACHINE_CHANGED")
+    return fail(
+      "identity",
+      `${path} was made on another machine`,
+      "two living hosts with one identity disturb each other, so a launch wants to be told which this is",
+      "if the other machine lives: weave launch --identity new, with --join TOKEN if the mesh has admins; if it is gone, or this is it with new hardware: --identity keep",
+    );
+  if (!code.endsWith("_CORRUPT")) return fail("state-files", message, noLaunch, "weave launch says more");
+  return fail(
+    "state-files",
+    `${file ?? path} is damaged or missing`,
+    noLaunch,
+    `restore a backup. Without one: weave stop; mv ${path} ${path}.damaged; join the mesh again as a new host. Then remove its old name with weave eject (in a mesh without admins: weave rmpeer)`,
+  );
+}
+
+function identityFile({ path, identityMode: mode }: StateFacts): readonly Finding[] {
+  if (mode === undefined) return [];
+  const file = `${path}/identity.json`;
+  if ((mode & 0o077) === 0) return [ok("identity-file", `${file} is open to its owner only`)];
+  return [
+    fail(
+      "identity-file",
+      `${file} is open to other users (mode ${permissionsText(mode)})`,
+      "who reads the identity there is this host",
+      `chmod 600 ${file}, and if other users may have read it: eject this host, weave reset, and join again`,
+    ),
+  ];
+}

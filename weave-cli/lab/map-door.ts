@@ -1,0 +1,61 @@
+/**
+ * The map of a host in a lab is served on the host's own loopback, which no browser of the machine reaches. So a process in the
+ * host's network listens on the machine's (a socket stays where it was made) and passes on what comes. It ends with the host.
+ */
+import type { AddressInfo } from "node:net";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import type { MapLinkView } from "../../api/mesh-map.ts";
+import { netnsOfName } from "../../host/netns.ts";
+import { programPath } from "../../host/program.ts";
+import { runInBackground } from "../../host/run.ts";
+import { clientOf } from "./host-process.ts";
+import { isAlive, type ProcessRecord, recordOf } from "./process.ts";
+import { hostNamed, type LabHost, readJson, readLab, writeJson } from "./state.ts";
+
+interface Door {
+  /** On the machine's loopback. */
+  readonly port: number;
+  readonly process: ProcessRecord;
+}
+
+/**
+ * A link to a host's map for the machine's browsers, good for one use.
+ * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, API_UNREACHABLE, MAP_NOT_SERVED
+ */
+export async function labMapLink(lab: string, member: string): Promise<MapLinkView> {
+  const host = hostNamed(await readLab(lab), member);
+  const link = await clientOf(host).call("POST /v1/map/link");
+  const url = new URL(link.url);
+  const known = await readJson<Door>(doorFile(host));
+  const door = known !== undefined && (await isAlive(known.process)) ? known : await openDoor(host, url.port);
+  url.port = String(door.port);
+  return { ...link, url: url.href };
+}
+
+async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
+  const server = createServer();
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", reject);
+    server.listen(0, "127.0.0.1", resolve);
+  });
+  const { port } = server.address() as AddressInfo;
+  const pid = await runInBackground(
+    process.execPath,
+    ["--disable-warning=ExperimentalWarning", programPath("weave-cli/lab/map-door-program"), mapPort],
+    {
+      netns: netnsOfName(host.netns),
+      workingDirectory: "/",
+      server,
+    },
+  );
+  // Ours only: the process has its own hold on the socket.
+  server.close();
+  const door = { port, process: (await recordOf(pid)) as ProcessRecord };
+  await writeJson(doorFile(host), door);
+  return door;
+}
+
+function doorFile(host: LabHost): string {
+  return join(host.folder, "map.json");
+}

@@ -1,0 +1,71 @@
+/**
+ * A host that moves to another address of the underlay while it runs, as a laptop does between networks, or a home whose
+ * provider gives it another address at night. Sockets of the host live on; what they were connected to by the old address is
+ * out of reach. Behind a NAT it is the outermost router's address that changes, and the host does not notice.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { ipBatch } from "../../host/link.ts";
+import { netnsOfName } from "../../host/netns.ts";
+import { writeHostNames } from "./build.ts";
+import { labError } from "./error.ts";
+import { renewMappings } from "./nat-router.ts";
+import { type Family, hostNamed, type Lab, type LabHost, movesMax, readLab, writeLab } from "./state.ts";
+import { takeTurn } from "./turn.ts";
+import { addressLines, leaveAddresses, underlayInterface } from "./underlay.ts";
+import { isUp } from "./virtual-host.ts";
+
+export interface RoamOptions {
+  /** What the host has afterwards; the same as before when absent. */
+  readonly family?: Family;
+  /** How long it is nowhere in between; 0 when absent. */
+  readonly gapMs?: number;
+}
+
+export interface Move {
+  readonly host: string;
+  /** Addresses on the underlay. */
+  readonly from: string;
+  readonly to: string;
+}
+
+/** A host that is down comes up at its new address. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_INVALID_ARGUMENT */
+export async function labRoam(name: string, hostName: string, options: RoamOptions = {}): Promise<Move> {
+  const { gapMs = 0 } = options;
+  const before = await readLab(name);
+  const left = hostNamed(before, hostName);
+  moved(before, left, options.family);
+  if (gapMs > 0 && (await isUp(left))) {
+    await ipBatch([withoutAddresses], netnsOfName(left.edgeNetns));
+    await sleep(gapMs);
+  }
+  // Another command may move a host of this lab at the same time.
+  await using _turn = await takeTurn();
+  const current = await readLab(name);
+  const from = hostNamed(current, hostName);
+  const lab = moved(current, from, options.family);
+  const to = hostNamed(lab, hostName);
+  await writeLab(lab);
+  await leaveAddresses(lab, from);
+  if (await isUp(to)) {
+    await ipBatch([withoutAddresses, ...addressLines(to)], netnsOfName(to.edgeNetns));
+    await renewMappings(lab, to);
+  }
+  await writeHostNames(lab);
+  return { host: hostName, from: from.address, to: to.address };
+}
+
+const withoutAddresses = `address flush dev ${underlayInterface} scope global`;
+
+/** The lab with the host at its next place. @throws LAB_INVALID_ARGUMENT */
+function moved(lab: Lab, host: LabHost, wanted: Family | undefined): Lab {
+  const family = wanted ?? lab.places?.[host.name]?.family ?? lab.underlay ?? "both";
+  const refuse = (why: string) => labError("LAB_INVALID_ARGUMENT", why, { text: host.name });
+  if (host.moves === movesMax) throw refuse(`${host.name} has moved ${movesMax} times, and there is no address left`);
+  if (host.nat !== "none" && wanted !== undefined && wanted !== "ipv4") {
+    throw refuse(`${host.name} is behind a NAT and has IPv4 alone; it can only move --to ipv4`);
+  }
+  if (lab.underlay === "ipv6" && family !== "ipv6") {
+    throw refuse(`no host on the underlay of lab ${lab.name} has IPv4; ${host.name} can only move --to ipv6`);
+  }
+  return { ...lab, places: { ...lab.places, [host.name]: { moves: host.moves + 1, family } } };
+}
