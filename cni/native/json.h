@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <string>
 
-inline std::string quoted(const std::string& text) {
+inline std::string quoted(const std::string &text) {
   std::string json = "\"";
   char escaped[8];
   for (unsigned char byte : text) {
@@ -19,8 +19,8 @@ inline std::string quoted(const std::string& text) {
 }
 
 /** The value of an object's key as it stands there, quotes included; empty when it has no such key itself. */
-inline std::string valueOf(const std::string& object, const std::string& key) {
-  constexpr const char* kBlanks = " \t\r\n";
+inline std::string valueOf(const std::string &object, const std::string &key) {
+  constexpr const char *kBlanks = " \t\r\n";
   constexpr size_t kNone = std::string::npos;
   size_t value = kNone;
   int depth = 0;

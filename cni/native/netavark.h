@@ -18,7 +18,7 @@ namespace netavark {
 /** Less than the 90 seconds after which systemd gives up on a container's unit. */
 constexpr int kRouterStartSeconds = 60;
 
-inline int fail(const std::string& message) {
+inline int fail(const std::string &message) {
   print("{\"error\":" + quoted(message) + "}\n");
   return 1;
 }
@@ -35,7 +35,7 @@ inline bool isRouterStarting() {
 }
 
 /** Waits only for a router that starts: podman holds a lock on all its networks meanwhile. False with errno. */
-inline bool askWhenStarted(const std::string& request, Answer& answer) {
+inline bool askWhenStarted(const std::string &request, Answer &answer) {
   for (int waited = 0; !ask("/v1/netavark", request, answer); waited++) {
     const int why = errno;
     if (why == ETIMEDOUT || waited == kRouterStartSeconds || !isRouterStarting()) return errno = why, false;
@@ -46,14 +46,14 @@ inline bool askWhenStarted(const std::string& request, Answer& answer) {
 }
 
 /** Lets a container end without a router. The next router releases its address (features/containers/attach.ts). */
-inline int removeAlone(const std::string& input) {
-  const auto text = [](const std::string& value) { return value.size() < 2 ? "" : value.substr(1, value.size() - 2); };
+inline int removeAlone(const std::string &input) {
+  const auto text = [](const std::string &value) { return value.size() < 2 ? "" : value.substr(1, value.size() - 2); };
   const std::string name = text(valueOf(valueOf(input, "network_options"), "interface_name"));
   const int error = removeInterface(text(valueOf(input, "container_id")), name);
   return error == 0 ? 0 : fail("cannot remove the interface " + name + ": " + strerror(error));
 }
 
-inline int run(const std::string& command, const std::string& netns) {
+inline int run(const std::string &command, const std::string &netns) {
   const bool isTeardown = command == "teardown";
   if (!isTeardown && command != "create" && command != "setup" && command != "info")
     return fail("this is podman's network plugin. Use it with: podman network create -d weave mesh");

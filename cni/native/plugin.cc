@@ -33,26 +33,26 @@ namespace {
 enum : int { kInvalidEnvironment = 4, kIoFailure = 5, kTryLater = 11, kNotAvailable = 50 };
 
 /** What `cni/version.ts` speaks; a test compares. */
-constexpr const char* kVersions = R"(["0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"])";
+constexpr const char *kVersions = R"(["0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"])";
 
 /** An answer may ask to run a program, and its output is an answer again: GC takes one for each container that was forgotten. */
 constexpr int kRoundsMax = 1000;
 
 /** The configuration's `cniVersion` as it stands there, quotes included; the oldest that we speak when there is none. */
-std::string versionIn(const std::string& config) {
+std::string versionIn(const std::string &config) {
   const std::string version = valueOf(config, "cniVersion");
   if (version.size() <= 2 || version[0] != '"') return "\"0.3.0\"";
   return version.find_first_not_of("\".0123456789") == std::string::npos ? version : "\"0.3.0\"";
 }
 
-int fail(const std::string& config, int code, const std::string& message, const std::string& details) {
+int fail(const std::string &config, int code, const std::string &message, const std::string &details) {
   print("{\"cniVersion\":" + versionIn(config) + ",\"code\":" + std::to_string(code) + ",\"msg\":" + quoted(message) +
         ",\"details\":" + quoted(details) + "}\n");
   return 1;
 }
 
 /** The first executable of that name in the folders of CNI_PATH; empty when there is none. */
-std::string findProgram(const std::string& name) {
+std::string findProgram(const std::string &name) {
   const std::string folders = environment("CNI_PATH") + ":";
   for (size_t from = 0, to; (to = folders.find(':', from)) != std::string::npos; from = to + 1) {
     const std::string path = folders.substr(from, to - from) + "/" + name;
@@ -61,10 +61,10 @@ std::string findProgram(const std::string& name) {
   return "";
 }
 
-using Variables = std::initializer_list<std::pair<const char*, std::string>>;
+using Variables = std::initializer_list<std::pair<const char *, std::string>>;
 
 /** Runs a plugin as the specification has it for delegation: in our environment but for `changed`. Its exit status. */
-int runPlugin(const std::string& name, Variables changed, const std::string& input, std::string& output) {
+int runPlugin(const std::string &name, Variables changed, const std::string &input, std::string &output) {
   const std::string path = findProgram(name);
   int in[2], out[2];
   if (path.empty()) return 127;
@@ -75,9 +75,9 @@ int runPlugin(const std::string& name, Variables changed, const std::string& inp
     dup2(in[0], STDIN_FILENO);
     dup2(out[1], STDOUT_FILENO);
     signal(SIGPIPE, SIG_DFL);
-    for (const auto& [variable, value] : changed)
+    for (const auto &[variable, value] : changed)
       if (!value.empty()) setenv(variable, value.c_str(), 1);
-    execl(path.c_str(), path.c_str(), static_cast<char*>(nullptr));
+    execl(path.c_str(), path.c_str(), static_cast<char *>(nullptr));
     _exit(126);
   }
   close(in[0]);
@@ -96,7 +96,7 @@ int runPlugin(const std::string& name, Variables changed, const std::string& inp
  * DEL while no router answers, so that containers can end whatever became of it. The interface goes; the mesh's own addresses
  * come back when a router misses their interface (features/containers/attach.ts), those of another IPAM plugin by its DEL.
  */
-int removeAlone(const std::string& config) {
+int removeAlone(const std::string &config) {
   const int error = removeInterface(environment("CNI_CONTAINERID"), environment("CNI_IFNAME"));
   if (error != 0) return fail(config, kTryLater, "no router answers, and the interface stays", strerror(error));
   const std::string type = valueOf(valueOf(config, "ipam"), "type");
@@ -114,18 +114,17 @@ int removeAlone(const std::string& config) {
 }
 
 /** The request but for what the last round brought. */
-std::string requestOf(const std::string& program, const std::string& config) {
+std::string requestOf(const std::string &program, const std::string &config) {
   std::string request = "{\"plugin\":" + quoted(program);
-  const char* const names[][2] = {{"command", "CNI_COMMAND"},     {"containerId", "CNI_CONTAINERID"},
-                                  {"netns", "CNI_NETNS"},         {"interface", "CNI_IFNAME"},
-                                  {"arguments", "CNI_ARGS"},      {"path", "CNI_PATH"}};
-  for (const auto& [field, variable] : names) request += std::string(",\"") + field + "\":" + quoted(environment(variable));
+  const char *const names[][2] = {{"command", "CNI_COMMAND"},  {"containerId", "CNI_CONTAINERID"}, {"netns", "CNI_NETNS"},
+                                  {"interface", "CNI_IFNAME"}, {"arguments", "CNI_ARGS"},          {"path", "CNI_PATH"}};
+  for (const auto &[field, variable] : names) request += std::string(",\"") + field + "\":" + quoted(environment(variable));
   return request + namespaceFields(environment("CNI_NETNS")) + ",\"config\":" + quoted(config);
 }
 
 }  // namespace
 
-int main(int count, char** arguments) {
+int main(int count, char **arguments) {
   signal(SIGPIPE, SIG_IGN);
   const std::string called = arguments[0] == nullptr ? "" : arguments[0];
   const std::string program = called.substr(called.rfind('/') + 1);

@@ -19,12 +19,12 @@ constexpr size_t kAnswerBytesMax = 8 << 20;
 /** An address may have to come from another host; the router itself gives up earlier. */
 constexpr int kAnswerSeconds = 90;
 
-inline std::string environment(const char* name) {
-  const char* value = getenv(name);
+inline std::string environment(const char *name) {
+  const char *value = getenv(name);
   return value == nullptr ? "" : value;
 }
 
-inline bool writeAll(int file, const std::string& text) {
+inline bool writeAll(int file, const std::string &text) {
   for (size_t done = 0; done < text.size();) {
     ssize_t wrote = write(file, text.data() + done, text.size() - done);
     if (wrote < 0 && errno != EINTR) return false;
@@ -34,10 +34,10 @@ inline bool writeAll(int file, const std::string& text) {
 }
 
 /** Ignores write errors: the runtime may have closed the pipe. */
-inline void print(const std::string& text) { static_cast<void>(writeAll(STDOUT_FILENO, text)); }
+inline void print(const std::string &text) { static_cast<void>(writeAll(STDOUT_FILENO, text)); }
 
 /** Reads to the end, for `seconds` at most (0: as long as it takes). False with errno when it did not come to that. */
-inline bool readAll(int file, std::string& text, size_t bytesMax, int seconds) {
+inline bool readAll(int file, std::string &text, size_t bytesMax, int seconds) {
   char chunk[65536];
   const time_t deadline = time(nullptr) + seconds;
   for (;;) {
@@ -62,7 +62,7 @@ struct Answer {
   std::string body;
 
   /** The value of a header; empty when there is none. Names as the router writes them, in lower case. */
-  std::string header(const std::string& name) const {
+  std::string header(const std::string &name) const {
     size_t at = headers.find("\r\n" + name + ": ");
     if (at == std::string::npos) return "";
     at += name.size() + 4;
@@ -76,7 +76,7 @@ inline std::string socketPath() {
 }
 
 /** False with errno when there was no whole answer. */
-inline bool ask(const std::string& route, const std::string& body, Answer& answer) {
+inline bool ask(const std::string &route, const std::string &body, Answer &answer) {
   const std::string path = socketPath();
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
@@ -84,11 +84,12 @@ inline bool ask(const std::string& route, const std::string& body, Answer& answe
   memcpy(address.sun_path, path.c_str(), path.size());
   int router = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (router < 0) return false;
-  const std::string head = "POST " + route + " HTTP/1.1\r\nhost: weave\r\nconnection: close\r\ncontent-type: application/json\r\n";
+  const std::string head =
+      "POST " + route + " HTTP/1.1\r\nhost: weave\r\nconnection: close\r\ncontent-type: application/json\r\n";
   const std::string request = head + "content-length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
   std::string text;
-  bool isAnswered = connect(router, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 &&
-                    writeAll(router, request) && readAll(router, text, kAnswerBytesMax, kAnswerSeconds);
+  bool isAnswered = connect(router, reinterpret_cast<sockaddr *>(&address), sizeof address) == 0 && writeAll(router, request) &&
+                    readAll(router, text, kAnswerBytesMax, kAnswerSeconds);
   int why = errno;
   close(router);
   if (!isAnswered) return errno = why, false;
@@ -103,8 +104,8 @@ inline bool ask(const std::string& route, const std::string& body, Answer& answe
 }
 
 /** The fields by which the router finds a network namespace; empty when there is none. It stays open as long as we live. */
-inline std::string namespaceFields(const std::string& path) {
-  struct stat file{};
+inline std::string namespaceFields(const std::string &path) {
+  struct stat file {};
   const int netns = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (netns < 0 || fstat(netns, &file) != 0) return "";
   return ",\"namespace\":\"/proc/" + std::to_string(getpid()) + "/fd/" + std::to_string(netns) + "\"" +

@@ -57,8 +57,8 @@ bool emitEvent(Json &&event) {
 napi_value start(napi_env env, const Values &values) {
   const DatapathOptions options = parseOptions(textOf(env, values.at(0)));
   if (sodium_init() < 0) return toText(env, "libsodium does not initialize");
-  check(napi_create_threadsafe_function(env, values.at(1), nullptr, toText(env, "weave-events"), eventsMax, 1, nullptr,
-                                        nullptr, nullptr, passEvent, &events));
+  check(napi_create_threadsafe_function(env, values.at(1), nullptr, toText(env, "weave-events"), eventsMax, 1, nullptr, nullptr,
+                                        nullptr, passEvent, &events));
   datapath = new Datapath(options, emitEvent);
   return toText(env, datapath->start());
 }

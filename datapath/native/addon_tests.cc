@@ -148,8 +148,7 @@ napi_value mtuDue(napi_env env, const Values &values) {
 }
 
 napi_value mtuEchoed(napi_env env, const Values &values) {
-  searched.echoed(numberOf(env, values.at(0)), numberOf(env, values.at(1)) * 1000ULL,
-                  numberOf(env, values.at(2)) * 1000ULL);
+  searched.echoed(numberOf(env, values.at(0)), numberOf(env, values.at(1)) * 1000ULL, numberOf(env, values.at(2)) * 1000ULL);
   return nullptr;
 }
 
@@ -294,8 +293,8 @@ napi_value relaysDue(napi_env env, const Values &values) {
 
 // relayAnswered(short id, when it was asked, now, round trip in microseconds)
 napi_value relayAnswered(napi_env env, const Values &values) {
-  relays.answered(numberOf(env, values.at(0)), numberOf(env, values.at(1)) * 1000ULL,
-                  numberOf(env, values.at(2)) * 1000ULL, numberOf(env, values.at(3)));
+  relays.answered(numberOf(env, values.at(0)), numberOf(env, values.at(1)) * 1000ULL, numberOf(env, values.at(2)) * 1000ULL,
+                  numberOf(env, values.at(3)));
   return nullptr;
 }
 

@@ -11,9 +11,8 @@ bool Candidates::add(const Address &address, bool isUrgent, Micros now, uint64_t
                             [&](const Candidate &candidate) { return candidate.address == address; });
   if (known == candidates_.end()) {
     if (candidates_.size() >= candidatesMax) {
-      candidates_.erase(std::min_element(candidates_.begin(), candidates_.end(), [](const Candidate &a, const Candidate &b) {
-        return a.learnedAt < b.learnedAt;
-      }));
+      candidates_.erase(std::min_element(candidates_.begin(), candidates_.end(),
+                                         [](const Candidate &a, const Candidate &b) { return a.learnedAt < b.learnedAt; }));
     }
     Candidate fresh;
     fresh.address = address;

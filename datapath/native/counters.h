@@ -7,6 +7,7 @@
 
 namespace weave {
 
+// clang-format off
 #define WEAVE_COUNTERS(count)                                                                                          \
   count(framesFromTap) count(bytesFromTap) count(framesToTap) count(bytesToTap)                                        \
   count(datagramsIn) count(bytesIn) count(datagramsOut) count(bytesOut)                                                \
@@ -67,6 +68,7 @@ namespace weave {
   count(dropFloodLimited)                                                                                              \
   /* Relayed traffic: switched off, or over the rate limit (`weave launch --relay`). */                                \
   count(dropRelayOff) count(dropRelayLimited)
+// clang-format on
 
 enum class Counter : unsigned {
 #define WEAVE_COUNTER_NAME(name) name,

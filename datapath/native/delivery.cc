@@ -64,8 +64,8 @@ bool Delivery::deliverRun(Run &run) {
   uint8_t *frame = run.body() + bodyHeaderBytes;
   const bool isPlain = run.inRow() >= bodyHeaderBytes + ethernetBytes && run.length() <= bodyBytesMax &&
                        isKnownBody(run.body()) && loadOffload(run.body(), &offload) &&
-                       (offload.kind != offloadUdp || taps_.hasUso()) &&
-                       !isGroupMac(loadMac(frame)) && isOwnData(source, frame, run.inRow() - bodyHeaderBytes) &&
+                       (offload.kind != offloadUdp || taps_.hasUso()) && !isGroupMac(loadMac(frame)) &&
+                       isOwnData(source, frame, run.inRow() - bodyHeaderBytes) &&
                        deriveVnet(offload, frame, run.inRow() - bodyHeaderBytes, bytes, &vnet);
   if (!isPlain) return false;
   if (!isTcp(offload)) coalescer_.flush();
@@ -84,9 +84,8 @@ void Delivery::write(Peer &source, uint16_t network, const Offload &offload, uin
   if (!deriveVnet(offload, frame, bytes, bytes, &vnet)) return counters_.drop(Counter::dropOffload, source.drops);
   noteDelivered(source, network, frame, bytes);
   if (vnet.gsoType != 0 && offload.kind == offloadUdp && !taps_.hasUso()) {
-    segmentUdp(frame, bytes, vnet, scratch_.get(), [&](uint8_t *segment, size_t segmentBytes) {
-      tapWriter_.write(network, VnetHeader{}, segment, segmentBytes);
-    });
+    segmentUdp(frame, bytes, vnet, scratch_.get(),
+               [&](uint8_t *segment, size_t segmentBytes) { tapWriter_.write(network, VnetHeader{}, segment, segmentBytes); });
     return;
   }
   tapWriter_.write(network, vnet, frame, bytes);

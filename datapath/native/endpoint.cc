@@ -52,8 +52,8 @@ void Endpoints::receivedFrom(Peer &peer, const Address &from) {
 
 void Endpoints::update(Peer &peer) {
   const DirectPath &path = peer.path;
-  const bool isSilent = path.state == PathState::dead ||
-                        (path.unansweredSince != 0 && now_ - path.unansweredSince >= tcpFallbackAfter);
+  const bool isSilent =
+      path.state == PathState::dead || (path.unansweredSince != 0 && now_ - path.unansweredSince >= tcpFallbackAfter);
   if (isSilent && !peer.endpoint.isTcpFallback && peers_.isLinked(peer)) {
     peer.candidates.add(tcpFallbackTo(peer.shortId), true, now_);
   }
@@ -114,10 +114,8 @@ void Endpoints::addCandidate(Peer &peer, const Address &address, bool isUrgent) 
 void Endpoints::select(Peer &peer) {
   const bool isGood = isAnswered(peer.path, now_);
   if (isGood && !peer.endpoint.isTcpFallback) {
-    const Candidate *configured =
-        now_ - peer.endpointChangedAt < returnAfter ? nullptr : peer.candidates.find(peer.configured);
-    const bool isValid =
-        configured != nullptr && configured->validatedAt != 0 && now_ - configured->validatedAt < validatedFor;
+    const Candidate *configured = now_ - peer.endpointChangedAt < returnAfter ? nullptr : peer.candidates.find(peer.configured);
+    const bool isValid = configured != nullptr && configured->validatedAt != 0 && now_ - configured->validatedAt < validatedFor;
     if (isValid && configured->answersInRow >= answersToReturn) change(peer, *configured);
     return;
   }

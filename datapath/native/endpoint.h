@@ -21,8 +21,8 @@ class Endpoints {
  public:
   Endpoints(const Micros &now, Counters &counters, Events &events, const Peers &peers, Udp &udp, Sender &sender,
             NatMappings &natMappings, DirectPaths &paths)
-      : now_(now), counters_(counters), events_(events), peers_(peers), udp_(udp), sender_(sender),
-        natMappings_(natMappings), paths_(paths) {}
+      : now_(now), counters_(counters), events_(events), peers_(peers), udp_(udp), sender_(sender), natMappings_(natMappings),
+        paths_(paths) {}
 
   // The address comes from the router, without proof that the peer is there. It replaces an endpoint that does not answer.
   void configure(Peer &peer, const Address &configured);

@@ -49,21 +49,13 @@ void Events::networks(const std::vector<uint16_t> &separate) { send({{"kind", "n
 
 void Events::sessionWanted(uint32_t peer) { send({{"kind", "session-wanted"}, {"peer", peer}}); }
 
-void Events::sessionConfirmed(uint32_t localIndex) {
-  send({{"kind", "session-confirmed"}, {"localIndex", localIndex}});
-}
+void Events::sessionConfirmed(uint32_t localIndex) { send({{"kind", "session-confirmed"}, {"localIndex", localIndex}}); }
 
-void Events::path(uint32_t peer, bool isAlive) {
-  send({{"kind", "path"}, {"peer", peer}, {"alive", isAlive}});
-}
+void Events::path(uint32_t peer, bool isAlive) { send({{"kind", "path"}, {"peer", peer}, {"alive", isAlive}}); }
 
-void Events::pathMtu(uint32_t peer, size_t mtu) {
-  send({{"kind", "path-mtu"}, {"peer", peer}, {"mtu", mtu}});
-}
+void Events::pathMtu(uint32_t peer, size_t mtu) { send({{"kind", "path-mtu"}, {"peer", peer}, {"mtu", mtu}}); }
 
-void Events::fastPath(uint32_t peer, bool isLive) {
-  send({{"kind", "fast-path"}, {"peer", peer}, {"live", isLive}});
-}
+void Events::fastPath(uint32_t peer, bool isLive) { send({{"kind", "fast-path"}, {"peer", peer}, {"live", isLive}}); }
 
 void Events::endpointChanged(uint32_t peer, const Address &endpoint) {
   Json event = {{"kind", "endpoint-changed"}, {"peer", peer}};

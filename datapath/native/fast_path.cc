@@ -27,13 +27,9 @@ constexpr unsigned framesPerRound = 32;
 constexpr size_t flipFrameBytes = 60;
 constexpr uint8_t readyFlag = 1;
 
-Micros knownRoundTrip(const FastPath &fast) {
-  return static_cast<Micros>(std::max<int64_t>(fast.roundTrip, 0));
-}
+Micros knownRoundTrip(const FastPath &fast) { return static_cast<Micros>(std::max<int64_t>(fast.roundTrip, 0)); }
 
-Micros confirmIntervalOf(const FastPath &fast) {
-  return std::max(confirmInterval, knownRoundTrip(fast) * 5 / 4);
-}
+Micros confirmIntervalOf(const FastPath &fast) { return std::max(confirmInterval, knownRoundTrip(fast) * 5 / 4); }
 
 double decayedPenalty(const FastPath &fast, Micros now) {
   return fast.penalty * std::exp2(-static_cast<double>(now - fast.penaltyAt) / penaltyHalfLife);
@@ -102,21 +98,16 @@ unsigned FastPaths::awaited(const FastPath &fast) const {
 }
 
 // 0: there is none.
-uint32_t FastPaths::deviceOf(const FastPath &fast) const {
-  return fast.ipv6 ? devices_.vxlan6 : devices_.vxlan;
-}
+uint32_t FastPaths::deviceOf(const FastPath &fast) const { return fast.ipv6 ? devices_.vxlan6 : devices_.vxlan; }
 
 Micros FastPaths::intervalOf(const Peer &peer, bool overdue) const {
   const FastPath &fast = peer.fast;
   // The kernel counts the traffic of this path, and this thread that of the sleeve.
   const bool busy = fast.busy || peer.path.isInUse(now_);
   switch (fast.state) {
-    case PathState::alive:
-      return busy || overdue ? busyInterval : idleInterval;
-    case PathState::unknown:
-      return fast.echoesInRow > 0 ? confirmIntervalOf(fast) : busyInterval;
-    case PathState::dead:
-      break;
+    case PathState::alive: return busy || overdue ? busyInterval : idleInterval;
+    case PathState::unknown: return fast.echoesInRow > 0 ? confirmIntervalOf(fast) : busyInterval;
+    case PathState::dead: break;
   }
   if (fast.echoesInRow > 0) return confirmIntervalOf(fast);
   return busy ? deadInterval : idleInterval;

@@ -18,9 +18,7 @@ namespace {
 constexpr unsigned tooBigAnswersPerSecondMax = 100;
 
 // A frame for rules of this host's kernel that another program removed.
-bool isForRules(const uint8_t *frame) {
-  return load16(frame + 12) == flipEtherType || load16(frame + 12) == probeEtherType;
-}
+bool isForRules(const uint8_t *frame) { return load16(frame + 12) == flipEtherType || load16(frame + 12) == probeEtherType; }
 
 // Each host answers its own containers at 169.254.67.83 (host/bridge.ts).
 bool asksForOwnHost(const uint8_t *frame, const FrameAddresses &addresses) {

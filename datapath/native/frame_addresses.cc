@@ -12,7 +12,13 @@ namespace {
 constexpr uint16_t etherIpv4 = 0x0800, etherArp = 0x0806, etherIpv6 = 0x86dd, etherVlan = 0x8100, etherOuterVlan = 0x88a8;
 constexpr size_t ipv4Bytes = 20, ipv6Bytes = 40, arpBytes = 28;
 constexpr unsigned extensionHeadersMax = 8;
-enum Discovery : uint8_t { routerSolicitation = 133, routerAdvertisement, neighbourSolicitation, neighbourAdvertisement, redirect };
+enum Discovery : uint8_t {
+  routerSolicitation = 133,
+  routerAdvertisement,
+  neighbourSolicitation,
+  neighbourAdvertisement,
+  redirect
+};
 
 bool readIpv4(const AddressRange &range, const uint8_t *packet, size_t length, FrameAddresses &found) {
   if (length < ipv4Bytes) return false;
@@ -56,7 +62,9 @@ bool readDiscovery(const AddressRange &range, const uint8_t *message, size_t len
     if (!found.isUnicast) found.kind = FrameKind::announcement;
   }
   for (; at + 8 <= length && message[at + 1] != 0; at += message[at + 1] * 8) {
-    const uint32_t claimed = message[at] == sourceMacOption ? found.source : message[at] == targetMacOption ? found.advertised : 0;
+    const uint32_t claimed = message[at] == sourceMacOption   ? found.source
+                             : message[at] == targetMacOption ? found.advertised
+                                                              : 0;
     if (claimed != 0 && range.ofMac(loadMac(message + at + 2)) != claimed) found.claimsOtherMac = true;
   }
   return true;

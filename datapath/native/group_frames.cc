@@ -140,7 +140,8 @@ void readReport(const uint8_t *frame, size_t length, const std::function<void(co
 size_t writeQuery(const Group &group, Micros answerWithin, uint8_t *frame) {
   memset(frame, 0, queryBytesMax);
   memcpy(frame + 6, querierMac, sizeof querierMac);
-  return group[10] == 0xff && group[0] == 0 ? writeIgmpQuery(group, answerWithin, frame) : writeMldQuery(group, answerWithin, frame);
+  return group[10] == 0xff && group[0] == 0 ? writeIgmpQuery(group, answerWithin, frame)
+                                            : writeMldQuery(group, answerWithin, frame);
 }
 
 }  // namespace weave

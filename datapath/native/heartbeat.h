@@ -25,11 +25,10 @@ struct Session;
 
 class Heartbeats {
  public:
-  Heartbeats(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records,
-             DirectPaths &paths, Endpoints &endpoints, HolePunching &holePunching, NatKeepalive &keepalive,
-             MtuProber &mtuProber)
-      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), paths_(paths),
-        endpoints_(endpoints), holePunching_(holePunching), keepalive_(keepalive), mtuProber_(mtuProber) {}
+  Heartbeats(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records, DirectPaths &paths,
+             Endpoints &endpoints, HolePunching &holePunching, NatKeepalive &keepalive, MtuProber &mtuProber)
+      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), paths_(paths), endpoints_(endpoints),
+        holePunching_(holePunching), keepalive_(keepalive), mtuProber_(mtuProber) {}
 
   // Call it every tick for every peer.
   void beat(Peer &peer);

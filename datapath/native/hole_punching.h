@@ -25,8 +25,8 @@ struct Session;
 
 class HolePunching {
  public:
-  HolePunching(const Micros &now, Counters &counters, const Peers &peers, Udp &udp, RecordSender &records,
-               HopSelector &hops, NatMappings &natMappings, DirectPaths &paths, Endpoints &endpoints, uint16_t port)
+  HolePunching(const Micros &now, Counters &counters, const Peers &peers, Udp &udp, RecordSender &records, HopSelector &hops,
+               NatMappings &natMappings, DirectPaths &paths, Endpoints &endpoints, uint16_t port)
       : now_(now), counters_(counters), peers_(peers), udp_(udp), records_(records), hops_(hops), natMappings_(natMappings),
         paths_(paths), endpoints_(endpoints), port_(port) {}
 

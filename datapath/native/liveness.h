@@ -38,7 +38,6 @@ struct Liveness {
   bool isOverdue(Micros now) const { return unansweredSince != 0 && now - unansweredSince >= overdueAfter; }
   bool isDue(Micros interval, Micros now) const { return now - lastRequest + slack >= interval; }
 
-
   bool hasFailed(Micros now) const {
     return isOverdue(now) && state != PathState::dead && unanswered >= unansweredMin &&
            now - unansweredSince >= deadAfter - busyInterval && now - lastEcho >= deadAfter;

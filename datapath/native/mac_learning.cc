@@ -25,20 +25,13 @@ void MacLearning::learn(uint64_t mac, uint32_t owner, bool isAnnounced) {
     events_.macFlapping(mac, lesson.before, owner);
   }
   switch (lesson.what) {
-    case Learned::damped:
-      return counters_.add(Counter::macsDamped);
-    case Learned::fresh:
-      counters_.add(Counter::macsLearned);
-      return events_.mac(mac, owner);
-    case Learned::moved:
-      counters_.add(Counter::macsMoved);
-      return events_.mac(mac, owner);
+    case Learned::damped: return counters_.add(Counter::macsDamped);
+    case Learned::fresh: counters_.add(Counter::macsLearned); return events_.mac(mac, owner);
+    case Learned::moved: counters_.add(Counter::macsMoved); return events_.mac(mac, owner);
     case Learned::full:
-    case Learned::held:
-      return counters_.add(Counter::macsRefused);
+    case Learned::held: return counters_.add(Counter::macsRefused);
     case Learned::known:
-    case Learned::invalid:
-      return;
+    case Learned::invalid: return;
   }
 }
 

@@ -25,9 +25,7 @@ constexpr Micros macClaimInterval = 1_s;
 constexpr Micros macFlapsToldEach = 60_s;
 
 // The six bytes as a number, first byte highest.
-inline uint64_t loadMac(const uint8_t *bytes) {
-  return static_cast<uint64_t>(load16(bytes)) << 32 | load32(bytes + 2);
-}
+inline uint64_t loadMac(const uint8_t *bytes) { return static_cast<uint64_t>(load16(bytes)) << 32 | load32(bytes + 2); }
 
 inline void storeMac(uint8_t *bytes, uint64_t mac) {
   store16(bytes, static_cast<uint16_t>(mac >> 32));

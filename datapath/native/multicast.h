@@ -24,10 +24,10 @@ struct Peer;
 
 class Multicast {
  public:
-  Multicast(const Micros &now, Counters &counters, Events &events, const Peers &peers, TapWriter &tapWriter,
-            FloodTime &floodTime, HopSelector &hops, Sender &sender, Flooder &flooder)
-      : now_(now), counters_(counters), events_(events), peers_(peers), tapWriter_(tapWriter), floodTime_(floodTime),
-        hops_(hops), sender_(sender), flooder_(flooder) {}
+  Multicast(const Micros &now, Counters &counters, Events &events, const Peers &peers, TapWriter &tapWriter, FloodTime &floodTime,
+            HopSelector &hops, Sender &sender, Flooder &flooder)
+      : now_(now), counters_(counters), events_(events), peers_(peers), tapWriter_(tapWriter), floodTime_(floodTime), hops_(hops),
+        sender_(sender), flooder_(flooder) {}
 
   // Until this is called all frames to groups are flooded, also IGMP and MLD.
   void start();

@@ -62,16 +62,13 @@ bool isBehindRules(const uint8_t *frame, size_t length, size_t at) {
   Transport packet;
   if (!findIpPayload(frame, length, length, &packet)) return false;
   switch (packet.protocol) {
-    case IPPROTO_TCP:
-      return at >= packet.start + 16;
+    case IPPROTO_TCP: return at >= packet.start + 16;
     case IPPROTO_UDP:
     case IPPROTO_SCTP:
     case IPPROTO_GRE:
     case IPPROTO_IPIP:
-    case IPPROTO_IPV6:
-      return at >= packet.start + 4;
-    default:
-      return false;
+    case IPPROTO_IPV6: return at >= packet.start + 4;
+    default: return false;
   }
 }
 
@@ -120,9 +117,7 @@ void storeOffload(const Offload &offload, uint8_t *body) {
   store16(body + 2, offload.segmentSize);
 }
 
-bool isKnownBody(const uint8_t *body) {
-  return (body[0] & bodyFlagsCritical & ~bodyNeedsChecksum) == 0 && body[1] <= offloadUdp;
-}
+bool isKnownBody(const uint8_t *body) { return (body[0] & bodyFlagsCritical & ~bodyNeedsChecksum) == 0 && body[1] <= offloadUdp; }
 
 bool loadOffload(const uint8_t *body, Offload *offload) {
   offload->needsChecksum = (body[0] & bodyNeedsChecksum) != 0;
@@ -235,8 +230,7 @@ bool findTransport(const uint8_t *frame, size_t available, size_t length, Transp
     found->checksumOffset = 16;
     return found->payload >= found->start + 20 && found->payload <= found->end;
   }
-  if (found->protocol != protocolUdp || found->start + 8 > found->end ||
-      found->start + 8 > available) {
+  if (found->protocol != protocolUdp || found->start + 8 > found->end || found->start + 8 > available) {
     return false;
   }
   found->payload = found->start + 8;

@@ -174,12 +174,9 @@ void PathMtu::fallBack(size_t size) {
 
 const char *mtuStateName(MtuState state) {
   switch (state) {
-    case MtuState::base:
-      return "base";
-    case MtuState::searching:
-      return "searching";
-    case MtuState::complete:
-      return "complete";
+    case MtuState::base: return "base";
+    case MtuState::searching: return "searching";
+    case MtuState::complete: return "complete";
   }
   return "";
 }

@@ -51,8 +51,7 @@ bool Reassembly::add(const Fragment &fragment, Micros now, Counters &counters, B
   if (body == bodies_.end()) {
     const size_t room = fragment.count * fragment.stride;
     // Only the source's own older frames make room.
-    while (!bodies_.empty() &&
-           (bodies_.size() >= unfinishedBodiesMax || unfinishedBytes_ + room > unfinishedBytesMax)) {
+    while (!bodies_.empty() && (bodies_.size() >= unfinishedBodiesMax || unfinishedBytes_ + room > unfinishedBytesMax)) {
       if (isLoss(bodies_.front())) counters.add(Counter::dropReassemblyFull);
       dropOldest();
     }

@@ -49,14 +49,10 @@ void Receiver::receiveHop(Session &session, uint8_t *content, size_t length) {
   if (peers_.ownId() == 0) return counters_.add(Counter::dropNotConfigured);
   if (!isRelayedHeartbeat(content, length)) session.owner->path.lastUse = now_;
   switch (content[0]) {
-    case hopDirect:
-      return receiveDirect(*session.owner, content, length);
-    case hopRelay:
-      return receiveRelay(session, content, length);
-    case hopFlood:
-      return receiveFlood(session, content, length);
-    default:
-      return counters_.add(Counter::dropVersion);
+    case hopDirect: return receiveDirect(*session.owner, content, length);
+    case hopRelay: return receiveRelay(session, content, length);
+    case hopFlood: return receiveFlood(session, content, length);
+    default: return counters_.add(Counter::dropVersion);
   }
 }
 

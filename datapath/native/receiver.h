@@ -23,11 +23,10 @@ struct Session;
 
 class Receiver {
  public:
-  Receiver(const Micros &now, Counters &counters, const Peers &peers, FloodTime &floodTime, HopSelector &hops,
-           Sender &sender, Assembler &assembler, Relay &relay, Sessions &sessions, Heartbeats &heartbeats,
-           Authenticator &authenticator)
-      : now_(now), counters_(counters), peers_(peers), floodTime_(floodTime), hops_(hops), sender_(sender),
-        assembler_(assembler), relay_(relay), sessions_(sessions), heartbeats_(heartbeats), authenticator_(authenticator) {}
+  Receiver(const Micros &now, Counters &counters, const Peers &peers, FloodTime &floodTime, HopSelector &hops, Sender &sender,
+           Assembler &assembler, Relay &relay, Sessions &sessions, Heartbeats &heartbeats, Authenticator &authenticator)
+      : now_(now), counters_(counters), peers_(peers), floodTime_(floodTime), hops_(hops), sender_(sender), assembler_(assembler),
+        relay_(relay), sessions_(sessions), heartbeats_(heartbeats), authenticator_(authenticator) {}
 
   // Changes the record in place. It must stay valid until `Assembler::endBatch`.
   void receive(uint8_t *record, size_t length, const Address &from);

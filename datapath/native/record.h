@@ -6,9 +6,7 @@
 
 namespace weave {
 
-inline bool isSealed(const Session &session, RecordType type) {
-  return type == recordHeartbeat || session.suite != Suite::none;
-}
+inline bool isSealed(const Session &session, RecordType type) { return type == recordHeartbeat || session.suite != Suite::none; }
 
 // The length of a record with `content` bytes of content.
 inline size_t recordBytes(const Session &session, RecordType type, size_t content) {

@@ -131,9 +131,8 @@ nlohmann::json Reports::countersOf(const Peer &peer) const {
   if (peer.groups.has_value()) counters["hasGroups"] = true;
   const FastPath &fast = peer.fast;
   if (fast.agreed) {
-    counters["fast"] = {{"state", nameOf(fast.state)},   {"live", fast.live},
-                        {"remoteReady", fast.remoteReady}, {"rttMicros", fast.roundTrip},
-                        {"probes", fast.probes},         {"probesLost", fast.probesLost},
+    counters["fast"] = {{"state", nameOf(fast.state)},        {"live", fast.live},     {"remoteReady", fast.remoteReady},
+                        {"rttMicros", fast.roundTrip},        {"probes", fast.probes}, {"probesLost", fast.probesLost},
                         {"awaited", fastPaths_.awaited(fast)}};
   }
   return counters;

@@ -37,21 +37,69 @@ constexpr unsigned ownArchitecture = AUDIT_ARCH_AARCH64;
 
 // What a warm Node (event loop, garbage collector, worker threads) and the packet thread call.
 const unsigned allowed[] = {
-    __NR_read, __NR_write, __NR_readv, __NR_writev, __NR_close, __NR_lseek, __NR_fstat,
-    __NR_munmap, __NR_mremap, __NR_madvise, __NR_brk, __NR_membarrier,
-    __NR_rt_sigaction, __NR_rt_sigprocmask, __NR_rt_sigreturn, __NR_sigaltstack, __NR_restart_syscall,
-    __NR_ppoll, __NR_epoll_ctl, __NR_epoll_pwait, __NR_eventfd2,
-    __NR_getpid, __NR_gettid, __NR_getppid, __NR_getuid, __NR_geteuid, __NR_getgid, __NR_getegid,
-    __NR_futex, __NR_sched_yield, __NR_sched_getaffinity, __NR_getcpu, __NR_set_robust_list,
+    __NR_read,
+    __NR_write,
+    __NR_readv,
+    __NR_writev,
+    __NR_close,
+    __NR_lseek,
+    __NR_fstat,
+    __NR_munmap,
+    __NR_mremap,
+    __NR_madvise,
+    __NR_brk,
+    __NR_membarrier,
+    __NR_rt_sigaction,
+    __NR_rt_sigprocmask,
+    __NR_rt_sigreturn,
+    __NR_sigaltstack,
+    __NR_restart_syscall,
+    __NR_ppoll,
+    __NR_epoll_ctl,
+    __NR_epoll_pwait,
+    __NR_eventfd2,
+    __NR_getpid,
+    __NR_gettid,
+    __NR_getppid,
+    __NR_getuid,
+    __NR_geteuid,
+    __NR_getgid,
+    __NR_getegid,
+    __NR_futex,
+    __NR_sched_yield,
+    __NR_sched_getaffinity,
+    __NR_getcpu,
+    __NR_set_robust_list,
 #ifdef __NR_rseq
     __NR_rseq,
 #endif
-    __NR_nanosleep, __NR_clock_nanosleep, __NR_clock_gettime, __NR_clock_getres, __NR_gettimeofday,
-    __NR_getrandom, __NR_getrusage, __NR_sysinfo, __NR_exit, __NR_exit_group,
-    __NR_sendto, __NR_recvfrom, __NR_sendmsg, __NR_recvmsg, __NR_sendmmsg, __NR_recvmmsg, __NR_accept4, __NR_accept,
-    __NR_shutdown, __NR_getsockopt, __NR_setsockopt, __NR_getsockname, __NR_getpeername,
+    __NR_nanosleep,
+    __NR_clock_nanosleep,
+    __NR_clock_gettime,
+    __NR_clock_getres,
+    __NR_gettimeofday,
+    __NR_getrandom,
+    __NR_getrusage,
+    __NR_sysinfo,
+    __NR_exit,
+    __NR_exit_group,
+    __NR_sendto,
+    __NR_recvfrom,
+    __NR_sendmsg,
+    __NR_recvmsg,
+    __NR_sendmmsg,
+    __NR_recvmmsg,
+    __NR_accept4,
+    __NR_accept,
+    __NR_shutdown,
+    __NR_getsockopt,
+    __NR_setsockopt,
+    __NR_getsockname,
+    __NR_getpeername,
 #if defined(__x86_64__)
-    __NR_poll, __NR_epoll_wait, __NR_time,
+    __NR_poll,
+    __NR_epoll_wait,
+    __NR_time,
 #endif
 };
 
@@ -60,9 +108,7 @@ constexpr sock_filter answer(unsigned action) { return {BPF_RET | BPF_K, 0, 0, a
 constexpr unsigned deny = SECCOMP_RET_ERRNO | EPERM;
 
 // The low half of an argument; all the arguments looked at are 32-bit flags or commands on little-endian machines.
-constexpr unsigned argument(unsigned index) {
-  return static_cast<unsigned>(offsetof(seccomp_data, args) + 8 * index);
-}
+constexpr unsigned argument(unsigned index) { return static_cast<unsigned>(offsetof(seccomp_data, args) + 8 * index); }
 
 // Appends: when the call is `number`, allow it if (argument & mask) == wanted for one of the wanted values, else deny.
 void allowWhen(std::vector<sock_filter> *program, unsigned number, unsigned index, unsigned mask,
@@ -111,8 +157,7 @@ std::string install(const std::vector<sock_filter> &instructions);
 std::string failure(const char *what) { return std::string(what) + ": " + strerror(errno); }
 
 std::string install(const std::vector<sock_filter> &instructions) {
-  const sock_fprog program = {static_cast<unsigned short>(instructions.size()),
-                              const_cast<sock_filter *>(instructions.data())};
+  const sock_fprog program = {static_cast<unsigned short>(instructions.size()), const_cast<sock_filter *>(instructions.data())};
   const long result = syscall(__NR_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program);
   if (result > 0) return "the system call filter was refused by thread " + std::to_string(result);
   if (result < 0) return failure("install the system call filter");

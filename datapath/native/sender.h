@@ -20,8 +20,7 @@ struct Peer;
 
 class Sender {
  public:
-  Sender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox, RecordSender &records,
-         HopSelector &hops)
+  Sender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox, RecordSender &records, HopSelector &hops)
       : now_(now), counters_(counters), peers_(peers), outbox_(outbox), records_(records), hops_(hops) {}
 
   // `body`: the body header, then the frame (wire.h).

@@ -24,8 +24,8 @@ using SessionTable = std::unordered_map<uint32_t, std::unique_ptr<Session>>;
 
 class Sessions {
  public:
-  Sessions(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records,
-           HopSelector &hops, Sender &sender, NatMappings &natMappings, DirectPaths &paths)
+  Sessions(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records, HopSelector &hops,
+           Sender &sender, NatMappings &natMappings, DirectPaths &paths)
       : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), hops_(hops), sender_(sender),
         natMappings_(natMappings), paths_(paths) {}
 

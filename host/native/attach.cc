@@ -56,7 +56,7 @@ constexpr unsigned kSecondsMax = 9;
 
 using Words = std::multimap<std::string, std::string>;
 
-std::string wordOf(const Words& words, const char* name) {
+std::string wordOf(const Words &words, const char *name) {
   auto found = words.find(name);
   return found == words.end() ? "" : found->second;
 }
@@ -64,13 +64,13 @@ std::string wordOf(const Words& words, const char* name) {
 /** Of the attach that this process does. */
 std::string id;
 
-void answer(const std::string& text) {
+void answer(const std::string &text) {
   const std::string line = id + " " + text + "\n";
   if (write(STDOUT_FILENO, line.data(), line.size()) < 0) exit(1);
 }
 
 /** Ends the attach when a step failed. */
-void check(const std::string& step, int error) {
+void check(const std::string &step, int error) {
   if (error == 0) return;
   answer("failed " + step + ": " + strerror(error));
   exit(1);
@@ -78,7 +78,7 @@ void check(const std::string& step, int error) {
 
 struct Mac {
   unsigned char bytes[6] = {};
-  explicit Mac(const std::string& text) {
+  explicit Mac(const std::string &text) {
     sscanf(text.c_str(), "%hhx:%hhx:%hhx:%hhx:%hhx:%hhx", bytes, bytes + 1, bytes + 2, bytes + 3, bytes + 4, bytes + 5);
   }
 };
@@ -89,7 +89,7 @@ struct Network {
   unsigned char length = 0;
   unsigned char bytes[16] = {};
 
-  explicit Network(const std::string& text) {
+  explicit Network(const std::string &text) {
     const size_t slash = text.find('/');
     const std::string address = text.substr(0, slash);
     family = address.find(':') == std::string::npos ? AF_INET : AF_INET6;
@@ -107,27 +107,26 @@ ifinfomsg linkOf(unsigned index, unsigned flags = 0) {
 }
 
 /** The attribute below `from`, which has `length` bytes; null when there is none. */
-const rtattr* attributeIn(const rtattr* from, int length, unsigned short type) {
+const rtattr *attributeIn(const rtattr *from, int length, unsigned short type) {
   for (; RTA_OK(from, length); from = RTA_NEXT(from, length))
     if ((from->rta_type & NLA_TYPE_MASK) == type) return from;
   return nullptr;
 }
 
-const rtattr* attributeIn(const rtattr* nest, unsigned short type) {
-  return nest == nullptr ? nullptr
-                         : attributeIn(static_cast<const rtattr*>(RTA_DATA(nest)), RTA_PAYLOAD(nest), type);
+const rtattr *attributeIn(const rtattr *nest, unsigned short type) {
+  return nest == nullptr ? nullptr : attributeIn(static_cast<const rtattr *>(RTA_DATA(nest)), RTA_PAYLOAD(nest), type);
 }
 
 /** What the kernel tells of an interface. */
 class LinkView {
  public:
-  LinkView(Netlink& netlink, unsigned index) {
+  LinkView(Netlink &netlink, unsigned index) {
     Message question(RTM_GETLINK, 0, linkOf(index));
     check("look at an interface", netlink.send(question, &answer_));
   }
-  const rtattr* attribute(unsigned short type) const {
-    auto* header = reinterpret_cast<const nlmsghdr*>(answer_.data());
-    const auto* link = static_cast<const ifinfomsg*>(NLMSG_DATA(header));
+  const rtattr *attribute(unsigned short type) const {
+    auto *header = reinterpret_cast<const nlmsghdr *>(answer_.data());
+    const auto *link = static_cast<const ifinfomsg *>(NLMSG_DATA(header));
     return attributeIn(IFLA_RTA(link), static_cast<int>(IFLA_PAYLOAD(header)), type);
   }
 
@@ -136,20 +135,20 @@ class LinkView {
 };
 
 /** The largest super-frame that the bridge takes holds for all that hangs on it. */
-uint32_t gsoMaxSizeOf(Netlink& host, unsigned bridge) {
+uint32_t gsoMaxSizeOf(Netlink &host, unsigned bridge) {
   const LinkView view(host, bridge);
-  const rtattr* size = view.attribute(IFLA_GSO_MAX_SIZE);
-  return size == nullptr ? 65536 : *static_cast<const uint32_t*>(RTA_DATA(size));
+  const rtattr *size = view.attribute(IFLA_GSO_MAX_SIZE);
+  return size == nullptr ? 65536 : *static_cast<const uint32_t *>(RTA_DATA(size));
 }
 
-void makePair(Netlink& host, const Words& words, int netns) {
+void makePair(Netlink &host, const Words &words, int netns) {
   const uint32_t mtu = atoi(wordOf(words, "mtu").c_str());
   const Mac mac(wordOf(words, "mac"));
   Message pair(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, linkOf(0));
   pair.add(IFLA_IFNAME, wordOf(words, "outside")).add(IFLA_MTU, mtu);
-  pair.nest(IFLA_LINKINFO, [&](Message& info) {
-    info.add(IFLA_INFO_KIND, "veth", 4).nest(IFLA_INFO_DATA, [&](Message& data) {
-      data.nest(VETH_INFO_PEER, [&](Message& peer) {
+  pair.nest(IFLA_LINKINFO, [&](Message &info) {
+    info.add(IFLA_INFO_KIND, "veth", 4).nest(IFLA_INFO_DATA, [&](Message &data) {
+      data.nest(VETH_INFO_PEER, [&](Message &peer) {
         const ifinfomsg inner = linkOf(0);
         peer.append(&inner, sizeof inner);
         peer.add(IFLA_IFNAME, wordOf(words, "inside")).add(IFLA_ADDRESS, mac.bytes, sizeof mac.bytes);
@@ -160,7 +159,7 @@ void makePair(Netlink& host, const Words& words, int netns) {
   check("make the pair", host.send(pair));
 }
 
-void writeSetting(const std::string& setting) {
+void writeSetting(const std::string &setting) {
   const size_t equals = setting.find('=');
   const std::string path = "/proc/sys/" + setting.substr(0, equals);
   const std::string value = setting.substr(equals + 1);
@@ -174,7 +173,7 @@ void writeSetting(const std::string& setting) {
  * The port has as little of an IP stack as the kernel allows (host/spoof.ts blocks the rest). The bridge does not learn
  * MACs from it: it gets the MAC as a fixed entry. Only a MAC that may move between containers is learned.
  */
-void configureOutside(Netlink& host, const Words& words, unsigned outside, unsigned bridge, uint32_t gso) {
+void configureOutside(Netlink &host, const Words &words, unsigned outside, unsigned bridge, uint32_t gso) {
   Message link(RTM_NEWLINK, 0, linkOf(outside));
   link.add(IFLA_GSO_MAX_SIZE, gso);
   link.add(IFLA_MASTER, bridge);
@@ -183,8 +182,8 @@ void configureOutside(Netlink& host, const Words& words, unsigned outside, unsig
   if (words.count("withoutIpv6") == 0) writeSetting(settings + "/disable_ipv6=1");
   if (words.count("withoutIpv6") == 0) writeSetting(settings + "/accept_ra=0");
   Message port(RTM_NEWLINK, 0, linkOf(outside, IFF_UP | IFF_NOARP));
-  port.nest(IFLA_LINKINFO, [&](Message& info) {
-    info.add(IFLA_INFO_SLAVE_KIND, "bridge", 6).nest(IFLA_INFO_SLAVE_DATA, [&](Message& data) {
+  port.nest(IFLA_LINKINFO, [&](Message &info) {
+    info.add(IFLA_INFO_SLAVE_KIND, "bridge", 6).nest(IFLA_INFO_SLAVE_DATA, [&](Message &data) {
       data.addByte(IFLA_BRPORT_LEARNING, words.count("learns") > 0).addByte(IFLA_BRPORT_MODE, wordOf(words, "hairpin") == "1");
     });
   });
@@ -192,23 +191,23 @@ void configureOutside(Netlink& host, const Words& words, unsigned outside, unsig
 }
 
 /** False if the kernel cannot run the guard, or if the guard would take the place that the plugin `bandwidth` needs. */
-bool guardChecksums(Netlink& host, const Words& words, unsigned outside, const ChecksumGuard& guard) {
+bool guardChecksums(Netlink &host, const Words &words, unsigned outside, const ChecksumGuard &guard) {
   if (words.count("shaped") > 0) return guard.attachByTcx(outside);
   return (words.count("chained") > 0 && guard.attachByTcx(outside)) || guard.attachByFilter(host, outside);
 }
 
 /** For a port without the guard: the inner end then writes each checksum before the host reads the frame. This is slower. */
-void endChecksumOffload(const std::string& inside) {
+void endChecksumOffload(const std::string &inside) {
   ethtool_value setting{ETHTOOL_STXCSUM, 0};
   ifreq request{};
   inside.copy(request.ifr_name, IFNAMSIZ - 1);
-  request.ifr_data = reinterpret_cast<char*>(&setting);
+  request.ifr_data = reinterpret_cast<char *>(&setting);
   const int any = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   check("switch checksum offload off", ioctl(any, SIOCETHTOOL, &request) == 0 ? 0 : errno);
   close(any);
 }
 
-void pinMac(Netlink& host, const Words& words, unsigned outside) {
+void pinMac(Netlink &host, const Words &words, unsigned outside) {
   const Mac mac(wordOf(words, "mac"));
   ndmsg entry{};
   entry.ndm_family = AF_BRIDGE;
@@ -219,7 +218,7 @@ void pinMac(Netlink& host, const Words& words, unsigned outside) {
   check("pin the MAC", host.send(pinned.add(NDA_LLADDR, mac.bytes, sizeof mac.bytes)));
 }
 
-void addAddress(Netlink& container, const std::string& text, unsigned inside) {
+void addAddress(Netlink &container, const std::string &text, unsigned inside) {
   const Network address(text);
   ifaddrmsg body{};
   body.ifa_family = address.family;
@@ -237,7 +236,7 @@ void addAddress(Netlink& container, const std::string& text, unsigned inside) {
   check("address " + text, container.send(message));
 }
 
-void addRoute(Netlink& container, const std::string& text, unsigned inside, uint16_t flags) {
+void addRoute(Netlink &container, const std::string &text, unsigned inside, uint16_t flags) {
   char destination[64], gateway[64];
   unsigned protocol = 0, metric = 0, mtu = 0;
   if (sscanf(text.c_str(), "%63s %63s %u %u %u", destination, gateway, &protocol, &metric, &mtu) != 5)
@@ -259,41 +258,41 @@ void addRoute(Netlink& container, const std::string& text, unsigned inside, uint
   }
   message.add(RTA_OIF, inside);
   if (metric > 0) message.add(RTA_PRIORITY, metric);
-  if (mtu > 0) message.nest(RTA_METRICS, [&](Message& metrics) { metrics.add(RTAX_MTU, mtu); });
+  if (mtu > 0) message.nest(RTA_METRICS, [&](Message &metrics) { metrics.add(RTAX_MTU, mtu); });
   const int error = container.send(message);
   check("route to " + text, error == EEXIST ? 0 : error);
 }
 
 /** Waits until the bridge forwards, a moment after both ends are up. */
-void awaitForwarding(Netlink& host, unsigned outside) {
+void awaitForwarding(Netlink &host, unsigned outside) {
   for (int waited = 0; waited <= kForwardingMsMax; waited++) {
     const LinkView port(host, outside);
-    const rtattr* data = attributeIn(port.attribute(IFLA_LINKINFO), IFLA_INFO_SLAVE_DATA);
-    const rtattr* state = attributeIn(data, IFLA_BRPORT_STATE);
-    if (state != nullptr && *static_cast<const uint8_t*>(RTA_DATA(state)) == BR_STATE_FORWARDING) return;
+    const rtattr *data = attributeIn(port.attribute(IFLA_LINKINFO), IFLA_INFO_SLAVE_DATA);
+    const rtattr *state = attributeIn(data, IFLA_BRPORT_STATE);
+    if (state != nullptr && *static_cast<const uint8_t *>(RTA_DATA(state)) == BR_STATE_FORWARDING) return;
     const timespec pause{0, 1'000'000};
     nanosleep(&pause, nullptr);
   }
 }
 
 /** What a restarted router knows the attachment by. */
-void writeRecord(Netlink& host, const Words& words, unsigned outside) {
+void writeRecord(Netlink &host, const Words &words, unsigned outside) {
   Message record(RTM_NEWLINK, 0, linkOf(outside));
   const std::string alias = wordOf(words, "alias");
   check("write the record", host.send(record.add(IFLA_IFALIAS, alias.data(), alias.size())));
 }
 
-void answerDone(Netlink& host, unsigned outside) {
+void answerDone(Netlink &host, unsigned outside) {
   const LinkView port(host, outside);
-  const rtattr* address = port.attribute(IFLA_ADDRESS);
+  const rtattr *address = port.attribute(IFLA_ADDRESS);
   const unsigned char none[6] = {};
-  const auto* byte = address == nullptr ? none : static_cast<const unsigned char*>(RTA_DATA(address));
+  const auto *byte = address == nullptr ? none : static_cast<const unsigned char *>(RTA_DATA(address));
   char text[32];
   snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x", byte[0], byte[1], byte[2], byte[3], byte[4], byte[5]);
   answer("done " + std::string(text));
 }
 
-void remove(const Words& words) {
+void remove(const Words &words) {
   Netlink host;
   Message link(RTM_DELLINK, 0, linkOf(0));
   const int error = host.send(link.add(IFLA_IFNAME, wordOf(words, "outside")));
@@ -301,7 +300,7 @@ void remove(const Words& words) {
   answer(error == 0 ? "done removed" : "done absent");
 }
 
-void attach(const Words& words, const ChecksumGuard& guard) {
+void attach(const Words &words, const ChecksumGuard &guard) {
   Netlink host;
   const int netns = open(wordOf(words, "netns").c_str(), O_RDONLY | O_CLOEXEC);
   check("open " + wordOf(words, "netns"), netns < 0 ? errno : 0);
@@ -327,15 +326,15 @@ void attach(const Words& words, const ChecksumGuard& guard) {
   Netlink container;
   const unsigned inside = if_nametoindex(wordOf(words, "inside").c_str());
   if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
-  const auto each = [&](const char* name, auto work) {
+  const auto each = [&](const char *name, auto work) {
     const auto [from, to] = words.equal_range(name);
     for (auto word = from; word != to; ++word) work(word->second);
   };
   each("setting", writeSetting);
-  each("address", [&](const std::string& text) { addAddress(container, text, inside); });
+  each("address", [&](const std::string &text) { addAddress(container, text, inside); });
   Message up(RTM_NEWLINK, 0, linkOf(inside, IFF_UP));
   check("bring it up", container.send(up.add(IFLA_GSO_MAX_SIZE, gso)));
-  each("route", [&](const std::string& text) { addRoute(container, text, inside, NLM_F_APPEND); });
+  each("route", [&](const std::string &text) { addRoute(container, text, inside, NLM_F_APPEND); });
 
   writeRecord(host, words, outside);
   awaitForwarding(host, outside);
@@ -370,8 +369,10 @@ int main() {
       const pid_t child = fork();
       if (child == 0) {
         alarm(kSecondsMax);
-        if (words.count("remove") > 0) remove(words);
-        else attach(words, guard);
+        if (words.count("remove") > 0)
+          remove(words);
+        else
+          attach(words, guard);
         return 0;
       }
       if (child < 0) answer("failed fork: " + std::string(strerror(errno)));

@@ -30,14 +30,14 @@ struct FrameLayout {
 /** Empty if the kernel does not describe its types. */
 inline std::optional<FrameLayout> frameLayout() {
   const KernelTypes types;
-  const auto of = [&](const char* member) { return types.offsetOf("sk_buff", member); };
+  const auto of = [&](const char *member) { return types.offsetOf("sk_buff", member); };
   const auto state = of("ip_summed"), start = of("csum_start"), offset = of("csum_offset"), mac = of("mac_header");
   if (!state || !start || !offset || !mac) return std::nullopt;
   return FrameLayout{*state, *start, *offset, *mac};
 }
 
 /** For little-endian machines. */
-inline std::vector<bpf_insn> checksumGuardInstructions(const FrameLayout& layout) {
+inline std::vector<bpf_insn> checksumGuardInstructions(const FrameLayout &layout) {
   // Registers 6 to 9 keep their values during calls.
   constexpr uint8_t value = BPF_REG_0, frame = BPF_REG_6, at = BPF_REG_7, protocol = BPF_REG_8, place = BPF_REG_9;
   constexpr uint8_t stack = BPF_REG_10;
@@ -155,7 +155,7 @@ class ChecksumGuard {
     return program_ >= 0 && syscall(SYS_bpf, BPF_PROG_ATTACH, &request, sizeof request) == 0;
   }
 
-  bool attachByFilter(Netlink& netlink, unsigned interface) const {
+  bool attachByFilter(Netlink &netlink, unsigned interface) const {
     if (program_ < 0) return false;
     tcmsg body{};
     body.tcm_ifindex = static_cast<int>(interface);
@@ -168,7 +168,7 @@ class ChecksumGuard {
     body.tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS);
     body.tcm_info = TC_H_MAKE(firstPriority, htons(ETH_P_ALL));
     Message filter(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_REPLACE, body);
-    filter.add(TCA_KIND, std::string("bpf")).nest(TCA_OPTIONS, [&](Message& options) {
+    filter.add(TCA_KIND, std::string("bpf")).nest(TCA_OPTIONS, [&](Message &options) {
       options.add(TCA_BPF_FD, static_cast<uint32_t>(program_)).add(TCA_BPF_NAME, std::string(name));
       options.add(TCA_BPF_FLAGS, static_cast<uint32_t>(TCA_BPF_FLAG_ACT_DIRECT));
     });
@@ -176,7 +176,7 @@ class ChecksumGuard {
   }
 
  private:
-  static constexpr const char* name = "weave_checksum";
+  static constexpr const char *name = "weave_checksum";
   int program_ = -1;
 };
 

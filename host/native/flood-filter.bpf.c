@@ -39,13 +39,13 @@ enum { tcpSyn = 0x02, fragmentBits = 0x3fff, sourceGroups = 256 };
 // Indexes of `spentUntil`. TCP has a budget for each last byte of the source address.
 enum { udpBudget, synBudgets, segmentBudgets = synBudgets + sourceGroups, budgets = segmentBudgets + sourceGroups };
 
-#define SET(name, Key)                      \
-  struct {                                  \
-    __uint(type, BPF_MAP_TYPE_HASH);        \
-    __uint(map_flags, BPF_F_NO_PREALLOC);   \
-    __uint(max_entries, 16384);             \
-    __type(key, Key);                       \
-    __type(value, __u8);                    \
+#define SET(name, Key)                    \
+  struct {                                \
+    __uint(type, BPF_MAP_TYPE_HASH);      \
+    __uint(map_flags, BPF_F_NO_PREALLOC); \
+    __uint(max_entries, 16384);           \
+    __type(key, Key);                     \
+    __type(value, __u8);                  \
   } name SEC(".maps")
 
 #define ARRAY(name, Value, length)    \

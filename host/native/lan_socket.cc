@@ -45,7 +45,8 @@ napi_value openLanSocket(napi_env env, napi_callback_info info) {
   address.sll_ifindex = index;
   const int descriptor = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor < 0) return integer(env, -errno);
-  if (setOption(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, filter) && setOption(descriptor, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1) &&
+  if (setOption(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, filter) &&
+      setOption(descriptor, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1) &&
       setOption(descriptor, SOL_SOCKET, SO_MARK, argument<2>(env, info)) &&
       setOption(descriptor, SOL_SOCKET, SO_PRIORITY, TC_PRIO_CONTROL) &&
       setOption(descriptor, SOL_PACKET, PACKET_ADD_MEMBERSHIP, allGroups) &&

@@ -18,42 +18,42 @@ namespace weave {
 class Message {
  public:
   template <typename Body>
-  Message(uint16_t type, uint16_t flags, const Body& body) {
+  Message(uint16_t type, uint16_t flags, const Body &body) {
     header()->nlmsg_type = type;
     header()->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | flags;
     header()->nlmsg_len = NLMSG_LENGTH(0);
     append(&body, sizeof body);
   }
 
-  Message& add(uint16_t type, const void* value, size_t length) {
+  Message &add(uint16_t type, const void *value, size_t length) {
     const rtattr attribute{static_cast<unsigned short>(RTA_LENGTH(length)), type};
     append(&attribute, sizeof attribute);
     append(value, length);
     return *this;
   }
-  Message& add(uint16_t type, uint32_t value) { return add(type, &value, sizeof value); }
-  Message& addByte(uint16_t type, uint8_t value) { return add(type, &value, sizeof value); }
-  Message& add(uint16_t type, const std::string& text) { return add(type, text.c_str(), text.size() + 1); }
+  Message &add(uint16_t type, uint32_t value) { return add(type, &value, sizeof value); }
+  Message &addByte(uint16_t type, uint8_t value) { return add(type, &value, sizeof value); }
+  Message &add(uint16_t type, const std::string &text) { return add(type, text.c_str(), text.size() + 1); }
 
   /** `inner` adds what is nested. */
   template <typename Inner>
-  Message& nest(uint16_t type, Inner inner) {
+  Message &nest(uint16_t type, Inner inner) {
     const size_t start = header()->nlmsg_len;
     add(type, nullptr, 0);
     inner(*this);
-    reinterpret_cast<rtattr*>(bytes_ + start)->rta_len = header()->nlmsg_len - start;
+    reinterpret_cast<rtattr *>(bytes_ + start)->rta_len = header()->nlmsg_len - start;
     return *this;
   }
 
   /** Bytes that are no attribute, as a nested link's header. */
-  void append(const void* value, size_t length) {
+  void append(const void *value, size_t length) {
     const size_t at = header()->nlmsg_len;
     if (at + NLMSG_ALIGN(length) > sizeof bytes_) return;
     if (length > 0) memcpy(bytes_ + at, value, length);
     header()->nlmsg_len = at + NLMSG_ALIGN(length);
   }
 
-  nlmsghdr* header() { return reinterpret_cast<nlmsghdr*>(bytes_); }
+  nlmsghdr *header() { return reinterpret_cast<nlmsghdr *>(bytes_); }
 
  private:
   alignas(NLMSG_ALIGNTO) char bytes_[4096] = {};
@@ -64,14 +64,14 @@ class Netlink {
  public:
   explicit Netlink(int protocol = NETLINK_ROUTE) : socket_(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol)) {}
   ~Netlink() { close(socket_); }
-  Netlink(const Netlink&) = delete;
-  Netlink& operator=(const Netlink&) = delete;
+  Netlink(const Netlink &) = delete;
+  Netlink &operator=(const Netlink &) = delete;
 
   /** The socket, which is the caller's to close from now on. */
   int release() { return std::exchange(socket_, -1); }
 
   /** 0, or the kernel's errno. A message that the kernel sends before its acknowledgement is left in `answer`. */
-  int send(Message& message, std::string* answer = nullptr) {
+  int send(Message &message, std::string *answer = nullptr) {
     message.header()->nlmsg_seq = ++sequence_;
     if (::send(socket_, message.header(), message.header()->nlmsg_len, 0) < 0) return errno;
     alignas(NLMSG_ALIGNTO) char bytes[32768];
@@ -80,17 +80,17 @@ class Netlink {
       if (got < 0 && errno == EINTR) continue;
       if (got < 0) return errno;
       size_t left = got;
-      for (auto* one = reinterpret_cast<nlmsghdr*>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
+      for (auto *one = reinterpret_cast<nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
         if (one->nlmsg_seq != sequence_) continue;
-        if (one->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr*>(NLMSG_DATA(one))->error;
-        if (answer != nullptr) answer->assign(reinterpret_cast<char*>(one), one->nlmsg_len);
+        if (one->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr *>(NLMSG_DATA(one))->error;
+        if (answer != nullptr) answer->assign(reinterpret_cast<char *>(one), one->nlmsg_len);
       }
     }
   }
 
   /** A request whose answer is a list: `each` gets its messages. 0, or the kernel's errno. */
   template <typename Each>
-  int list(Message& message, Each each) {
+  int list(Message &message, Each each) {
     message.header()->nlmsg_seq = ++sequence_;
     message.header()->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
     if (::send(socket_, message.header(), message.header()->nlmsg_len, 0) < 0) return errno;
@@ -100,9 +100,9 @@ class Netlink {
       if (got < 0 && errno == EINTR) continue;
       if (got < 0) return errno;
       size_t left = got;
-      for (auto* one = reinterpret_cast<nlmsghdr*>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
+      for (auto *one = reinterpret_cast<nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
         if (one->nlmsg_type == NLMSG_DONE) return 0;
-        if (one->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr*>(NLMSG_DATA(one))->error;
+        if (one->nlmsg_type == NLMSG_ERROR) return -static_cast<nlmsgerr *>(NLMSG_DATA(one))->error;
         each(one);
       }
     }

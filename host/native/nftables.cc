@@ -132,11 +132,12 @@ napi_value askNftables(napi_env env, napi_callback_info info) {
   napi_get_value_int32(env, values[0], &descriptor);
   napi_get_buffer_info(env, values[1], &messages, &length);
   napi_get_value_bool(env, values[2], &isLast);
-  return promiseOf(env, [descriptor, isLast, all = std::string(static_cast<const char *>(messages), length)](std::string &answer) {
-    const int error = ask(descriptor, all, answer);
-    if (isLast) close(descriptor);
-    return error;
-  });
+  return promiseOf(env,
+                   [descriptor, isLast, all = std::string(static_cast<const char *>(messages), length)](std::string &answer) {
+                     const int error = ask(descriptor, all, answer);
+                     if (isLast) close(descriptor);
+                     return error;
+                   });
 }
 
 // packetsGone(): a promise that every packet that was among rules when this was called has left them (membarrier(2) waits for all

@@ -48,16 +48,18 @@ static void flip(struct __sk_buff *frame, __u8 command) {
   if (command != 1) return;
   const struct liveness renewed = {.until_ns = bpf_ktime_get_coarse_ns() + LIVE_NS};
   struct liveness *known = bpf_map_lookup_elem(&live, &peer);
-  if (known) known->until_ns = renewed.until_ns;
-  else bpf_map_update_elem(&live, &peer, &renewed, BPF_NOEXIST);
+  if (known)
+    known->until_ns = renewed.until_ns;
+  else
+    bpf_map_update_elem(&live, &peer, &renewed, BPF_NOEXIST);
 }
 
 // Unlike nftables, this does not look behind extension headers.
 static int is_neighbor_advertisement(const struct ethhdr *ethernet, const void *end) {
   const struct ipv6hdr *ip = (const void *)(ethernet + 1);
   const __u8 *type = (const void *)(ip + 1);
-  return ethernet->h_proto == bpf_htons(ETH_P_IPV6) && (const void *)(type + 1) <= end &&
-         ip->nexthdr == IPPROTO_ICMPV6 && *type == NEIGHBOR_ADVERTISEMENT;
+  return ethernet->h_proto == bpf_htons(ETH_P_IPV6) && (const void *)(type + 1) <= end && ip->nexthdr == IPPROTO_ICMPV6 &&
+         *type == NEIGHBOR_ADVERTISEMENT;
 }
 
 SEC("tc")

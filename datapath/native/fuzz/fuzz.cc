@@ -17,7 +17,7 @@
 namespace weave {
 
 constexpr uint32_t ourId = 1;
-constexpr uint32_t peersTotal = 4;     // Short ids 2 to 5.
+constexpr uint32_t peersTotal = 4;  // Short ids 2 to 5.
 constexpr uint16_t networksTotal = 3;
 constexpr size_t datagramV6Max = 65527;
 
@@ -73,7 +73,9 @@ class FuzzGround {
     return oneOf(50) ? static_cast<uint16_t>(random_()) : network_;
   }
 
-  static Address addressOf(uint32_t peer) { return parseAddress(peer % 2 ? "127.0.0.1" : "::1", static_cast<uint16_t>(6000 + peer)); }
+  static Address addressOf(uint32_t peer) {
+    return parseAddress(peer % 2 ? "127.0.0.1" : "::1", static_cast<uint16_t>(6000 + peer));
+  }
 
   void pushPeer(uint32_t peer) {
     std::vector<uint32_t> hops = {peer, 2 + below(peersTotal), 2 + below(peersTotal)};
@@ -130,22 +132,15 @@ class FuzzGround {
     if (oneOf(4)) pushOwnership();
     const uint32_t peer = 2 + below(peersTotal);
     switch (below(6)) {
-      case 0:
-        datapath_.removePeer(peer);
-        break;
-      case 1:
-        datapath_.sessions.remove(peer * 16 + below(2));
-        break;
-      case 2:
-        datapath_.sessions.requireSealing(oneOf(4));
-        break;
+      case 0: datapath_.removePeer(peer); break;
+      case 1: datapath_.sessions.remove(peer * 16 + below(2)); break;
+      case 2: datapath_.sessions.requireSealing(oneOf(4)); break;
       case 3:
         // Its unfinished frames stay.
         datapath_.taps.writers_.back() = oneOf(2) ? -1 : nothing_;
         datapath_.networks.remove(networksTotal - 1);
         break;
-      default:
-        break;
+      default: break;
     }
     pushPeer(peer);
     pushSession(peer);
@@ -169,7 +164,8 @@ class FuzzGround {
     const uint8_t types[2][3] = {{131, 132, 143}, {0x16, 0x17, 0x22}};
     put(message, types[four][below(3)]);
     put(message + 7, below(8));
-    for (size_t at : {size_t{four ? 30u : 38u}, message + 4, message + 8, message + 12}) put(at, four ? 239 : 0xff), put(at + 1, below(6));
+    for (size_t at : {size_t{four ? 30u : 38u}, message + 4, message + 8, message + 12})
+      put(at, four ? 239 : 0xff), put(at + 1, below(6));
   }
 
   void fill(std::vector<uint8_t> &bytes, size_t from) {
@@ -409,7 +405,7 @@ class FuzzGround {
   std::vector<std::unique_ptr<uint8_t[]>> batch_;
   Datapath datapath_;
   std::vector<std::vector<uint8_t>> rowOfFragments_;  // The next one last.
-  const int nothing_ = ::open("/dev/null", O_RDWR);  // Every TAP.
+  const int nothing_ = ::open("/dev/null", O_RDWR);   // Every TAP.
   uint16_t network_ = defaultNetwork;
   uint32_t sender_ = 2;
   uint64_t counter_ = 5000;

@@ -180,8 +180,10 @@ class FuzzGround {
       memset(transport + 20, 1, options);
     }
     // Lengths first: without them there is no transport to be found.
-    if (four) store16(ip + 2, static_cast<uint16_t>(frame_.size() - 14));
-    else store16(ip + 4, static_cast<uint16_t>(frame_.size() - 54));
+    if (four)
+      store16(ip + 2, static_cast<uint16_t>(frame_.size() - 14));
+    else
+      store16(ip + 4, static_cast<uint16_t>(frame_.size() - 54));
     require(findTransport(frame_.data(), frame_.size(), frame_.size(), &transport_), "the frame is one");
     storeLengths(frame_.data(), transport_, frame_.size());
     Offload offload;
@@ -305,8 +307,10 @@ class FuzzGround {
     for (size_t i = 0; i < count; i++) {
       const bool isLate = i > 0 && !isUdp_ && oneOf(10);
       if (i > 0 && (oneOf(6) || isLate)) {
-        if (isLate) late.push_back(i);
-        else continue;
+        if (isLate)
+          late.push_back(i);
+        else
+          continue;
       } else {
         order.push_back(i);
       }
@@ -356,7 +360,8 @@ class FuzzGround {
       require(at + length <= frame_.size(), "a recovered segment lies in its super-frame");
       require(memcmp(&packet[transport.payload], &frame_[at], length) == 0, "bytes lie where they lay");
       const uint8_t lost = frame_[transport.start + 13] & static_cast<uint8_t>(~packet[transport.start + 13]);
-      const uint8_t allowed = static_cast<uint8_t>((at + length < frame_.size() ? 0x09 : 0) | (at > transport.payload ? 0x80 : 0));
+      const uint8_t allowed =
+          static_cast<uint8_t>((at + length < frame_.size() ? 0x09 : 0) | (at > transport.payload ? 0x80 : 0));
       require((lost & ~allowed) == 0, "flags stay");
       require((packet[transport.start + 13] & allowed) == 0, "FIN and PSH belong to the end, CWR to the beginning");
       const uint64_t sum = addWords(pseudoHeaderSum(packet.data(), transport, packet.size() - transport.start),

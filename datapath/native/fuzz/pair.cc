@@ -45,16 +45,14 @@ struct Flow {
   bool mayFragment;
   uint16_t identification;
   uint32_t sequence;
-  uint32_t next;                 // Where the TCP bytes that came out end.
+  uint32_t next;               // Where the TCP bytes that came out end.
   std::vector<Bytes> in, out;  // Packets since the last look.
 };
 
 class FuzzGround {
  public:
   explicit FuzzGround(uint64_t seed)
-      : random_(seed),
-        isLossy_(seed % 2 == 1),
-        one_(DatapathOptions{}, [](nlohmann::json &&) { return true; }),
+      : random_(seed), isLossy_(seed % 2 == 1), one_(DatapathOptions{}, [](nlohmann::json &&) { return true; }),
         two_(DatapathOptions{}, [](nlohmann::json &&) { return true; }) {
     openEnd(one_, farOne_);
     openEnd(two_, farTwo_);
@@ -67,8 +65,17 @@ class FuzzGround {
     for (unsigned i = 0; i < flowsTotal; i++) {
       const Kind kind = static_cast<Kind>(below(3));
       const uint32_t sequence = static_cast<uint32_t>(random_());
-      flows_.push_back({static_cast<uint8_t>(i), 0, kind, oneOf(2) ? 4U : 6U, oneOf(6), oneOf(2),
-                        static_cast<uint16_t>(random_()), sequence, sequence, {}, {}});
+      flows_.push_back({static_cast<uint8_t>(i),
+                        0,
+                        kind,
+                        oneOf(2) ? 4U : 6U,
+                        oneOf(6),
+                        oneOf(2),
+                        static_cast<uint16_t>(random_()),
+                        sequence,
+                        sequence,
+                        {},
+                        {}});
       flows_.push_back(flows_.back());
       flows_.back().side = 1;
     }
@@ -175,7 +182,8 @@ class FuzzGround {
 
   void burst(unsigned framesMost) {
     size_t bytes = 0;
-    for (unsigned frames = 1 + below(framesMost); frames > 0 && bytes < burstBytesMax; frames--) bytes += hand(flows_[below(2 * flowsTotal)]);
+    for (unsigned frames = 1 + below(framesMost); frames > 0 && bytes < burstBytesMax; frames--)
+      bytes += hand(flows_[below(2 * flowsTotal)]);
     one_.poller.wait(0, one_.taps.queues());
     while (one_.taps.hasFrames()) one_.drainTap();
   }
@@ -214,7 +222,9 @@ class FuzzGround {
     const bool isSuper = !flow.isFlooded && oneOf(2);
     const bool isMade = !isTcp && !isSuper && oneOf(6);
     const size_t segment = 200 + 100 * below(11);
-    const size_t payload = isSuper ? segment * (1 + below(40)) + 1 + below(static_cast<unsigned>(segment)) : oneOf(3) ? 1 + below(2000) : segment;
+    const size_t payload = isSuper    ? segment * (1 + below(40)) + 1 + below(static_cast<unsigned>(segment))
+                           : oneOf(3) ? 1 + below(2000)
+                                      : segment;
     const size_t network = frame.size();
     const size_t start = network + (flow.ipVersion == 4 ? 20 : 40);
     const size_t headers = start + (isTcp ? 32 : 8);
@@ -273,7 +283,8 @@ class FuzzGround {
     if (transport.checksumOffset == 16) {
       packets.push_back(frame);
       store16(&packets[0][transport.start + 16], 0);
-      packets[0].insert(packets[0].end(), {vnet.gsoType, static_cast<uint8_t>(vnet.gsoSize >> 8), static_cast<uint8_t>(vnet.gsoSize)});
+      packets[0].insert(packets[0].end(),
+                        {vnet.gsoType, static_cast<uint8_t>(vnet.gsoSize >> 8), static_cast<uint8_t>(vnet.gsoSize)});
       return packets;
     }
     VnetHeader cut = vnet;
@@ -344,13 +355,15 @@ class FuzzGround {
     if (!isLossy_) {
       require(flow.in.size() == flow.out.size(), "as many packets come out as went in");
       for (size_t i = 0; i < flow.in.size(); i++) {
-        require(withoutIdentification(flow.in[i]) == withoutIdentification(flow.out[i]), "packets come out as they went in, in order");
+        require(withoutIdentification(flow.in[i]) == withoutIdentification(flow.out[i]),
+                "packets come out as they went in, in order");
       }
     } else if (flow.kind == Kind::tcp) {
       for (const Bytes &packet : flow.out) followTcp(flow, packet);
     } else {
       for (const Bytes &packet : flow.in) sent_[flow.side][withoutIdentification(packet)]++;
-      for (const Bytes &packet : flow.out) require(sent_[flow.side][withoutIdentification(packet)]-- > 0, "nothing comes out that did not go in");
+      for (const Bytes &packet : flow.out)
+        require(sent_[flow.side][withoutIdentification(packet)]-- > 0, "nothing comes out that did not go in");
     }
     flow.in.clear();
     flow.out.clear();

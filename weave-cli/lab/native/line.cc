@@ -45,7 +45,7 @@ constexpr long long millisecond = 1000 * 1000;
 constexpr long long rateQueueNs = 200 * millisecond;
 
 enum Direction { out = 0, in = 1 };
-const char* const directionNames[] = {"out", "in"};
+const char *const directionNames[] = {"out", "in"};
 
 struct Rule {
   Direction direction;
@@ -64,7 +64,7 @@ struct Held {
   unsigned long long order;
   Direction direction;
   std::shared_ptr<std::vector<unsigned char>> bytes;
-  bool operator<(const Held& other) const { return due != other.due ? due > other.due : order > other.order; }
+  bool operator<(const Held &other) const { return due != other.due ? due > other.due : order > other.order; }
 };
 
 std::vector<Rule> rules;
@@ -80,7 +80,7 @@ long long now() {
 
 bool happens(long ppm) { return ppm > 0 && drand48() * 1e6 < ppm; }
 
-int openPort(const char* name) {
+int openPort(const char *name) {
   int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   int one = 1, room = 8 << 20;
   sockaddr_ll address{};
@@ -96,14 +96,14 @@ int openPort(const char* name) {
   setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof room);
   setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
   if (fd < 0 || address.sll_ifindex == 0 || setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &one, sizeof one) != 0 ||
-      bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
+      bind(fd, reinterpret_cast<sockaddr *>(&address), sizeof address) != 0) {
     perror(name);
     exit(1);
   }
   return fd;
 }
 
-int openControl(const char* path) {
+int openControl(const char *path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (strlen(path) >= sizeof address.sun_path) {
@@ -113,7 +113,7 @@ int openControl(const char* path) {
   strcpy(address.sun_path, path);
   unlink(path);
   int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd < 0 || bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 || listen(fd, 16) != 0) {
+  if (fd < 0 || bind(fd, reinterpret_cast<sockaddr *>(&address), sizeof address) != 0 || listen(fd, 16) != 0) {
     perror(path);
     exit(1);
   }
@@ -121,19 +121,19 @@ int openControl(const char* path) {
 }
 
 // The frame's rule, or null: `out` by its destination, `in` by its source.
-Rule* ruleOf(Direction direction, const unsigned char* frame) {
-  const unsigned char* mac = direction == out ? frame : frame + 6;
-  for (Rule& rule : rules)
+Rule *ruleOf(Direction direction, const unsigned char *frame) {
+  const unsigned char *mac = direction == out ? frame : frame + 6;
+  for (Rule &rule : rules)
     if (rule.direction == direction && memcmp(rule.mac, mac, 6) == 0) return &rule;
   return nullptr;
 }
 
-void pass(Direction direction, const unsigned char* bytes, size_t length) {
+void pass(Direction direction, const unsigned char *bytes, size_t length) {
   // A full or absent card loses the frame, as cards do.
   if (send(ports[!direction], bytes, length, MSG_DONTWAIT) < 0) return;
 }
 
-void hold(Direction direction, Rule& rule, const unsigned char* bytes, size_t length, long long t) {
+void hold(Direction direction, Rule &rule, const unsigned char *bytes, size_t length, long long t) {
   long long due = t;
   if (rule.rateBitsPerSecond > 0) {
     long long start = rule.freeAt > t ? rule.freeAt : t;
@@ -166,9 +166,9 @@ void hold(Direction direction, Rule& rule, const unsigned char* bytes, size_t le
   for (int i = 0; i < copies; i++) held.push(Held{due, orderNext++, direction, kept});
 }
 
-void take(Direction direction, const unsigned char* bytes, size_t length, long long t) {
-  const unsigned char* frame = bytes + headerBytes;
-  Rule* rule = ruleOf(direction, frame);
+void take(Direction direction, const unsigned char *bytes, size_t length, long long t) {
+  const unsigned char *frame = bytes + headerBytes;
+  Rule *rule = ruleOf(direction, frame);
   if (rule == nullptr) {
     pass(direction, bytes, length);
     return;
@@ -197,20 +197,19 @@ void takeAll(Direction direction) {
 long long passDue() {
   long long t = now();
   while (!held.empty() && held.top().due <= t) {
-    const Held& next = held.top();
+    const Held &next = held.top();
     pass(next.direction, next.bytes->data(), next.bytes->size());
     held.pop();
   }
   return held.empty() ? -1 : held.top().due;
 }
 
-bool parseRule(const char* line, Rule& rule) {
+bool parseRule(const char *line, Rule &rule) {
   char direction[8];
   unsigned mac[6];
   long long delayUs;
-  if (sscanf(line, "rule %7s %x:%x:%x:%x:%x:%x %lld %ld %ld %ld %lld %d", direction, &mac[0], &mac[1], &mac[2], &mac[3],
-             &mac[4], &mac[5], &delayUs, &rule.lossPpm, &rule.reorderPpm, &rule.duplicatePpm, &rule.rateBitsPerSecond,
-             &rule.mtu) != 13)
+  if (sscanf(line, "rule %7s %x:%x:%x:%x:%x:%x %lld %ld %ld %ld %lld %d", direction, &mac[0], &mac[1], &mac[2], &mac[3], &mac[4],
+             &mac[5], &delayUs, &rule.lossPpm, &rule.reorderPpm, &rule.duplicatePpm, &rule.rateBitsPerSecond, &rule.mtu) != 13)
     return false;
   if (strcmp(direction, "out") != 0 && strcmp(direction, "in") != 0) return false;
   rule.direction = strcmp(direction, "out") == 0 ? out : in;
@@ -222,21 +221,21 @@ bool parseRule(const char* line, Rule& rule) {
 std::string describe() {
   std::string text;
   char line[512];
-  for (const Rule& r : rules) {
+  for (const Rule &r : rules) {
     snprintf(line, sizeof line,
              "rule %s %02x:%02x:%02x:%02x:%02x:%02x frames %llu passed %llu lost %llu reordered %llu duplicated %llu mtu %llu "
              "queue %llu\n",
-             directionNames[r.direction], r.mac[0], r.mac[1], r.mac[2], r.mac[3], r.mac[4], r.mac[5], r.frames, r.passed,
-             r.lost, r.reordered, r.duplicated, r.tooBig, r.overflowed);
+             directionNames[r.direction], r.mac[0], r.mac[1], r.mac[2], r.mac[3], r.mac[4], r.mac[5], r.frames, r.passed, r.lost,
+             r.reordered, r.duplicated, r.tooBig, r.overflowed);
     text += line;
   }
   return text + "ok\n";
 }
 
 // Counters go on for a rule whose host and direction stay.
-void replaceRules(std::vector<Rule>& wanted) {
-  for (Rule& rule : wanted)
-    for (const Rule& before : rules)
+void replaceRules(std::vector<Rule> &wanted) {
+  for (Rule &rule : wanted)
+    for (const Rule &before : rules)
       if (before.direction == rule.direction && memcmp(before.mac, rule.mac, 6) == 0) {
         rule.frames = before.frames, rule.passed = before.passed, rule.lost = before.lost;
         rule.reordered = before.reordered, rule.duplicated = before.duplicated;
@@ -245,7 +244,7 @@ void replaceRules(std::vector<Rule>& wanted) {
   rules.swap(wanted);
 }
 
-std::string answer(const std::string& request) {
+std::string answer(const std::string &request) {
   std::vector<Rule> wanted;
   for (size_t at = 0; at < request.size();) {
     size_t end = request.find('\n', at);
@@ -285,7 +284,7 @@ void converse(int control) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char **argv) {
   if (argc != 4) {
     fprintf(stderr, "usage: weave-line NEAR FAR SOCKET\n");
     return 2;
