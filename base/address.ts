@@ -19,14 +19,6 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** In the spelling of Kubernetes. */
-export type IpFamily = "IPv4" | "IPv6";
-
-/** Of a valid address or network. */
-export function familyOf(text: string): IpFamily {
-  return text.includes(":") ? "IPv6" : "IPv4";
-}
-
 export function parseIpv4(text: string): Ipv4 | undefined {
   const parts = text.split(".");
   if (parts.length !== 4) return undefined;

@@ -2,10 +2,12 @@
  * A network's own keys: what `docs/cni.md` lists, and what a runtime adds for one container (`runtimeConfig`, `args`,
  * CNI_ARGS). What another interface plugin would do and this one does not is refused; all else is others' and ignored.
  */
+
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { Labels } from "../api/policy-types.ts";
-import { type Cidr, type IpFamily, isAddress, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
+import { type Cidr, isAddress, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
 import { type Fields, fieldsAt, flagAt, isFields, listAt, numberAt, textAt, wrong } from "../base/fields.ts";
+import type { IpFamily } from "../base/ip.ts";
 import { isNetworkName } from "../features/networks/network.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
 import { overlayBridge } from "../host/bridge.ts";

@@ -2,6 +2,7 @@
  * The CNI plugins and the configuration of their network among this host's files. Each is written beside its place and
  * renamed there: a runtime never runs half a plugin, and containerd notices a file only when it is renamed within the folder.
  */
+
 import {
   copyFileSync,
   existsSync,
@@ -17,7 +18,7 @@ import {
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
-import type { IpFamily } from "../base/address.ts";
+import type { IpFamily } from "../base/ip.ts";
 import { placeFile } from "./place-file.ts";
 import { run } from "./run.ts";
 

@@ -1,6 +1,7 @@
 /** Which IP families a cluster has: those of its Service ranges (decision 0051). */
-import { familyOf, type IpFamily } from "../base/address.ts";
+
 import { WeaveError } from "../base/error.ts";
+import { familyOf, type IpFamily } from "../base/ip.ts";
 import type { ApiServer } from "./api-server.ts";
 import { listAll } from "./collection.ts";
 import type { ServiceCidr } from "./objects.ts";

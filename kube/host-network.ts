@@ -6,9 +6,10 @@
  * A network works when the host itself reaches pods, too: the API server calls webhooks from nodes that have no pod, and
  * load balancers use the NodePort of any node. So the host has its addresses on the mesh first.
  */
+
 import { existsSync } from "node:fs";
 import { whyNotReady } from "../api/readiness.ts";
-import type { IpFamily } from "../base/address.ts";
+import type { IpFamily } from "../base/ip.ts";
 import { hasAttachments } from "../host/attachment.ts";
 import {
   type CniFolders,

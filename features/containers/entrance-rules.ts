@@ -3,8 +3,10 @@
  * 0064). Policies know a container by its address, so no other interface may bring in an address of the mesh. New connections
  * enter only to published ports, or from where the user allows them. A routed mesh has its own guard (routed-rules.ts).
  */
+
 import { createHash } from "node:crypto";
-import { familyOf, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { parseCidr, parseIpv4 } from "../../base/address.ts";
+import { familyOf } from "../../base/ip.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import { linkLocalAddress, overlayBridge, sleeveMark } from "../../host/bridge.ts";
 import { interfaceNamePattern } from "../../host/link.ts";

@@ -8,7 +8,7 @@
  * - A guest that has *arrived* still knows its former node's MAC as that of its gateway. Other hosts accept the guest's address
  *   only from this host, so this host takes the guest's packets that leave the mesh.
  */
-import { familyOf } from "../../base/address.ts";
+import { familyOf } from "../../base/ip.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listElements } from "../../host/nftables/listing.ts";
 import { removeTable } from "../../host/nftables/remove-table.ts";

@@ -1,6 +1,7 @@
 /** The tests of a cluster with one IP family. Kubernetes' own run after the reboot, so they also use the node that returned. */
+
 import { expect, test } from "vitest";
-import { familyOf } from "../../base/address.ts";
+import { familyOf } from "../../base/ip.ts";
 import type { List } from "../cluster/cluster.ts";
 import { duringUpdates, rebootNode } from "./disruptions.ts";
 import type { ProbePod } from "./probes.ts";
