@@ -30,7 +30,7 @@ export function parseIpv4(text: string): Ipv4 | undefined {
   return address;
 }
 
-/** Of either family, without prefix length. */
+/** Accepts IPv4 and IPv6, without a prefix length. */
 export function isAddress(text: string): boolean {
   return parseIpv4(text) !== undefined || ipv6Groups(text) !== undefined;
 }

@@ -27,7 +27,7 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
-/** A copy that owns its bytes and is no Buffer, as the codecs' libraries return them, whose `slice` would share memory. */
+/** Copies to a plain Uint8Array. Codec libraries return a Buffer, whose `slice` would share memory. */
 export function plain(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
@@ -45,7 +45,7 @@ const hexCodes = Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
 /** A call takes only so many arguments. */
 const hexBytesAtOnce = 4096;
 
-/** Of character codes: joining digit by digit takes three times as long, and every key of every record passes here. */
+/** Builds the text from character codes: joining digits takes three times as long, and every record's key passes here. */
 export function toHex(bytes: Uint8Array): string {
   let text = "";
   for (let start = 0; start < bytes.length; start += hexBytesAtOnce) {

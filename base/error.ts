@@ -1,6 +1,6 @@
 /**
  * Two kinds of failure. Operating errors (a user, a file, the kernel) are `WeaveError`s, thrown in shells only, matched
- * by `code`, never by class or message. What comes from the network is never thrown: decoders return a `Result`.
+ * by `code`, never by class or message. Invalid data from the network never throws: decoders return a `Result`.
  */
 
 /** Facts that name the thing: peer, address, file, limit. */
@@ -26,7 +26,7 @@ export function ignoring(code: string): (error: unknown) => void {
   };
 }
 
-/** The outcome of decoding or checking what a stranger sent; never thrown. */
+/** The outcome of decoding or checking untrusted input; never thrown. */
 export type Result<T, E = string> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: E };

@@ -44,7 +44,7 @@ export interface DurableWrite {
   readonly value: Uint8Array | undefined;
 }
 
-/** What a machine reads once, at construction, of what it persisted before. */
+/** The state that a machine persisted earlier. It is read once, at construction. */
 export interface DurableState {
   get(key: string): Uint8Array | undefined;
   /** Keys that start with `prefix`, in ascending order. */

@@ -1,9 +1,8 @@
 /**
- * The wait between two turns of something that many changes ask for: the first turn comes at once, the next after
- * `leastMs`, and while changes keep coming each wait is twice the one before, up to `mostMs`; a pause of two waits, the
- * shortest of which is `leastMs`, ends the rush. So a single change travels fast, and a mesh that forms, where each link
- * changes two records, does not pay for every one of them. Where a turn costs more the more peers there are, the waits grow
- * with them: a few hosts need not wait for each other as thousands must.
+ * Paces an action that many changes trigger. The first turn runs at once and the next after `leastMs`. While changes
+ * continue, each wait doubles, up to `mostMs`. A pause of two waits (each at least `leastMs`) resets the wait. So a
+ * single change travels fast, and a forming mesh, where each link changes two records, handles many changes in one
+ * turn. If the cost of a turn grows with the number of peers, so do the waits: a small mesh stays fast.
  */
 import type { Millis } from "./time.ts";
 

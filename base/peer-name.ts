@@ -4,10 +4,10 @@
  */
 import { fromHex, toHex } from "./bytes.ts";
 
-/** `aa:bb:cc:dd:ee:ff`, lower case: what people read and type. */
+/** `aa:bb:cc:dd:ee:ff`, lower case: the form that users read and type. */
 export type PeerName = string & { readonly peerName: unique symbol };
 
-/** The Ed25519 public key in 64 lower-case hex digits: what protocols key by. */
+/** The Ed25519 public key in 64 lower-case hex digits. Protocols identify a peer by it. */
 export type PeerKey = string & { readonly peerKey: unique symbol };
 
 const keyPattern = /^[0-9a-f]{64}$/;

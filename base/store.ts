@@ -18,7 +18,7 @@ import type { DurableState, DurableWrite } from "./machine.ts";
 
 export const schemaVersion = 1;
 
-/** What brings a store of version `i + 1` to version `i + 2` when it is opened. */
+/** SQL that upgrades a store when it is opened: entry `i` from version `i + 1` to `i + 2`. */
 type Migration = string;
 const migrations: readonly Migration[] = [];
 

@@ -3,5 +3,5 @@
 /** Milliseconds on a monotonic clock, with an arbitrary origin. */
 export type Millis = number;
 
-/** A deadline that does not come. */
+/** A deadline that never expires. */
 export const never: Millis = Number.POSITIVE_INFINITY;

@@ -45,7 +45,7 @@ export function cpaceSecret(crypto: Crypto, scalar: Uint8Array, remoteShare: Uin
   return crypto.ristrettoMultiply(remoteShare, scalar);
 }
 
-/** The session key ISK, 64 bytes: the variant in which the sides agree who is the initiator. */
+/** The session key ISK, 64 bytes, in CPace's initiator-responder variant. */
 export function cpaceKey(
   crypto: Crypto,
   sessionId: Uint8Array,

@@ -35,7 +35,7 @@ export interface Crypto {
   open(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined;
 }
 
-/** Of ML-KEM-768. */
+/** Sizes of ML-KEM-768. */
 export const kemPublicKeyBytes = 1_184;
 export const kemCiphertextBytes = 1_088;
 

@@ -60,7 +60,7 @@ export type HandshakeOutput =
   | { readonly kind: "send"; readonly frame: Uint8Array }
   /** At most once. From now on every frame is a record under these keys. */
   | { readonly kind: "established"; readonly keys: DirectionalKeys; readonly remote: RemoteIdentity }
-  /** At most once. Send what was output before, then close the connection. `message` is safe to show. */
+  /** At most once. Send the earlier outputs, then close the connection. `message` is safe to show. */
   | {
       readonly kind: "refused";
       readonly code: RefusalCode;
@@ -68,7 +68,7 @@ export type HandshakeOutput =
       readonly byRemote: boolean;
     };
 
-/** What a side signed in a handshake. A third party can verify it with `isSignedBy`. */
+/** The payload that one side signed in a handshake. A third party can verify it with `isSignedBy`. */
 export interface SignedPayload {
   readonly payload: Uint8Array;
   readonly signed: Uint8Array;
@@ -94,7 +94,7 @@ interface Keys {
   readonly binding: Uint8Array;
 }
 
-/** What the dialer keeps until the listener's hello. */
+/** The dialer's state until the listener's hello arrives. */
 interface SentHello {
   readonly hello: Hello;
   readonly scalar: Uint8Array;

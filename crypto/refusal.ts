@@ -3,7 +3,7 @@
  * authentication is for display only, because an attacker on the path can write one.
  */
 
-/** What each code means, and what the user can do about it. */
+/** The meaning of each code, with advice for the user. */
 export const refusalMeanings = {
   /** Both sides encrypt, and their passwords or recovery keys differ (or an attacker altered the offers). */
   "wrong-password":

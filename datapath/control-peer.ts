@@ -1,7 +1,7 @@
 /**
- * What the control machine keeps about one peer of the overlay: its sessions, the handshake under way, when the next one
- * shall begin, its counters and whether its datapath answers. Forgotten with the peer. In a large mesh there are no frames
- * for most peers, so what sessions take is made when it is first asked for.
+ * The control machine's state for one peer of the overlay: its sessions, the current and the next handshake, its
+ * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of sessions is
+ * created on first use.
  */
 import { keyBytes, type PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
@@ -19,20 +19,20 @@ import type { SessionRefusal } from "./session-refusal.ts";
 /** Sessions without traffic for so long are closed, unless the peer is one to have a session with all the time. */
 const idleAfterMs = 5 * 60_000;
 
-/** As native/liveness.h has it, and the second in which the process tells. */
+/** The value in native/liveness.h, plus the delay of the process's report. */
 const restingAfterMs = 62_000;
 
 /**
- * A peer whose datapath does not answer may have lost its sessions with its memory, or we hold those of a clone of it. So after
- * so long a new one is tried, if frames are sent to it or it shall have a session all the time; each time without an answer
- * the wait doubles, up to the second number, since there may be no direct path, and traffic may well go one way.
+ * A silent peer may have lost its sessions, or we may hold those of its clone. So a new session is tried after this
+ * time, if the peer has traffic or needs a permanent session. The wait doubles after each failure, up to the maximum,
+ * because there may be no direct path, or traffic in one direction only.
  */
 const silentAfterMs = 10_000;
 const silentAfterMsMax = 160_000;
 /** A session that we answered and that its initiator has not used for so long does not keep us from rekeying. */
 const abandonedAfterMs = 30_000;
 
-/** So many idle paths are watched for those who look; as many as a host tells of. */
+/** The most idle paths that are probed for a status request. A host's description lists as many. */
 const watchedMax = 32;
 
 export interface ControlPeerPorts {
@@ -48,14 +48,14 @@ export class ControlPeer {
   refusal: SessionRefusal | undefined;
   /** Until then frames that wait begin no handshake, since the last one was refused. */
   refusedUntil: Millis = 0;
-  /** It passes on others' unicast, as it said when a session was last agreed. */
+  /** Whether the peer relays unicast for others, according to its last handshake. */
   relays = true;
   /** When a handshake of ours shall begin, for another reason than age. */
   handshakeAt: Millis = never;
   counters: PeerCounters | undefined;
   /** Our `extensions` in the last handshake; undefined: there was none. */
   said: Uint8Array | undefined;
-  /** What the last init or reply said, and the last init of ours. */
+  /** The extensions of our last init or reply, and of our last init. */
   saying: Uint8Array | undefined;
   sayingFirst: Uint8Array | undefined;
   /** The peer's last init, when it came before our process, which its session is for, or before the overlay showed the peer. */
@@ -110,7 +110,7 @@ export class ControlPeer {
     return this.#handshake?.underWay ?? false;
   }
 
-  /** There never was a session with it, none is wanted, and its datapath was not heard: nothing is ever due. */
+  /** True if the peer has no session, needs none, and its datapath was never heard. Then it has no timers. */
   get isIdle(): boolean {
     const isWanted = this.eager || this.handshakeAt !== never || this.early !== undefined;
     const hasSessions = this.#sessions !== undefined && this.#sessions.all.length > 0;
@@ -202,7 +202,7 @@ export function restingAmong(peers: ReadonlyMap<PeerKey, ControlPeer>, now: Mill
 /** With more neighbours than this, sessions are made on demand. A host with the default limit of connections stays below. */
 export const eagerPeersMax = 128;
 
-/** Tells with which peers a session is kept whether there is traffic or not: with neighbours, unless there are too many. */
+/** Selects the peers that keep a session even without traffic: the neighbours, unless there are too many. */
 export function eagerness(peers: readonly OverlayPeer[]): (peer: OverlayPeer) => boolean {
   const isNeighbour = ({ linked }: OverlayPeer) => linked;
   return peers.filter(isNeighbour).length <= eagerPeersMax ? isNeighbour : () => false;

@@ -54,7 +54,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   /** Sessions that the process has with peers that our overlay does not show yet. */
   #orphans: Message<"state">["sessions"] = [];
   #shortId = 0;
-  /** As the core derived it, and who is in ours beyond it. */
+  /** The overlay as the core derived it, and the peers that we keep in addition (held-peers.ts). */
   #shown: Overlay | undefined;
   #held: ReadonlySet<PeerKey> = new Set();
   #counters: Message<"counters"> | undefined;
@@ -86,7 +86,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (this.#tables.settlesAt <= now) this.#settle();
     if (this.#peersWakeAt <= now) this.#advanceAll();
     if (this.#shown && this.#hasLostHeld()) this.#overlayReceived(this.#shown);
-    // Sessions and tables first: what a unicast announces is then there already.
+    // Sessions and tables go first, so that a session exists before a unicast announces it.
     const messages = this.#tables.flush(now).map((message) => ({ kind: "process", message }) as const);
     const outputs = [...messages, ...this.#outputs];
     this.#outputs = [];
@@ -302,7 +302,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#event("warn", "mac-flapping", { mac, between: `${name(one)} ${name(other)}` });
   }
 
-  /** What concerns a peer that has left the overlay meanwhile is nothing any more. */
+  /** Does nothing if the peer has left the overlay in the meantime. */
   #withPeer(peer: ControlPeer | undefined, act: (peer: ControlPeer) => void): void {
     if (!peer) return;
     act(peer);
@@ -332,7 +332,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     });
   }
 
-  /** Our overlay has had its time: what it still does not show goes. */
+  /** The grace period is over: removes inherited entries and sessions that the overlay does not confirm. */
   #settle(): void {
     this.#tables.settle();
     for (const { localIndex } of this.#orphans) this.#tables.removeSession(localIndex);
@@ -387,7 +387,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     for (const peer of this.#peers.values()) this.#advance(peer);
   }
 
-  /** Does what is due with one peer, and minds its next deadline. */
+  /** Runs one peer's timers and schedules its next deadline. */
   #advance(peer: ControlPeer): void {
     if (peer.isIdle) return;
     this.#sessions.advance(this.#now, peer);

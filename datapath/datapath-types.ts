@@ -1,6 +1,6 @@
 /**
- * What the datapath's control machine takes and gives. It turns the topology into the process's tables, keeps sessions
- * (handshake, rekey, retirement) with the peers that have traffic, and tells which peers' datapaths answer.
+ * Inputs and outputs of the datapath's control machine. It turns the topology into the process's tables, keeps sessions
+ * (handshake, rekey, retirement) with the peers that have traffic, and reports which peers' datapaths answer.
  */
 
 import type { Endpoint, Ipv4 } from "../base/address.ts";
@@ -24,7 +24,7 @@ export interface OverlayPeer {
   readonly underlay: Endpoint | undefined;
   /** In order of preference. A peer whose endpoint is known comes first itself, whether or not it is `linked`; then relays. */
   readonly hops: readonly PeerKey[];
-  /** A control connection stands between us. */
+  /** We have a control connection to it. */
   readonly linked: boolean;
   /** The numbers of the networks that an admin confined it to; absent: all. */
   readonly networks?: readonly number[] | undefined;
@@ -54,7 +54,7 @@ export type DatapathInput =
   | { readonly kind: "watch" }
   /** Its control connection ended, and whether its datapath answers shall be known at once. */
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
-  /** What this host's kernel has for the fast path; once, before `process-up`, and when it changed. */
+  /** The fast path's state in this host's kernel. Sent before `process-up`, and after each change. */
   | (Omit<Extract<FastPathInput, { readonly kind: "kernel" }>, "kind"> & { readonly kind: "fast-path-kernel" })
   | (Omit<Extract<FastPathInput, { readonly kind: "routes" }>, "kind"> & { readonly kind: "fast-path-routes" })
   /** Short ids of peers to which the kernel's own path recently sent frames. */
@@ -67,9 +67,9 @@ export type DatapathInput =
 export type DatapathOutput =
   | { readonly kind: "process"; readonly message: ToProcess }
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** Records for the peer, of which no datagram reaches it; lost where there is no control connection. */
+  /** Records for a peer that datagrams do not reach. They are dropped if there is no control connection. */
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly records: RecordBatch }
-  /** What the kernel shall have for the fast path. */
+  /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
   /** The peer's datapath answers ours directly, or no longer does. */
   | { readonly kind: "alive"; readonly peer: PeerKey; readonly alive: boolean }
@@ -86,11 +86,11 @@ export interface DatapathOptions {
   readonly identity: Identity;
   /** False: data frames are not sealed (heartbeats are all the same). */
   readonly encrypted: boolean;
-  /** What sessions may be sealed with, best first; `none` alone in an unencrypted mesh, and never in another. */
+  /** The allowed suites, best first. An unencrypted mesh has only `none`; an encrypted one never has it. */
   readonly suites: readonly DataSuite[];
-  /** Told to peers, who then refuse what is too long for us; undefined: not told. */
+  /** Sent to peers, so that they refuse frames that are too long for us; undefined: not sent. */
   readonly overlayMtu: number | undefined;
-  /** Of others' unicast at most so much is passed on, in kilobits a second; 0: nothing; undefined: all. */
+  /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
   readonly relayKbits?: number | undefined;
   /** 16 bytes, or empty while there is none. */
   readonly meshId: Uint8Array;
@@ -101,12 +101,12 @@ export interface DatapathOptions {
 /** Ages are as of `asOf`, the time of the last step. */
 export interface DatapathStatus {
   readonly asOf: number;
-  /** Undefined while no datapath process is connected, or it did not yet say what it has. */
+  /** Undefined until a datapath process is connected and has reported its state. */
   readonly process: DatapathProcessStatus | undefined;
   readonly shortId: number;
   /** Data frames are sealed; unsealed ones are dropped. */
   readonly encrypted: boolean;
-  /** What this host takes now, best first: of its options what its datapath process has. */
+  /** The configured suites that the datapath process supports, best first. */
   readonly suites: readonly DataSuite[];
   /** As in `DatapathOptions`. */
   readonly relayKbits: number | undefined;
@@ -129,7 +129,7 @@ export interface DatapathProcessStatus {
   readonly underlayMtu: number;
   /** Computes AES-256-GCM and ChaCha20-Poly1305. */
   readonly cryptoLibrary: string;
-  /** Since its packet thread last told its counters, which it does every second; undefined: not yet. */
+  /** Time since the packet thread's last report of counters, which is due every second; undefined: none yet. */
   readonly answeredMs: number | undefined;
 }
 
@@ -137,7 +137,7 @@ export interface SessionHandshakeCounters {
   readonly initiated: number;
   readonly answered: number;
   readonly established: number;
-  /** Inits and replies that were repeated, not authentic, from a stranger, came too fast, or fitted nothing. */
+  /** Inits and replies that were repeated, not authentic, from an unknown peer, too frequent, or unexpected. */
   readonly dropped: number;
   readonly unanswered: number;
   /** Inits, ours and others', that no session came of for want of a common suite. */
@@ -152,9 +152,9 @@ export interface DatapathPeerStatus {
   readonly path: DatapathPath;
   /** Why this path, in words. */
   readonly why: string;
-  /** Of the direct path. */
+  /** The round trip of the direct path. */
   readonly rttMicros: number | undefined;
-  /** Of the first hop in use; undefined: nothing was sent or heard yet. */
+  /** The MTU of the first hop in use; undefined before any traffic. */
   readonly mtu: PathMtu | undefined;
   /** Since an authenticated datagram came directly from the peer. */
   readonly heardMs: number | undefined;
@@ -182,7 +182,7 @@ export interface DatapathPeerStatus {
   /** Heartbeats sent to probe the direct path, and those lost. */
   readonly probes: number;
   readonly probesLost: number;
-  /** Of the kernel's own path; undefined unless it is agreed and the process probes it. */
+  /** Probes of the fast path; undefined unless it is agreed and the process probes it. */
   readonly fast: FastPathProbes | undefined;
   /** An address of another host that it used in the last two minutes. */
   readonly forgedAddress: Ipv4 | undefined;
@@ -243,12 +243,12 @@ export interface PathCandidate {
   readonly state: CandidateState;
   /** One sentence without a full stop. */
   readonly why: string;
-  /** Of the fast path in use, in a mesh that routes. */
+  /** In a routed mesh: how the fast path in use carries packets. */
   readonly carrier?: Carrier;
-  /** Of the direct path: where datagrams do not pass. */
+  /** For the direct path: where UDP is blocked. */
   readonly blocked?: BlockedUdp | undefined;
-  /** Of a relay: there and back through it, from end to end; undefined: not measured. */
+  /** For a relay: the round trip to the peer through it; undefined: not measured. */
   readonly rttMicros?: number | undefined;
-  /** Of a relay that was measured, 0 to 1: as it says itself. */
+  /** For a measured relay: the load that it reports, 0 to 1. */
   readonly load?: number | undefined;
 }

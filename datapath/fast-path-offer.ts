@@ -1,6 +1,6 @@
 /**
- * What a host offers about the fast path in the handshake of a session: an item in the signed field `extensions`,
- * beside those of session-extensions.ts.
+ * A host's offer of a fast path in the handshake of a session: an item in the signed field `extensions`, beside those
+ * of session-extensions.ts.
  *
  *   kind 2, fast path   flags (1; bit 0: consents), VXLAN network identifier (3), UDP port (2), and in a
  *                       mesh that routes the sender's own address in the range (4), once it has one, then

@@ -7,7 +7,7 @@ export interface FastPathReason {
   readonly state: CandidateState;
   /** One sentence without a full stop. */
   readonly why: string;
-  /** Of a path in use, in a mesh that routes. */
+  /** In a routed mesh: how the path in use carries packets. */
   readonly carrier?: Carrier;
 }
 

@@ -265,7 +265,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     this.#macs.forgetOurs();
   }
 
-  /** Whether both hosts agree on a fast path. `final`: they do not, so remove what an earlier router agreed. */
+  /** Whether both hosts agree on a fast path. `final`: they do not, so remove any path that an earlier router set up. */
   #verdictOn(peer: FastPeer): Verdict {
     const refused = (why: string, final = true): Verdict => ({ agreed: false, final, state: "unavailable", why });
     // After a restart the view of the mesh is incomplete for a while, so a missing peer or address is not final.

@@ -11,7 +11,7 @@ import { type Millis, never } from "../base/time.ts";
 const aliveWithinMs = 3_000;
 const deadAfterMs = 10_000;
 const deafAfterMs = 1_000;
-/** In which a process tells what it heard, with some to spare. */
+/** The time in which the process reports the peers that it heard, plus a margin. */
 const pardonMs = 3_000;
 
 export class Liveness {
@@ -37,7 +37,7 @@ export class Liveness {
     return this.wasHeard ? this.#heardAt : undefined;
   }
 
-  /** Its datagrams come, but ours stay unanswered: it lost the session that we send on, or one direction is cut. */
+  /** Its datagrams arrive, but ours stay unanswered: it lost the session that we send on, or one direction is cut. */
   get isDeaf(): boolean {
     return this.#diedAt !== -never && this.#heardAt >= this.#diedAt + deafAfterMs;
   }

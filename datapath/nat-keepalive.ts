@@ -72,7 +72,7 @@ export class NatKeepalive {
     return (keepaliveSteps[this.#tried] as Millis) + marginMs;
   }
 
-  /** With a peer beyond a NAT, if there is one: the others say nothing about the NAT. */
+  /** Prefers a peer beyond a NAT, because paths to the others do not cross the NAT. */
   #measurement(peers: readonly PeerCounters[], isIdle: (peer: number) => boolean): ToProcess | undefined {
     const idle = peers.filter(({ peer, path }) => path === "alive" && isIdle(peer));
     const isBeyond = peers.some(({ isBehindNat }) => isBehindNat);

@@ -162,7 +162,7 @@ function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): R
   if (!sessions.current) return { state: "idle", why: "the relay answers, and there is no session with the peer yet" };
   const relays = counters?.relays ?? [];
   const way = relays.find((one) => one.hop === hop.peer.shortId);
-  // Measurements from before it failed say nothing now.
+  // Measurements from before a failure are out of date.
   const measured = way?.state === "alive" ? way : undefined;
   const numbers = measured && { rttMicros: measured.rttMicros, load: measured.load / 255 };
   const isCut = way?.state === "dead";

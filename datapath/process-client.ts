@@ -45,7 +45,7 @@ export interface ProcessEvents {
   closed(reason: string): void;
 }
 
-/** Starts the process unless one serves the socket. `DATAPATH_NOT_STARTED` says where its log is. */
+/** Starts the process unless one serves the socket. The error `DATAPATH_NOT_STARTED` names its log. */
 export async function ensureProcess(options: ProcessOptions): Promise<{ readonly started: boolean }> {
   if (await isServed(options.socket)) return { started: false };
   const child = spawnDetached(options);

@@ -1,10 +1,11 @@
 /**
  * Messages between the router and the datapath process: one JSON object a line over a unix socket. The router pushes
- * changes of tables. The process keeps the tables while no router runs, and reports them to one that connects (`state`),
- * so that the router pushes only what differs.
+ * changes of tables. The process keeps the tables while no router runs, and reports them to one that connects
+ * (`state`), so that the router pushes only the differences.
  *
- * Neither side trusts the other. The process checks commands in native/commands.cc. The router checks events by the schema
- * here: the process parses data from the network, and an attacker who took it over must not be able to end the router.
+ * Neither side trusts the other. The process checks commands in native/commands.cc. The router checks events by the
+ * schema here: the process parses data from the network, and an attacker who took it over must not be able to end the
+ * router.
  */
 import * as v from "valibot";
 import type { DataSuite } from "./suite.ts";
@@ -138,7 +139,7 @@ export type ToProcess =
   /** Ends the process; the TAP device stays. */
   | { readonly kind: "stop" };
 
-// Schemas of what the process sends. Objects keep only the fields that are listed.
+// Schemas of the process's messages. Objects keep only the fields that are listed.
 
 const integer = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 const text = (pattern: RegExp) => v.pipe(v.string(), v.regex(pattern));
@@ -185,7 +186,7 @@ const peerEntry = v.object({
 });
 export type PeerEntry = v.InferOutput<typeof peerEntry>;
 
-/** To which peers we forward what `source` floods (our own id: what our containers flood). */
+/** The peers to which we forward floods from `source`. Our own id means floods from our containers. */
 const floodEntry = v.object({ source: id, hops: list(id, 4_096) });
 export type FloodEntry = v.InferOutput<typeof floodEntry>;
 

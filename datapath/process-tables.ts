@@ -1,8 +1,8 @@
 /**
- * The router's view of the datapath process: whether it is connected, which tables and sessions it has, and which changes
- * it still needs. After connecting the router asks for the process's state. It pushes nothing before the process answered
- * and before there is an overlay, so an empty view never empties the tables. tables.ts explains what is inherited from an
- * earlier router.
+ * The router's view of the datapath process: whether it is connected, which tables and sessions it has, and which
+ * changes it still needs. After connecting the router asks for the process's state. It pushes nothing before the
+ * process answered and before there is an overlay, so an empty view never empties the tables. tables.ts explains the
+ * entries inherited from an earlier router.
  */
 import { type Millis, never } from "../base/time.ts";
 import type { FromProcess, OwnershipMessage, SessionEntry, ToProcess } from "./process-messages.ts";

@@ -30,7 +30,7 @@ const exitFailed = 1;
 const exitAlreadyRunning = 3;
 const exitTapGone = 4;
 
-/** Of a command. The longest is `ownership`: some 30 bytes for each record of a full ring. */
+/** Limit of one command. The longest is `ownership`: about 30 bytes for each record of a full ring. */
 const lineBytesMax = 64 << 20;
 /** Backpressure: how much may wait for a router that does not read, before its connection is closed. */
 const unsentBytesMax = 8 << 20;
@@ -188,7 +188,7 @@ if (options.log !== "") logDescriptor = openSync(options.log, "a", 0o600);
 if (await isServed(path)) end(exitAlreadyRunning, `another datapath process serves ${path}`);
 
 // The TAP device admits one process only, so of two that start at the same time one ends here.
-/** @returns {string} what failed, or nothing */
+/** @returns {string} the error, or an empty string */
 function startThread() {
   const start = {
     tap: options.tap,

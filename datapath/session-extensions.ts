@@ -1,6 +1,7 @@
 /**
  * The field `extensions` of a session's handshake: a list of items, each with its kind (1 byte), its length (1 byte)
- * and its value. Unknown kinds are skipped, and so is an incomplete item at the end. Of two MTUs the last one holds.
+ * and its value. Unknown kinds are skipped, and so is an incomplete item at the end. If there are two MTUs, the last
+ * one wins.
  *
  *   kind 1   2 bytes   MTU of the side's overlay (bridge and containers' interfaces), 576 to 65535
  *   kind 2   6 to 18 bytes   fast path: fast-path-offer.ts

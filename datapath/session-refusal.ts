@@ -1,6 +1,6 @@
 /**
- * Why there is no session with a peer although both routers run: they support no common suite. The end that refuses an
- * init sends this in a signed message, so both ends know the reason.
+ * Explains why two routers have no session: they support no common suite. The end that refuses an init sends this in a
+ * signed message, so both ends know the reason.
  */
 
 /** A stable code for programs. */

@@ -37,7 +37,7 @@ export interface Session {
   retiresAt: Millis;
 }
 
-/** What the caller must change in the datapath process. */
+/** Changes that the caller must apply to the datapath process. */
 export interface SessionChanges {
   readonly promote?: Session;
   readonly remove: readonly Session[];

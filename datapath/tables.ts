@@ -12,7 +12,7 @@ import type { FloodEntry, PeerEntry, ToProcess } from "./process-messages.ts";
 
 /** How long an inherited table is kept beside ours: the default restart window of the mesh. */
 export const settleMs = 120_000;
-/** Alternatives to one peer that the process is told. */
+/** The most alternative hops to one peer that are sent to the process. */
 export const peerHopsMax = 8;
 /** Entries in one message, so that a line stays below about 64 KiB. */
 export const entriesPerMessageMax = 256;
@@ -36,8 +36,8 @@ export interface Overlay {
 }
 
 /**
- * What the process shall have. Peers without a short id, or with one that is ours or taken, wait until it is settled. Entries
- * that are as in `known` are the same objects, which compare at once.
+ * The tables that the process should have. Peers whose short id is missing or collides are left out until it is
+ * resolved. Unchanged entries are the same objects as in `known`, so that they compare quickly.
  */
 export function tablesOf(
   overlay: Overlay,
@@ -73,7 +73,7 @@ export function withOwnShortIds(overlay: Overlay): Overlay {
   return { ...overlay, peers: overlay.peers.filter(({ key }) => shortIds.has(key)) };
 }
 
-/** Of all hosts, this one included. */
+/** Includes this host's id. */
 function shortIdsOf(overlay: Overlay): ReadonlyMap<PeerKey, number> {
   const taken = new Set([0, overlay.self.shortId]);
   const shortIds = new Map([[overlay.self.key, overlay.self.shortId]]);
@@ -112,7 +112,7 @@ function joined(first: readonly number[], second: readonly number[]): number[] {
   return [...new Set([...first, ...second])];
 }
 
-/** What leads from `known` to `desired`, in an order in which nothing refers to what is not there. */
+/** The messages that turn `known` into `desired`, ordered so that no entry refers to a missing one. */
 export function differences(known: Tables, desired: Tables): ToProcess[] {
   const messages: ToProcess[] = [];
   const { shortId, requireSealed, relayKbits } = desired;

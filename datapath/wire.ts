@@ -1,6 +1,6 @@
 /**
- * The messages of the sessions' handshake, carried by gossip's unicast channel `session`, decoded and bounded. What came
- * from the network never throws: `decode` returns a Result.
+ * The messages of the sessions' handshake, carried by gossip's unicast channel `session`, decoded and bounded. Invalid
+ * input never throws: `decode` returns a Result.
  *
  *   SessionMessage   exactly one of init | reply | close | refusal; at most `sessionMessageBytesMax`
  *   Init             index, ephemeral key (32), kem (1184), suites (1 to 8), mesh id (16 or none), extensions (to 256)
@@ -8,8 +8,8 @@
  *   Close            index
  *   Refusal          the init's index, reason (1 to 32 of a-z and -), suites (to 8)
  *
- * Indexes are never 0. Fields of newer versions are skipped and not signed; what must be both goes into `extensions`, which
- * this version leaves empty and does not interpret.
+ * Indexes are never 0. Fields of newer versions are skipped and not signed; data that must be signed goes into
+ * `extensions` (session-extensions.ts).
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";

@@ -1,5 +1,5 @@
 /**
- * Anti-entropy: neighbours compare what they know and send each other only what differs.
+ * Anti-entropy: neighbours compare their states and exchange only the differences.
  *
  *   ours                              the neighbour
  *   summary (one hash)          ->
@@ -12,13 +12,13 @@
  *   digest, round 2             ->                           (we may lack something as well)
  *                               <-    differences ... last
  *
- * An exchange starts each interval with about log2(n) random neighbours; at once with a new neighbour; when a slow one
- * has drained; and with as many soon after an exchange brought news, so that what met at one healed link spreads through
- * both sides in log(n) quick rounds. Idle, a pair costs two summaries an exchange, whatever the states' size. Answers
- * end: a digest is answered at most up to `roundsMax` (a state with `refine` uses rounds beyond 2), at most `asksMax`
- * neighbours are asked about a channel at a time, and a neighbour's questions are answered at a bounded rate; what is
- * put off stays marked dirty and is tried again. So is what differs while broadcasts come: most of it is on its way. The
- * idea is that of Demers et al., "Epidemic algorithms" (1987).
+ * An exchange starts each interval with about log2(n) random neighbours, at once with a new neighbour, and when a slow
+ * one has drained. An exchange that changed a state soon starts another round, so after a partition heals both sides
+ * converge in log(n) quick rounds. An idle exchange costs two summaries, whatever the size of the states.
+ * Limits: a digest is answered up to round `roundsMax` (only a state with `refine` uses rounds beyond 2), at most
+ * `asksMax` neighbours are asked about a channel at a time, and each neighbour's questions are rate-limited. A
+ * postponed channel stays dirty and is retried. So is a channel that differs while broadcasts arrive, because most of
+ * the difference is in flight. See Demers et al., "Epidemic algorithms" (1987).
  */
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import { Pacing } from "../base/pacing.ts";
@@ -31,16 +31,16 @@ import type { Neighbour, Pair } from "./sender.ts";
 import type { ChannelHash, Exchange } from "./wire.ts";
 
 export const roundsMax = 4;
-/** What was put off is tried again after so long, jittered. */
+/** Delay before a postponed exchange is retried, with jitter. */
 export const retryMs: Millis = 250;
-/** Between two questions for what an owner lacks. */
+/** Minimum time between two requests for data that a channel's owner reported missing. */
 export const lackingSpacingMs: Millis = 1_000;
 /** A channel is calm after so long without a broadcast. */
 export const calmMs: Millis = 500;
-/** What differs then is looked at again after so long, and asked for although broadcasts come when it differed for longer. */
+/** A channel that differs but is not calm is checked again after `lookAgainMs`, and requested anyway after `patienceMs`. */
 export const lookAgainMs: Millis = 1_000;
 export const patienceMs: Millis = 4_000;
-/** For longer where there are more peers: what is on its way is more, and takes longer. */
+/** The patience grows with the mesh: more broadcasts are in flight, and they take longer. */
 export const patiencePerPeerMs: Millis = 20;
 /** The end with the higher key waits so long for the other to begin. */
 export const greetingMs: Millis = 1_000;
@@ -67,7 +67,7 @@ export class AntiEntropy {
   #retryAt: Millis = never;
   /** A round out of turn, since something differed that was probably on its way. */
   #lookAgainAt: Millis = never;
-  /** Questions for what owners lack. */
+  /** When to request data that the owners of channels reported missing. */
   #lackingAt: Millis = never;
   #lackingNotBefore: Millis = 0;
   #newsAt: Millis = never;
@@ -114,7 +114,7 @@ export class AntiEntropy {
     if (this.#relay.sender.neighbours.size === 0) this.#roundAt = never;
   }
 
-  /** A slow neighbour takes messages again: what it missed, which is on no other way, follows merged. */
+  /** A slow neighbour accepts messages again. The deltas that it missed were dropped, so start an exchange. */
   drained(now: Millis, neighbour: Neighbour): void {
     const missed = [...neighbour.dirty];
     neighbour.dirty.clear();
@@ -149,7 +149,7 @@ export class AntiEntropy {
       }
     }
     if (summary.answer) {
-      // The neighbour asks us what it wants to know, and may have time.
+      // The neighbour asks for the data that it lacks by itself, possibly later.
       for (const channel of differing) if (!channel.hasLearned) this.lacking(now, channel.name);
       return;
     }
@@ -211,7 +211,7 @@ export class AntiEntropy {
     this.#relay.outbox.push({ kind: "deliver", channel: name, source: neighbour.peer, mode: "exchange", payload });
   }
 
-  /** What a neighbour has and we have not, or the other way round, is probably being broadcast. */
+  /** Whether the difference to a neighbour is probably a broadcast in flight. */
   #isOnItsWay(now: Millis, neighbour: Neighbour, channel: StateChannel): boolean {
     const { differsSince = now } = neighbour.pair(channel.name);
     const isMoving = now - channel.broadcastAt < calmMs;
@@ -219,7 +219,7 @@ export class AntiEntropy {
     return isMoving && channel.hasLearned && now - differsSince < patientForMs;
   }
 
-  /** What a channel's owner lacks is with most neighbours: one of them is asked. */
+  /** The channel's owner is missing data. Most neighbours have it, so only one is asked. */
   lacking(now: Millis, name: string): void {
     const channel = this.#channels.get(name);
     if (!channel) return;
@@ -259,7 +259,7 @@ export class AntiEntropy {
     this.#relay.sender.sendExchange(neighbour, { kind: "digest", channel: channel.name, digest, round });
   }
 
-  /** What the owner of `digest` lacks; when that is too much at a time the rest follows in another exchange. */
+  /** Sends the payloads that the sender of `digest` lacks. Any beyond the limit follow in another exchange. */
   #answer(now: Millis, neighbour: Neighbour, channel: StateChannel, digest: Uint8Array): void {
     const payloads = neighbour.slow ? [] : channel.state.diff(digest);
     if (neighbour.slow) this.#putOff(now, neighbour, channel);
@@ -287,7 +287,7 @@ export class AntiEntropy {
     if (this.#dirty.size > 0) this.#retryAt = Math.min(this.#retryAt, now + this.#jittered(retryMs));
   }
 
-  /** A round out of turn, when exchanges changed a state since the last look. */
+  /** Starts an extra round if exchanges changed a state since the last call. */
   #spreadNews(now: Millis): void {
     this.#newsAt = never;
     let changed = false;
@@ -362,13 +362,13 @@ function firstQuestion({ state }: StateChannel): Uint8Array {
   return state.question?.() ?? state.digest();
 }
 
-/** What we ask after we were asked: in detail where the owner can, else our digest, once. */
+/** Our question in reply to a digest: a refined one if the channel supports that, else our digest, once. */
 function nextQuestion(channel: StateChannel, digest: Uint8Array, round: number): Uint8Array | undefined {
   if (channel.state.refine) return channel.state.refine(digest);
   return round === 1 ? channel.state.digest() : undefined;
 }
 
-/** How many of `neighbours` a round goes to: about log2. */
+/** The number of neighbours in one round: about log2 of all. */
 export function fanOut(neighbours: number): number {
   return Math.ceil(Math.log2(neighbours + 1));
 }

@@ -35,11 +35,11 @@ export class Channel {
   readonly lag = new Histogram(lagBounds);
   /** When the last broadcast was delivered. */
   broadcastAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Some neighbour answered a digest of ours, so that we are no newcomer. */
+  /** A neighbour has answered one of our digests, so the initial transfer is over. */
   hasLearned = false;
   /** Its owner lacks something that neighbours have. */
   isLacking = false;
-  /** The hash before the first exchange that was delivered since the last look for news. */
+  /** The hash before the first exchange since the last check for news. */
   hashBeforeNews: string | undefined;
   readonly #asked = new Map<PeerKey, Millis>();
   #hashed: { readonly digest: Uint8Array; readonly hash: string } | undefined;
@@ -49,7 +49,7 @@ export class Channel {
     this.state = state;
   }
 
-  /** Of the state's digest now; the empty digest's for a channel without one. */
+  /** The hash of the state's current digest, or of an empty digest if the channel has no state. */
   hash(): string {
     const digest = this.state?.digest() ?? nothing;
     if (this.#hashed?.digest !== digest) this.#hashed = { digest, hash: digestHash(digest) };

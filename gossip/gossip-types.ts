@@ -1,6 +1,6 @@
 /**
- * What gossip takes and gives. Gossip moves opaque payloads on named channels: deltas by broadcast tree, payloads to one
- * peer by unicast, and differences by anti-entropy. It knows no socket: `send` goes to a neighbour.
+ * Inputs and outputs of gossip. Gossip moves opaque payloads on named channels: deltas by broadcast tree, payloads to
+ * one peer by unicast, and differences by anti-entropy. It knows no socket: `send` goes to a neighbour.
  */
 import type { Distribution } from "../base/histogram.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
@@ -16,21 +16,21 @@ export const payloadBytesMax = 262_144;
 /** The readable side of a channel's state. Merging is the owner's: gossip outputs `deliver`, the owner steps. */
 export interface ChannelState {
   /**
-   * A summary from which a neighbour can tell what differs; its size is bounded by the owner (at most `payloadBytesMax`).
-   * A function of the state alone: equal states give equal bytes at all peers, in whatever order they merged, since
-   * neighbours first compare a hash of it. Return the same array while nothing changed, and it is hashed once.
+   * A summary from which a neighbour can compute the difference, of at most `payloadBytesMax`. Equal states must give
+   * equal bytes at all peers, in any merge order, because neighbours first compare its hash. Return the same array
+   * while nothing changed, so that it is hashed only once.
    */
   digest(): Uint8Array;
-  /** What `remoteDigest`'s owner lacks, as payloads of at most `payloadBytesMax`; empty when it lacks nothing. */
+  /** The data that the sender of `remoteDigest` lacks, in payloads of at most `payloadBytesMax`. May be empty. */
   diff(remoteDigest: Uint8Array): Iterable<Uint8Array>;
   /**
-   * For large states, optional: what to ask first in place of the whole digest. `refine` must know it; who does not
-   * answers with nothing and asks with a digest of its own.
+   * Optional, for large states: a first question that is shorter than the digest. A peer whose `refine` does not know
+   * it answers with nothing and sends its own digest.
    */
   question?(): Uint8Array;
   /**
-   * For large states, optional: a digest that goes into detail only where `remoteDigest` differs from our state, sent as
-   * the answer to it; undefined when there is nothing (more) to ask. Without it the answer is `digest()`, once.
+   * Optional, for large states: answers `remoteDigest` with a digest that has detail only where the states differ.
+   * Returns undefined if there is nothing more to ask. Without it the answer is `digest()`, once.
    */
   refine?(remoteDigest: Uint8Array): Uint8Array | undefined;
 }
@@ -92,7 +92,7 @@ export interface GossipOptions {
 export interface GossipLimits {
   /** Mean time between two rounds of anti-entropy; each is jittered by a quarter. */
   readonly intervalMs: Millis;
-  /** What is sent to one neighbour in answer to one digest; the rest follows in later exchanges. */
+  /** Limit of the answer to one digest. The rest follows in later exchanges. */
   readonly exchangeBytesMax: number;
   /** Above so many waiting bytes deltas to the neighbour are dropped and its channels repaired by digest later. */
   readonly backlogBytesMax: number;
@@ -164,7 +164,7 @@ export interface GossipPairStatus {
   readonly dirty: boolean;
 }
 
-/** Counts since launch that belong to no single channel; channel names of strangers are not kept. */
+/** Counts since launch that belong to no single channel. The names of unknown channels are not stored. */
 export interface GossipCounters {
   readonly malformed: number;
   /** Messages of a kind that a newer version may know. */

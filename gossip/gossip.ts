@@ -1,10 +1,10 @@
 /**
  * Gossip as one machine: opaque payloads on named channels, by broadcast tree, by unicast, and by anti-entropy.
  *
- * Promises: a broadcast is delivered at most once at each peer, whatever the routes do; what a broadcast misses,
- * anti-entropy brings; messages of others are passed along as the source's bytes, channels that we do not know
- * included; nothing that a neighbour sends throws or grows memory beyond the named limits. It keeps nothing durable.
- * Cost: O(hops on the tree) a broadcast, O(1) a unicast, log2(neighbours) summaries an interval when idle.
+ * Guarantees: a broadcast is delivered at most once at each peer, even while routes change. Anti-entropy repairs lost
+ * broadcasts. Messages are forwarded byte for byte, also on unknown channels. No message from a neighbour throws or
+ * grows memory beyond the named limits. It keeps nothing durable. Cost: O(hops on the tree) a broadcast, O(1) a
+ * unicast, log2(neighbours) summaries an interval when idle.
  */
 import type { Machine } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";

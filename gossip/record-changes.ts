@@ -1,4 +1,4 @@
-/** What one call changes in a record set: a record that comes and goes in the same call is neither added nor removed. */
+/** The net changes of one call to a record set. A record that is added and removed in the same call is not listed. */
 import type { DurableWrite } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Envelope } from "./signed-record.ts";
@@ -16,7 +16,7 @@ export class Changes<R extends Pick<Envelope, "id" | "bytes">> {
   readonly #removed = new Map<string, R>();
   #progress = false;
 
-  /** `kind`: what keys in the store begin with. */
+  /** `kind` is the prefix of the keys in the store. */
   constructor(kind: string) {
     this.#kind = kind;
   }

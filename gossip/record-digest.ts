@@ -13,7 +13,7 @@
  * less gets everything at once. One difference among n records costs 8 b + 68 n / b bytes with b buckets: b is near the
  * square root of 8.5 n. All numbers are big-endian.
  *
- * Members can make records of their own whose sums are equal. That delays the repair of what a broadcast missed.
+ * Members can make records of their own whose sums are equal. That delays the repair of a lost broadcast.
  */
 import { bytesEqual, compareBytes, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
@@ -32,7 +32,7 @@ const entryLength = 34;
 const detailBytesMax = 196_608;
 const newcomerFactor = 4;
 
-/** What a digest needs of a record. */
+/** The fields of a record that a digest needs. */
 interface Listed {
   /** As it is in a detail: see `digestEntry`. */
   readonly entry: Uint8Array;
@@ -88,7 +88,7 @@ export class RecordDigest<R extends Listed> {
         yield* ours.filter(({ entry }) => isNews(entry, theirs.at(-1), theirs));
   }
 
-  /** What to ask the sender of `message`; undefined: we lack nothing. */
+  /** The next question for the sender of `message`, or undefined if we lack nothing. */
   questionFor(message: Uint8Array): Uint8Array | undefined {
     const remote = decode(message);
     if (remote?.kind === "sums") {
@@ -132,7 +132,7 @@ export class RecordDigest<R extends Listed> {
     return message;
   }
 
-  /** Of 2^log2 buckets, each of which joins neighbouring ones of ours. */
+  /** The sums of 2^log2 buckets, each of which joins adjacent buckets of ours. */
   #foldedSums(log2: number): Uint8Array {
     const folded = new Uint8Array(sumLength * 2 ** log2);
     for (let bucket = 0; bucket < this.#buckets.length; bucket++) {
@@ -156,7 +156,7 @@ export class RecordDigest<R extends Listed> {
     return [...differing];
   }
 
-  /** Of as many of `buckets` as there is room for. */
+  /** A detail message with as many of `buckets` as fit. */
   #detail(log2: number, buckets: readonly number[]): Uint8Array {
     const bits = new Uint8Array(2 ** log2 / 8);
     const entries: Uint8Array[] = [];
@@ -194,7 +194,7 @@ export class RecordDigest<R extends Listed> {
   }
 }
 
-/** What messages say of a record. */
+/** A record's entry in a detail message. */
 export function digestEntry(crypto: Crypto, key: string, { bytes, id }: Pick<Envelope, "bytes" | "id">): Uint8Array {
   const keyHash = crypto.sha256(utf8Encode(key)).subarray(0, keyHashLength);
   return concatBytes(keyHash, orderBytes(bytes), fromHex(id) as Uint8Array);

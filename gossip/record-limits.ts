@@ -1,18 +1,18 @@
 /**
- * Limits of a record set (decision 0059). Each record counts for one group, normally that of its author. A group over its limit
- * loses its oldest records. A set over its total limit takes them from the largest group that is not protected. So versions,
- * which authors choose, decide only among the records of one group.
+ * Limits of a record set (decision 0059). Each record counts for one group, normally that of its author. A group over
+ * its limit loses its oldest records. A set over its total limit takes them from the largest group that is not
+ * protected. So versions, which authors choose, decide only among the records of one group.
  *
- * All hosts end with the same records, in whatever order they receive them. A record's *depth* is its weight plus that of the
- * newer records of its group. A record enters only if those of less depth leave room for it, and makes only deeper ones leave.
- * Of all records at which two hosts differ take the least deep. The host that lacks it accepts it, and each host can accept
- * only so many. Cost: O(log n) comparisons a record; in a full set also O(groups).
+ * All hosts end with the same records, in whatever order they receive them. A record's *depth* is its weight plus that
+ * of the newer records of its group. A record enters only if those of less depth leave room for it, and makes only
+ * deeper ones leave. Proof: take the least deep record in which two hosts differ. The host that lacks it accepts it,
+ * and each host can accept only so many. Cost: O(log n) comparisons a record; in a full set also O(groups).
  */
 import type { Envelope } from "./signed-record.ts";
 
 export interface Size {
   readonly records: number;
-  /** Of the records as they were signed. */
+  /** Total size of the signed records. */
   readonly bytes: number;
 }
 

@@ -1,17 +1,17 @@
 /**
  * A set of signed records that all hosts of a mesh end up with: the one form of state that hosts share. It verifies,
- * stores, limits and reconciles records. What they mean is for their kind and its views, which are functions of the
+ * stores, limits and reconciles records. Their meaning is left to their kind and its views, which are functions of the
  * records alone.
  *
  * Convergence: which records a host keeps depends on the records that it was given, not on their order or repetition. A
- * record leaves only for newer ones: of the same key, or of another key that covers it; or because of a
- * limit (record-limits.ts). What a broadcast misses, anti-entropy brings (record-digest.ts).
+ * record leaves only for newer ones: of the same key, or of another key that covers it; or because of a limit
+ * (record-limits.ts). Anti-entropy repairs lost broadcasts (record-digest.ts).
  *
  * Epochs and versions are at most the time since 1970, plus a day because clocks differ. So a higher one is always
  * valid a moment later, and no member can make a record that nothing replaces.
  *
- * Cost of a new record: one signature check and O(log n) comparisons; for one that may cover others also a look at each
- * record of its cover group. Known and older ones cost a hash.
+ * Cost of a new record: one signature check and O(log n) comparisons; for one that may cover others also a scan of its
+ * cover group. Known and older ones cost a hash.
  */
 import { failed, type Result } from "../base/error.ts";
 import { roundRobin } from "../base/lists.ts";
@@ -41,19 +41,19 @@ import {
 import { WaitingRecords } from "./waiting-records.ts";
 
 export interface SignedRecord<T> extends Envelope {
-  /** What it is about: of two records with one key the newer replaces the older. */
+  /** A newer record replaces an older one with the same key. */
   readonly key: string;
   readonly value: T;
   readonly entry: Uint8Array;
 }
 
-/** What distinguishes one kind of record from another. */
+/** The rules of one kind of record. */
 export interface RecordKind<T> {
   /** In signatures and in the store, whose keys begin with it. */
   readonly name: string;
   /**
-   * Key and value of a record, or the reason why it is not valid: it is malformed, or its author may not write this key.
-   * An exception refuses the record too. Be quick: anybody can send records that are not signed.
+   * Key and value of a record, or the reason why it is not valid: it is malformed, or its author may not write this
+   * key. An exception refuses the record too. Must be fast, because it runs before the signature is checked.
    */
   read(envelope: Envelope): Result<{ readonly key: string; readonly value: T }>;
   /** Checks that take longer, for signed records that would enter the set. Also of stored records. */
@@ -89,7 +89,7 @@ interface CoverGroup<T> {
   oldest: SignedRecord<T>;
 }
 
-/** What one call changed. */
+/** The changes of one call. */
 export interface RecordChanges<T> {
   readonly added: readonly SignedRecord<T>[];
   /** Replaced by those that were added, or over a limit. */
@@ -139,10 +139,10 @@ export class RecordSet<T> {
   #delayed = 0;
   #refused = 0;
   #overLimit = 0;
-  /** Milliseconds since 1970. What is stored was compared with the clock when it came. */
+  /** Milliseconds since 1970. Infinite at first, because stored records were checked against the clock on arrival. */
   #unixMs = Number.POSITIVE_INFINITY;
 
-  /** Reads what is stored, without another check of signatures. `context`: see `SignatureDomain`. */
+  /** Loads the stored records without verifying signatures again. `context`: see `SignatureDomain`. */
   constructor(kind: RecordKind<T>, ports: RecordSetPorts, context: Uint8Array = nothing) {
     this.#kind = kind;
     this.#ports = ports;
@@ -183,7 +183,7 @@ export class RecordSet<T> {
     for (const records of this.#byKey.values()) yield* records;
   }
 
-  /** Of the records that count for a limit's group. */
+  /** The number and size of the records in a limit's group. */
   usage(group: string): { readonly records: number; readonly bytes: number } {
     return this.#limits.usage(group);
   }
@@ -229,7 +229,7 @@ export class RecordSet<T> {
   }
 
   /**
-   * Signs a record and adds it. Without a `version` it is newer than what the key has. The caller publishes
+   * Signs a record and adds it. Without a `version` it is newer than the key's current record. The caller publishes
    * `encodeRecords(added)`; nothing is added if there is no room or if other hosts would refuse the record.
    */
   write(key: string, content: Uint8Array, order: Partial<Pick<Envelope, "epoch" | "version">> = {}): RecordChanges<T> {

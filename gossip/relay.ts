@@ -1,5 +1,5 @@
 /**
- * What broadcasts and unicasts share: our identity, the current routes, the known channels, the way to neighbours, and
+ * State that broadcasts and unicasts share: our identity, the current routes, the known channels, the sender, and
  * counts of messages that could not be forwarded.
  */
 import type { PeerKey } from "../base/peer-name.ts";

@@ -1,12 +1,12 @@
 /**
- * Remembers which messages were received, so that each is handled once. A message is identified by a hash or signature of all its
- * bytes, so a forged message is never mistaken for an authentic one that is still to come.
+ * Remembers which messages were received, so that each is handled once. A message is identified by a hash or signature
+ * of all its bytes, so a forged message is never mistaken for an authentic one that is still to come.
  *
- * Of the hash 48 bits are kept: among the messages that are remembered, two are equal by accident with a probability of 1 in 100,000.
- * An attacker would have to find such a message while the authentic one travels.
+ * Only 48 bits of the hash are kept: among the messages that are remembered, two are equal by accident with a
+ * probability of 1 in 100,000. An attacker would have to find such a message while the authentic one travels.
  *
- * A message is remembered for `rememberMs` at least, or until `generationMax` others came after it. Memory: at most twice
- * `generationMax` entries of about 40 bytes. O(1) a message.
+ * A message is remembered for `rememberMs` at least, or until `generationMax` others came after it. Memory: at most
+ * twice `generationMax` entries of about 40 bytes. O(1) a message.
  */
 import type { Millis } from "../base/time.ts";
 

@@ -27,7 +27,7 @@ export const questionsPerSecond = 20;
 /** The exchanges of one channel with one neighbour. */
 export class Pair {
   agreedAt: Millis | undefined;
-  /** Since when all digests differed; undefined while they are equal. */
+  /** The time since which the digests have differed; undefined while they are equal. */
   differsSince: Millis | undefined;
   heardAt: Millis | undefined;
   mismatches = 0;
@@ -123,7 +123,7 @@ export class Sender {
     return this.#held.length > 0 ? this.#pacing.notBefore : never;
   }
 
-  /** `peers`: how many there are whose deltas may come. */
+  /** `peers`: the number of peers that may send deltas. */
   wake(now: Millis, peers: number): void {
     if (this.#held.length > 0 && now >= this.#pacing.notBefore) this.#release(now, peers);
   }

@@ -96,13 +96,13 @@ export interface SharedValuesView {
 const namePattern = /^[\w.:/-]{1,512}$/;
 const ownedName = /^([0-9a-f]{64})(?:\/|$)/;
 const valueBytesMax = 131_072;
-/** Of lists and objects inside each other; a NetworkPolicy has 13. */
+/** Maximum nesting of lists and objects. A NetworkPolicy has 13 levels. */
 const depthMax = 32;
 /** One member cannot use up the memory and disks of all hosts. */
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
 const totalLimit = { records: 65_536, bytes: 268_435_456 };
 
-/** What a value's author signs for. */
+/** The signature domain of shared values. */
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
 
 interface Named {

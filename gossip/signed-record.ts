@@ -14,9 +14,9 @@ import { type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import type { Identity } from "../crypto/identity.ts";
 
-/** Of content, in bytes: so that a payload of gossip has room for it. */
+/** Leaves room for the envelope in one gossip payload. */
 export const contentBytesMax = 196_608;
-/** Of each payload, in bytes; one more record may follow. */
+/** A payload may exceed this size by one record. */
 const payloadBytesSoftMax = 32_768;
 /** A higher version is not a valid one. */
 export const versionMax: number = 2 ** 48 - 1;
@@ -25,19 +25,19 @@ const [signatureLength, keyLength, epochLength, versionLength] = [64, 32, 4, 6];
 const epochStart = signatureLength + keyLength;
 const versionStart = epochStart + epochLength;
 const contentStart = versionStart + versionLength;
-/** Of each record, in front of its content. */
+/** Size of the header in front of a record's content. */
 export const envelopeBytes: number = contentStart;
-/** Of the hash that records are known by. */
+/** Bytes of the hash that identifies a record. */
 const idLength = 16;
 
-/** What signatures are made for: one that is valid for a kind in one context is not valid elsewhere. */
+/** The scope of a signature: it is valid only for this kind and this context. */
 export interface SignatureDomain {
   readonly kind: string;
   /** For example the id of a mesh. Its length is the same for all records of a kind. */
   readonly context: Uint8Array;
 }
 
-/** What every record has. */
+/** The fields that all records have. */
 export interface Envelope {
   readonly author: PeerKey;
   readonly epoch: number;
@@ -99,7 +99,7 @@ export function recordId(crypto: Crypto, bytes: Uint8Array): string {
   return toHex(crypto.sha256(bytes).subarray(0, idLength));
 }
 
-/** Of a record that was not opened yet. */
+/** Reads the author without decoding or verifying the record. */
 export function authorOf(bytes: Uint8Array): PeerKey {
   return peerKeyOf(bytes.subarray(signatureLength, epochStart));
 }

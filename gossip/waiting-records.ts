@@ -1,6 +1,6 @@
 /**
- * Signed records whose authors may not write now, in memory: the author's right may be on its way, or come back. A record
- * without room is lost here, and anti-entropy brings it again. Signatures are not checked yet.
+ * Holds records in memory whose authors may not write now: the permission may arrive later, or return. A record that
+ * does not fit is dropped, and anti-entropy delivers it again. Signatures are not checked yet.
  */
 import type { Envelope } from "./signed-record.ts";
 

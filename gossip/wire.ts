@@ -78,7 +78,7 @@ export type Frame =
       readonly signed: SignedUnicast;
       readonly unicast: Unicast;
     }
-  /** Of a newer version: ignored. */
+  /** A frame of a newer version. It is ignored. */
   | { readonly kind: "unknown" };
 
 export function encodeBroadcast({ source, nonce, channel, payload }: Broadcast): Uint8Array {

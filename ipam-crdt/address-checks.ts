@@ -72,7 +72,7 @@ export function outsideNetworks(terms: HostTerms, wanted: Cidr): Refusal | undef
   );
 }
 
-/** Why a confined host refuses another network, and what to do. */
+/** The error message of a confined host that refuses another network. */
 export function confinementText(networks: readonly { readonly name: string }[]): string {
   const names = networks.map(({ name }) => name).join(", ") || "no network";
   return `this host is confined to ${names}. Use --network with one of its networks. To allow others, run \`weave reset\` and join with a token from \`weave invite --network NAME\``;

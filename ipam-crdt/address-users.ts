@@ -25,7 +25,7 @@ export interface AddressUsers {
   readonly floating: ReadonlyMap<Ipv4, readonly PeerKey[]>;
 }
 
-/** Of all hosts together, so that the datapath's table has a limit. */
+/** The limit for all hosts together. It bounds the datapath's table. */
 const lentMax = 131_072;
 
 export function addressUsersOf(

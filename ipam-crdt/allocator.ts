@@ -45,7 +45,7 @@ export type AddressRequest = Extract<
   { readonly kind: "allocate" | "claim" | "offer" | "borrow" | "lookup" | "release" | "prime" }
 >;
 
-/** What the rest of the router's address management says about this moment. */
+/** The current state of the rest of address management. */
 export interface Moment {
   readonly now: Millis;
   /** The store is confirmed, or no peer could confirm it. */
@@ -57,7 +57,7 @@ export interface Moment {
 export interface AllocatorOptions {
   /** The range that we would propose: used for claims before the ring exists. */
   readonly range: Cidr;
-  /** What a request without a subnet means; undefined: the whole range. */
+  /** The subnet for requests that name none; undefined: the whole range. */
   readonly defaultSubnet: Cidr | undefined;
   /** A peer as errors name it. */
   nameOf(peer: PeerKey): string;
@@ -108,7 +108,7 @@ export class Allocator {
     if (body?.kind === "claim") this.#assigned.restClaimed(body.address.address, now);
   }
 
-  /** Our store has caught up with what others hold of it. */
+  /** Our store has caught up with the records that other hosts hold of us. */
   caughtUp(moment: Moment): void {
     const { identity, ownership } = this.#replica;
     this.#assigned.caughtUp(joined(ownership?.claims.filter(({ owners }) => owners.includes(identity.key)) ?? []));
@@ -116,7 +116,7 @@ export class Allocator {
     if (subnet) this.#assigned.restUntold(this.#ownedWithin(givable(subnet)), moment.now);
   }
 
-  /** Answers what can be answered now. */
+  /** Answers the pending requests that can be answered now. */
   serve(moment: Moment): void {
     this.#searched = new Map();
     for (const [request, body] of this.#pending) {
@@ -297,7 +297,7 @@ export class Allocator {
     return state;
   }
 
-  /** Owners of space in `wanted`, with what their block records leave free. */
+  /** The owners of space in `wanted`, each with its free addresses according to its usage record. */
   #donors(wanted: Cidr, present: ReadonlySet<PeerKey>): readonly Donor[] {
     const window = rangeOf(wanted);
     const used = wanted.prefixLength === 32 ? new Map<PeerKey, number>() : usedByOwner(this.#replica, window);
@@ -342,7 +342,7 @@ export class Allocator {
   }
 }
 
-/** What is left of `subnet` without the smaller subnets in `avoid`; undefined: none of them lies in it. */
+/** `subnet` minus the smaller subnets in `avoid`; undefined if none of them lies in it. */
 function preferredIn(subnet: Cidr, avoid: readonly Cidr[]): readonly Range[] | undefined {
   const whole = rangeOf(subnet);
   const holes = avoid.filter((one) => one.prefixLength > subnet.prefixLength && contains(whole, one.address));
@@ -355,7 +355,7 @@ function largestBlocks(ranges: readonly Range[]): readonly Cidr[] {
   return blocks.toSorted((a, b) => a.prefixLength - b.prefixLength).slice(0, blocksComparedMax);
 }
 
-/** How many addresses each peer has given to its containers in `window`, as far as the records tell. */
+/** How many addresses each peer has given to its containers in `window`, according to the records. */
 export function usedByOwner(replica: Replica, window: Range): Map<PeerKey, number> {
   const counts = new Map<PeerKey, number>();
   for (const [peer, { blocks }] of replica.ring?.usages() ?? []) {

@@ -54,7 +54,7 @@ export class AssignedAddresses {
   readonly #freed = new Map<Ipv4, Millis>();
   /** The part of `#freed` that we asked another host for. */
   readonly #claimed = new Set<Ipv4>();
-  /** Given or freed addresses by block: what makes a block begun. */
+  /** The number of given or freed addresses in each block that has any. */
   readonly #begun = new Map<Ipv4, number>();
   /** By the start of a range: every address from there up to this one was given once. Few ever become as new again. */
   readonly #givenUpTo = new Map<Ipv4, Ipv4>();
@@ -71,7 +71,7 @@ export class AssignedAddresses {
     this.#outbox = outbox;
   }
 
-  /** Reads what we persisted; rests begin anew, since how much time passed is not known. */
+  /** Loads the stored state. Rest periods restart, because the elapsed time is unknown. */
   open(durable: DurableState, now: Millis): void {
     for (const key of durable.keys(allocationPrefix)) {
       const address = Number.parseInt(key.slice(allocationPrefix.length), 16);
@@ -167,7 +167,7 @@ export class AssignedAddresses {
     this.#isChanged = true;
   }
 
-  /** The container was told that it has this address. */
+  /** The address was returned to the container in a reply. */
   told(address: Ipv4): void {
     this.#told.add(address);
   }
@@ -222,7 +222,7 @@ export class AssignedAddresses {
     this.#outbox.persist(restPrefix + hex8(address), Uint8Array.of(reason));
   }
 
-  /** Our store is an old copy. Other hosts may not know what we gave last: these addresses rest, too. */
+  /** Our store is an old copy. Other hosts may not know the addresses that we gave last, so those rest too. */
   forgot(): void {
     this.#hasForgotten = true;
     this.#outbox.persist(forgotKey, Uint8Array.of(1));
@@ -281,7 +281,7 @@ export class AssignedAddresses {
     return undefined;
   }
 
-  /** Used and resting addresses as sorted ranges: what cannot be donated. */
+  /** Used and resting addresses as sorted ranges. They cannot be donated. */
   busyRanges(now: Millis): readonly Range[] {
     const busy = [...this.#allocated.keys(), ...this.#withheld];
     for (const [address, freedAt] of this.#freed) if (now < freedAt + restMs) busy.push(address);

@@ -1,7 +1,7 @@
 /**
- * Explains an address or a peer to people, from what this router knows: which host owns the address and how it got it,
- * which container has it; and what a peer owns, disputes and sent. Peers are keys here, and get names where they are shown.
- * Cost: O(claims + hosts) an address, O(claims + records) a peer.
+ * Explains an address or a peer to the user, from this router's records: which host owns the address and how it got it,
+ * which container has it; and what a peer owns, disputes and sent. Peers are keys here, and get names where they are
+ * shown. Cost: O(claims + hosts) an address, O(claims + records) a peer.
  */
 import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";

@@ -1,11 +1,12 @@
 /**
- * Makes the first ring of a mesh: by Paxos (`consensus`), from a list of members (`seed`), or alone (`found`). An `observer`
- * waits for the ring of another host, and so do all in a closed mesh but its founder. Every router takes over the first ring that it meets; that of a mesh that routes only if its options say so.
+ * Makes the first ring of a mesh: by Paxos (`consensus`), from a list of members (`seed`), or alone (`found`). An
+ * `observer` waits for the ring of another host, and so do all in a closed mesh but its founder. Every router takes
+ * over the first ring that it meets; that of a mesh that routes only if its options allow it.
  *
- * A quorum is the majority of the largest number of peers that any host expects or sees, without observers. So a router that was
- * launched alone decides alone, when it first needs an address, and two quorums of peers that know of each other overlap. When all
- * expected peers are present, the one with the lowest key proposes at once. With a mere quorum it waits for
- * `quorumPatienceMs`. The others propose later.
+ * A quorum is the majority of the largest number of peers that any host expects or sees, without observers. So a router
+ * that was launched alone decides alone, when it first needs an address, and two quorums of peers that know of each
+ * other overlap. When all expected peers are present, the one with the lowest key proposes at once. With a mere quorum
+ * it waits for `quorumPatienceMs`. The others propose later.
  */
 import { networkOf } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
@@ -36,7 +37,7 @@ export class FirstBoot {
   readonly #paxos: Paxos;
   #present: ReadonlySet<PeerKey>;
   readonly #observers = new Set<PeerKey>();
-  /** How many peers each promiser expected when it last said so. */
+  /** The number of peers that each acceptor expected in its last promise. */
   #expectedBy: ReadonlyMap<PeerKey, number> = new Map();
   #attemptAt: Millis = never;
   #failures = 0;
@@ -121,7 +122,7 @@ export class FirstBoot {
     });
   }
 
-  /** An attempt found no quorum. What others expect may change without our hearing of it: we ask again, ever less often. */
+  /** An attempt found no quorum. Other hosts may change their expected count unnoticed, so retry with back-off. */
   failed(now: Millis, proposal: Proposal): void {
     this.#expectedBy = new Map([...proposal.promises].map(([key, { expected }]) => [key, expected]));
     const pause = Math.min(pauseMaxMs, turnMs * 2 ** this.#failures);
@@ -167,7 +168,7 @@ export class FirstBoot {
     return proposeGenesis(this.#crypto, this.#random, this.#rangeFor(proposal), members, mode).bytes;
   }
 
-  /** A range that some user set goes before a default. */
+  /** A range that a user set takes precedence over a default. */
   #rangeFor(proposal: Proposal): IpamOptions["range"] {
     const { range, rangeExplicit } = this.#options;
     if (rangeExplicit) return range;

@@ -1,8 +1,8 @@
 /**
- * What first boot fixes for a mesh: the range, the mode, the IPv6 prefix, and the members, who share the range and vote. The
- * mesh id is the hash of this value, so a host that knows the id can check a genesis. The shares follow from the members'
- * order: halves of halves of the range. A seeded mesh names its members by name or nickname, and everything else
- * follows from the sorted list, so all members make the same ring without a message.
+ * The values that first boot fixes for a mesh: the range, the mode, the IPv6 prefix, and the members, who share the
+ * range and vote. The mesh id is the hash of this value, so a host that knows the id can check a genesis. The shares
+ * follow from the members' order: halves of halves of the range. A seeded mesh names its members by name or nickname,
+ * and everything else follows from the sorted list, so all members make the same ring without a message.
  */
 import { type Cidr, networkOf, subnetOf } from "../base/address.ts";
 import { decodeSafely, plain, utf8Encode } from "../base/bytes.ts";

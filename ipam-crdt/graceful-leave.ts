@@ -1,10 +1,10 @@
 /**
- * A host leaves the mesh for good (`weave reset`): all its addresses go to one present peer. It asks that peer first, because
- * several hosts may leave at once and would give to each other. A host that agreed to take addresses and leaves as well
- * waits `promisedMs` for them, and hands them on.
+ * A host leaves the mesh permanently (`weave reset`): all its addresses go to one present peer. It asks that peer
+ * first, because several hosts may leave at once and would give to each other. A host that agreed to take addresses and
+ * leaves as well waits `promisedMs` for them, and hands them on.
  *
- * The request is answered when the heir has merged the records, or after `leavingMs`. If no peer takes the addresses, they stay
- * ours until `weave rmpeer` removes us. Afterwards this host gives no addresses.
+ * The request is answered when the heir has merged the records, or after `leavingMs`. If no peer takes the addresses,
+ * they stay ours until `weave rmpeer` removes us. Afterwards this host gives no addresses.
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -19,7 +19,7 @@ const promisedMs: Millis = 1_000;
 /** A peer that is silent for so long is not waited for. A later answer counts. */
 const hesitationMs: Millis = 500;
 const requestsMax = 16;
-/** Of the question to an heir. */
+/** The number of the request that asks a peer to be the heir. */
 const questionNumber = 0;
 
 export class GracefulLeave {
@@ -31,7 +31,7 @@ export class GracefulLeave {
   readonly #asked = new Map<PeerKey, "silent" | "leaves">();
   #askAgainAt: Millis = 0;
   #heir: PeerKey | undefined;
-  /** Numbers of what the heir did not confirm yet. */
+  /** The numbers of the hand-overs that the heir has not confirmed yet. */
   readonly #unmerged = new Set<number>();
   /** Until then another host may hand its space to us. */
   #inheritsUntil: Millis = 0;

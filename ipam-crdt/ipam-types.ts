@@ -1,4 +1,4 @@
-/** What address management takes and gives. */
+/** Inputs and outputs of address management. */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
@@ -8,7 +8,7 @@ import type { AddressOwners } from "./address-owners.ts";
 import type { MeshMode } from "./genesis.ts";
 import type { Range } from "./range.ts";
 
-/** How the first boot of a mesh comes to its ring. A router that meets a ring adopts it whatever this says. */
+/** How first boot creates the ring. A router that meets an existing ring adopts it regardless. */
 export type IpamInit =
   /** `peers` undefined: the given targets + 1. Quorum is a majority of it. */
   | { readonly kind: "consensus"; readonly peers: number | undefined }
@@ -19,8 +19,8 @@ export type IpamInit =
   | { readonly kind: "found" };
 
 /**
- * Whose records count. In a closed mesh only admins decide, and the other members can give only what they own. `wasAdmin`
- * and `wasMember` change from false to true only.
+ * Decides which authors' records count. In a closed mesh only admins decide, and the other members can give only their
+ * own addresses. `wasAdmin` and `wasMember` change from false to true only.
  */
 export interface Authority {
   /** False in open meshes and in those with a password: there all peers may write everything. */
@@ -31,7 +31,7 @@ export interface Authority {
   termsOf(peer: PeerKey): HostTerms;
 }
 
-/** What an admin decided about the addresses that a host gets. */
+/** An admin's terms for the addresses that a host gets. */
 export interface HostTerms {
   /** It gets addresses only in the subnets of these networks. Undefined: everywhere. */
   readonly networks: readonly { readonly name: string; readonly subnet: Cidr }[] | undefined;
@@ -85,7 +85,7 @@ export type IpamInput =
 
 /**
  * The holder of an address: a container id and an interface. Repeats give the same answer. In `lookup` and `release` an
- * empty `interface` stands for all of the container's.
+ * empty `interface` matches all interfaces of the container.
  */
 export interface AddressOwner {
   readonly container: string;
@@ -151,7 +151,7 @@ export type IpamOutput =
   | { readonly kind: "reply"; readonly request: number; readonly reply: IpamReply }
   | { readonly kind: "publish"; readonly payload: Uint8Array }
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** A ring exists: what first boot fixed for the mesh. Once a launch, when it is known. */
+  /** The values that first boot fixed for the mesh. Output once per launch, as soon as a ring exists. */
   | {
       readonly kind: "mesh";
       readonly meshId: Uint8Array;
@@ -164,7 +164,7 @@ export type IpamOutput =
   | PersistOutput
   | EventOutput;
 
-/** Of a mesh that routes: whose addresses are whose, by the ring as it is now. */
+/** In a routed mesh: the owners of all addresses, according to the current ring. */
 export interface Ownership {
   readonly self: PeerKey;
   readonly range: Cidr;
@@ -194,7 +194,7 @@ export type IpamState =
   /** Asking others for our own record before the first allocation of this launch. */
   | "confirming"
   | "ready"
-  /** Our store is older than what the others hold of us; nothing is allocated until it is reconciled. */
+  /** Our store is older than the records that other hosts hold of us. Nothing is allocated until it is reconciled. */
   | "quarantined"
   /** Went on although no peer could confirm our store. */
   | "unconfirmed"
@@ -202,10 +202,10 @@ export type IpamState =
 
 /** A stretch of the range. */
 export interface RingPart extends Range {
-  /** Of a disputed part one of the claimants. Undefined: it has no owner yet. */
+  /** One of the claimants if the part is disputed; undefined if it has no owner yet. */
   readonly owner: PeerKey | undefined;
   readonly isDisputed: boolean;
-  /** Addresses that its owner has not given out, as far as the ring's records tell. */
+  /** Addresses that its owner has not given out, according to the ring's records. */
   readonly free: number;
 }
 
@@ -226,9 +226,9 @@ export interface IpamStatus {
     readonly name: PeerName;
     readonly nickname: string;
     readonly addresses: number;
-    /** Of them in use, as far as its records tell. */
+    /** How many of them are in use, according to its records. */
     readonly used: number;
-    /** Of the range, 0 to 100. */
+    /** Its share of the range, 0 to 100. */
     readonly percent: number;
     readonly reachable: boolean;
   }[];
@@ -240,9 +240,9 @@ export interface IpamStatus {
   readonly ownerOf: (address: Ipv4) => PeerKey | undefined;
   /** The whole range in order; empty without a ring. */
   readonly parts: () => readonly RingPart[];
-  /** Given out by all hosts, as far as their records tell. O(addresses). */
+  /** Given out by all hosts, according to their records. O(addresses). */
   readonly usedAddresses: () => readonly Ipv4[];
-  /** What peers are or were called, also those that are gone. */
+  /** The last known names of peers, including those that are gone. */
   readonly remembered: ReadonlyMap<PeerKey, { readonly name: PeerName; readonly nickname: string }>;
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
@@ -276,7 +276,7 @@ export type Origin =
   | { readonly kind: "gift"; readonly from: PeerKey; readonly peer: PeerKey }
   /** The same in a closed mesh, until an admin confirms it: `from` can take them back. */
   | { readonly kind: "unconfirmed"; readonly from: PeerKey; readonly peer: PeerKey }
-  /** The admin `from` confirmed what another host had given. */
+  /** The admin `from` confirmed a gift of another host. */
   | { readonly kind: "confirmed"; readonly from: PeerKey; readonly peer: PeerKey }
   /** The decision of this number took them from a peer that was removed. */
   | { readonly kind: "decision"; readonly number: number; readonly peer: PeerKey };
@@ -312,12 +312,12 @@ export interface PeerExplanation {
   /** Undisputed, ascending. */
   readonly ranges: readonly Range[];
   readonly addresses: number;
-  /** Of them given out, as far as its records tell. */
+  /** How many of them are given out, according to its records. */
   readonly used: number;
   readonly disputed: readonly { readonly range: Range; readonly claims: readonly ClaimExplanation[] }[];
   readonly votes: boolean;
   /** That it signed and that count. */
   readonly records: number;
-  /** Of the latest invalid records that it sent. */
+  /** Counts of the latest invalid records that it sent. */
   readonly quarantined: readonly { readonly reason: string; readonly count: number }[];
 }

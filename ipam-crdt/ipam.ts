@@ -1,11 +1,11 @@
 /**
- * Address management as one state machine: it assigns addresses from the part of the mesh's range that this host owns, and
- * gets more from other hosts.
+ * Address management as one state machine: it assigns addresses from the part of the mesh's range that this host owns,
+ * and gets more from other hosts.
  *
- * `step` takes one input: a request, a message of another host, a change of reachable peers, or the time. Then `#settle`
- * lets each part continue: first boot, the store check, membership votes, waiting requests. Outputs leave in one order: what
- * must be on disk first, then answers and messages (outbox.ts). Nothing is signed or given before the store is confirmed
- * (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
+ * `step` takes one input: a request, a message of another host, a change of reachable peers, or the time. Then
+ * `#settle` lets each part continue: first boot, the store check, membership votes, waiting requests. Outputs leave in
+ * one order: writes to disk first, then answers and messages (outbox.ts). Nothing is signed or given before the store
+ * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
  */
 import { formatCidr, subnetOf } from "../base/address.ts";
 import type { DurableState, Machine } from "../base/machine.ts";
@@ -79,7 +79,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #messages: Messages;
   readonly #foreignMeshes = new ForeignMeshes();
   #started = false;
-  /** Of the last step. */
+  /** The time of the last step. */
   #now: Millis = 0;
   #announced = false;
   #present: ReadonlySet<PeerKey>;
@@ -218,7 +218,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return this.#replica.ring?.addressUsers;
   }
 
-  /** Undefined unless there is a ring, and it is of a mesh that routes; the same object while no owner comes, goes or changes. */
+  /** Undefined unless there is a ring of a routed mesh. Returns the same object while owners and present peers are unchanged. */
   ownership(): Ownership | undefined {
     const { genesis, ownership: ring } = this.#replica.ring ?? {};
     if (genesis?.mode !== "routed" || !ring) return undefined;
@@ -250,7 +250,8 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (seeded) this.#becomePrimed(seeded);
     const otherSeeds = (seeded?.members.length ?? 0) > 1;
     const mayBeKnown = this.#options.init.kind === "seed" && this.#options.initialPeerCount > 1;
-    // Without a store we may be a new machine with the name of an old one: other hosts know what that one gave away.
+    // Without a store we may be a new machine with the name of an old one: other hosts know which addresses that one
+    // gave away.
     if (otherSeeds || mayBeKnown) this.#storeCheck.begin(now);
     if (!ring) return;
     if (rangeExplicit && formatCidr(range) !== formatCidr(ring.genesis.cidr)) {

@@ -130,7 +130,7 @@ export class MembershipVote {
     this.#outbox.reply(request, { ok: true, takenOver: owned });
   }
 
-  /** Proposes what is due; `mayVote` once our own record is confirmed. */
+  /** Makes the proposals that are due. `mayVote` is true once our own record is confirmed. */
   advance(now: Millis, mayVote: boolean): void {
     if (this.#isClosed) {
       for (const { request } of this.#removals) this.#refuse(request, ...closed);
@@ -149,7 +149,7 @@ export class MembershipVote {
     if (!removal && now >= this.#clerkAt && this.#isClerk()) this.#proposeVoters(now);
   }
 
-  /** Before our store is confirmed we may not know yet what the peer owns, nor what we do. */
+  /** Until our store is confirmed, we may not know which addresses the peer owns, or which we own. */
   #settleRemovals(now: Millis): void {
     const open: Removal[] = [];
     for (const removal of this.#removals) {
@@ -294,7 +294,7 @@ export function nextDecision(
   }
   if (removed) for (const keys of [voters, owners]) keys.delete(removed);
   const { number, value } = ring?.decision ?? { number: 0, value: undefined };
-  // What a new owner wrote since the last decision holds: it knew that decision.
+  // Records that a new owner wrote since the last decision stay valid, because it knew that decision.
   const since = (id: string) => (value ? (value.owners.get(id) ?? number) : 0);
   return {
     kind: "decision",

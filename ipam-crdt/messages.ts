@@ -25,7 +25,7 @@ import type { SpaceRequests } from "./space-request.ts";
 import type { StoreCheck } from "./store-check.ts";
 import { decodeMessage, decodeRingDelta, type KnownMessage, type Message } from "./wire.ts";
 
-/** Two record questions of one peer are answered in this time: where the rings differ, and what they differ in. */
+/** A peer gets two answers in this time: one to find where the rings differ, and one with the records. */
 const answerSpacingMs: Millis = 200;
 const none = new Uint8Array(0);
 const emptyAnswer = { kind: "record-answer", records: none, digest: none, part: 0, more: false } as const;

@@ -31,7 +31,7 @@ export class Outbox {
     for (const record of records) this.#records.set(record.key, record);
   }
 
-  /** Tells all hosts that there is a ring, even without a record. */
+  /** Announces the ring to all hosts, even without a record. */
   announceRing(): void {
     this.#announces = true;
   }

@@ -1,17 +1,18 @@
 /**
- * Whose each address is: a pure function of the ring's records, so hosts with the same records agree.
+ * The owner of each address: a pure function of the ring's records, so hosts with the same records agree.
  *
  * An address belongs to the member that got it at first boot, until a newer token names another owner. A token is newer
  * by its epoch, the number of the decision that last moved the address, then by its version. Only the owner gives
  * addresses away, with the next higher step of the version. Two tokens of one age come from a host that gave the same
- * addresses twice, because its disk was put back to an older copy. Then both owners claim them, and neither gives out more.
+ * addresses twice, because its disk was put back to an older copy. Then both owners claim them, and neither gives out
+ * more.
  *
- * A gift changes only those addresses whose owner, by all older records, is its author. So it proves itself, and a member of
- * a closed mesh cannot take what it does not own. Until an admin confirms the gift by a token (ring-admin.ts), which is newer
- * than the gift and older than the next one, the giver can contradict or replace it.
+ * A gift changes only those addresses whose owner, by all older records, is its author. So it proves itself, and a
+ * member of a closed mesh cannot take the addresses of another. Until an admin confirms the gift by a token
+ * (ring-admin.ts), which is newer than the gift and older than the next one, the giver can contradict or replace it.
  *
- * A token removes the records that led to it, so by the older ones that remain a former owner still has the addresses. That is
- * why a gift never competes with a token of its own step of the version.
+ * A token removes the records that led to it, so by the older ones that remain a former owner still has the addresses.
+ * That is why a gift never competes with a token of its own step of the version.
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Genesis } from "./genesis.ts";
@@ -50,7 +51,8 @@ export function ownershipOf(
     const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
     return share && owners.length > 0 ? [{ ...share, owners, ...unmoved }] : [];
   });
-  // Of equally new ones tokens first, and the longest prefix last: then each token meets at most one claim of its own age.
+  // Among records of equal age, tokens come first and the longest prefix last. So a token meets at most one claim of
+  // its age.
   const prefixLength = ({ value }: RingRecord) => (isTransfer(value) ? value.prefix.prefixLength : 0);
   const rank = ({ value }: RingRecord) => (value.kind === "token" ? 0 : 1);
   const byAge = tokens.toSorted(

@@ -33,7 +33,7 @@ function compareBallots(a: Ballot, b: Ballot): number {
   return a.round - b.round || (a.proposer < b.proposer ? -1 : a.proposer > b.proposer ? 1 : 0);
 }
 
-/** What we promised and accepted, by instance. */
+/** Our promises and accepted values, by instance. */
 export class Acceptors {
   readonly #outbox: Outbox;
   readonly #states = new Map<number, StoredAcceptor>();
@@ -50,7 +50,7 @@ export class Acceptors {
     return this.#states.get(instance) ?? nothing;
   }
 
-  /** Promises to take no older ballot; what was accepted before, or the higher ballot that forbids it. */
+  /** Promises to reject older ballots. Returns the previous state, or the higher ballot that prevents the promise. */
   prepare(instance: number, ballot: Ballot): StoredAcceptor | { readonly refusedBy: Ballot } {
     const state = this.at(instance);
     if (state.promised && compareBallots(ballot, state.promised) < 0) return { refusedBy: state.promised };
@@ -89,7 +89,7 @@ export class Proposal {
   readonly accepted = new Set<PeerKey>();
   readonly refusals = new Map<PeerKey, string>();
   value: Uint8Array | undefined;
-  /** The highest ballot that stood in our way. */
+  /** The highest ballot for which an acceptor refused ours. */
   overtakenBy: Ballot | undefined;
 
   constructor(instance: number, ballot: Ballot) {
@@ -120,7 +120,7 @@ const attemptMs: Millis = 3_000;
 /** The wait for further promises after a quorum: at first boot each peer that promised gets a share of the range. */
 const stragglersMs: Millis = 500;
 
-/** What is proposed, and to which peers. */
+/** The value to propose, and the peers to invite. */
 export interface ProposalPlan {
   readonly instance: number;
   readonly invited: readonly PeerKey[];
@@ -134,7 +134,7 @@ export type PaxosOutcome =
   | { readonly kind: "chosen"; readonly value: Uint8Array; readonly proposal: Proposal }
   | { readonly kind: "failed"; readonly proposal: Proposal };
 
-/** What an acceptor adds to its answers. */
+/** Local facts that an acceptor adds to its answers. */
 export interface AcceptorOptions {
   readonly self: PeerKey;
   readonly meshId: () => Uint8Array | undefined;
@@ -187,7 +187,7 @@ export class Paxos {
     this.#running = undefined;
   }
 
-  /** Goes as far as the answers allow; what came of it once it is over. */
+  /** Advances the proposal as far as the answers allow. Returns the outcome once it has ended. */
   advance(now: Millis): PaxosOutcome | undefined {
     if (!this.#running) return undefined;
     const { plan, proposal, deadline } = this.#running;
@@ -201,7 +201,7 @@ export class Paxos {
   /** False when there is nothing to propose. */
   #propose(now: Millis, plan: ProposalPlan, proposal: Proposal): boolean {
     if (proposal.promises.size < plan.quorum(proposal)) {
-      this.#quorumAt = undefined; // more peers than before may be present: what was a quorum is none any more
+      this.#quorumAt = undefined; // more peers may be present now, so an earlier quorum may be too small
       return true;
     }
     this.#quorumAt ??= now;

@@ -1,7 +1,7 @@
 /**
  * Ranges of addresses, half open: [start, end), with end up to 2^32. Pure arithmetic; every function is O(ranges)
- * unless it says otherwise. A CIDR-aligned block is a range whose size is a power of two that divides its start, which
- * is what donations are made of: they stay expressible as routes and as subnets.
+ * unless noted. A CIDR-aligned block is a range whose size is a power of two that divides its start. Donations consist
+ * of such blocks, so that they can be written as routes and subnets.
  */
 import { type Cidr, cidrSize, type Ipv4, networkOf } from "../base/address.ts";
 
@@ -114,7 +114,7 @@ export function sharesOf(range: Range, count: number): (Range | undefined)[] {
   ];
 }
 
-/** The range as the fewest aligned blocks, ascending: what routes are made of. At most 62. */
+/** The range as the fewest aligned blocks, ascending, for use in routes. At most 62. */
 export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
   const blocks: Cidr[] = [];
   for (let at = start; at < end; ) {

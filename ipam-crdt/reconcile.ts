@@ -38,7 +38,7 @@ export class Reconciler {
     );
   }
 
-  /** A seeded share belongs to the member of our name. The claim tells all hosts our key, before we write anything else. */
+  /** A seeded share belongs to the member of our name. The claim announces our key, before we write anything else. */
   claimSeed(): void {
     const { ring, identity } = this.#replica;
     for (const member of ring?.genesis.members ?? []) {
@@ -59,7 +59,7 @@ export class Reconciler {
     const taken = claims.filter(({ owners }) => owners.length === 1);
     for (const address of this.#replica.ring?.usageOf(removed)?.blocks.flatMap(usedIn) ?? [])
       if (isWithinAny(taken, address)) this.#assigned.restUnused(address, now);
-    // Together with what is ours in larger blocks, so that the number of tokens does not grow.
+    // Merge with our own ranges into larger blocks, so that the number of tokens does not grow.
     const blocks = joined([...this.#replica.owned(), ...taken])
       .flatMap(alignedBlocks)
       .map(rangeOf)
@@ -105,10 +105,11 @@ export class Reconciler {
   }
 
   /**
-   * `newer` says what we gave in a time that our store forgot. We cannot know the container of an address, even where our
-   * store names one: it may have another container now. So all addresses that it calls used are withheld. Addresses that
-   * it calls free were released; once we `gave` in this launch that is not certain, and they are withheld too. All
-   * that are free rest from now on, because we do not know when they were released. Returns how many are withheld.
+   * `newer` lists addresses that we gave after our store's copy was made. We cannot know the container of an address,
+   * even where our store names one: it may have another container now. So all addresses that it calls used are
+   * withheld. Addresses that it calls free were released; once we `gave` in this launch that is not certain, and they
+   * are withheld too. All that are free rest from now on, because we do not know when they were released. Returns how
+   * many are withheld.
    */
   withholdForgotten(now: Millis, newer: Usage, gave: boolean): number {
     let withheld = 0;

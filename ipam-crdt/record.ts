@@ -29,7 +29,7 @@ export const blockSize = 64;
 /** Loans in a usage record, and borrowed addresses. */
 export const loansMax = 2_048;
 export const votersMax = 256;
-/** Records of one author. Beyond it his oldest ones are lost, so he gives no more addresses away when he has half of them. */
+/** The limit per author. Beyond it the oldest records are lost, so a host stops giving addresses away at half. */
 export const tokensMax = 4_096;
 /** A closed mesh's ring with so many records is crowded: see `Replica.hasRoomFor`. */
 export const crowdedRecords = 32_768;
@@ -79,7 +79,7 @@ export type Decision = {
 export type RingContent = Token | Gift | Usage | Decision | { readonly kind: "seed-claim"; readonly name: string };
 export type RingRecord = SignedRecord<RingContent>;
 
-/** Of one author, and of all. Admins write the tokens of all hosts. */
+/** Limits per author and in total. Admins write the tokens of all hosts. */
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
 const totalLimit = { records: 262_144, bytes: 268_435_456 };
 
@@ -88,7 +88,7 @@ export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority)
   return {
     name: ringKindName,
     read: (envelope) => read(crypto, genesis, envelope),
-    // A stored record stays also if a new recovery key does not know its author: it says who owns what.
+    // A stored record stays even if a new recovery key does not know its author, because it records ownership.
     mayWrite: (record, set) =>
       !authority.isClosed() || mayWrite(authority, record) || set.at(record.key).some(({ id }) => id === record.id),
     rivalsMax: 8,

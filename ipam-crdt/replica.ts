@@ -95,7 +95,7 @@ export class Replica {
     return this.ring?.genesis.meshId;
   }
 
-  /** Anybody can invent a genesis. That of a closed mesh comes with a record that one of our admins signed for it. */
+  /** Any host can invent a genesis. In a closed mesh it must come with a record that one of our admins signed for it. */
   isAuthentic({ meshId }: Genesis, records: Uint8Array): boolean {
     if (!this.authority.isClosed()) return true;
     const domain = { kind: ringKindName, context: meshId };
@@ -143,7 +143,7 @@ export class Replica {
     if (by !== undefined) this.#outbox.event("warn", "own-space-lost", { addresses: sizeOf(lost), by });
   }
 
-  /** What we gave in a time that our store does not know, once. */
+  /** Returns our usage record that is newer than our store, once. */
   takeNewerUsage(): Usage | undefined {
     const usage = this.#newerUsage;
     this.#newerUsage = undefined;
@@ -162,7 +162,7 @@ export class Replica {
     return changes.added;
   }
 
-  /** Unless the newest record says the same already. In a closed mesh also an empty one: see `isAuthentic`. */
+  /** Skips the write if nothing changed. A closed mesh needs even an empty record: see `isAuthentic`. */
   writeUsage(usage: Usage): void {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
     const isEmpty = usage.blocks.length + usage.borrowed.length === 0;
@@ -252,7 +252,7 @@ export class Replica {
     return this.#confirmed.ranges;
   }
 
-  /** Of the latest refused records. */
+  /** The latest refused records. */
   refused(): readonly RefusedRecord[] {
     return this.#refused;
   }

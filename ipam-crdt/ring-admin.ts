@@ -142,7 +142,8 @@ export class RingAdmin {
         ? [{ content: { ...value, kind: "token" } as const, epoch, version: version + 1, author }]
         : [],
     );
-    // The receiver uses what counts of a gift, also if the rest is void or disputed. Unconfirmed, the giver could take it back.
+    // The receiver uses the valid part of a gift, even if the rest is void or disputed. Confirm it, or the giver could
+    // revoke it.
     const proven = new Set(ownership.provenGifts);
     const unconfirmed = ownership.claims.filter(({ owners, gift }) => owners.length === 1 && gift && !proven.has(gift));
     const parts = unconfirmed.flatMap((claim) =>

@@ -11,7 +11,7 @@ import { encodeRingDelta } from "./wire.ts";
 
 const idLength = 8;
 const none = new Uint8Array(0);
-/** Of a set without records: its sender lacks all. */
+/** The digest of an empty set: its sender lacks all records. */
 const emptySet = new RecordDigest().sums();
 
 /** `ringNow` returns the ring as it is at that moment. */

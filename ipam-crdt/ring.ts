@@ -1,6 +1,6 @@
 /**
- * The ring: what first boot fixed, the signed records since, and what they mean. A conflict-free replicated data type: hosts
- * that have the same records agree on owners and voters, in whatever order the records came.
+ * The ring: the genesis, the signed records since, and the state derived from them. A conflict-free replicated data
+ * type: hosts that have the same records agree on owners and voters, in whatever order the records came.
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -82,7 +82,7 @@ export class Ring {
     return this.#addressUsers;
   }
 
-  /** Of a member that is seeded by name: the peers that claim the name. */
+  /** A member's key, or for a member that is seeded by name, the peers that claim the name. */
   #keysOfMember(index: number): readonly PeerKey[] {
     const member = this.genesis.members[index];
     if (member === undefined) return [];
@@ -94,7 +94,7 @@ export class Ring {
           .toSorted();
   }
 
-  /** The newest decision; its number is 0 before there is one. Of two with one number the voted one counts. */
+  /** The newest decision; its number is 0 before the first. A voted decision wins over a forced one with the same number. */
   get decision(): { readonly number: number; readonly value: Decision | undefined } {
     const records = this.records.at("decision");
     const values = records.flatMap(({ value }) => (value.kind === "decision" ? [value] : []));
@@ -117,7 +117,7 @@ export class Ring {
     return record?.value.kind === "usage" ? record.value : undefined;
   }
 
-  /** By host, as far as the records tell. */
+  /** The usage record of each host. */
   usages(): ReadonlyMap<PeerKey, Usage> {
     const usages = new Map<PeerKey, Usage>();
     for (const { author, value } of this.records.records()) if (value.kind === "usage") usages.set(author, value);

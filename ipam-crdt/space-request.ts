@@ -52,10 +52,10 @@ export interface SpaceAnswer {
   readonly holder: string;
 }
 
-/** What each question of a search contains besides the range. */
+/** The fields that each request of a search contains besides the range. */
 interface Asker {
   readonly meshId: Uint8Array;
-  /** Of one address that is in use: it has moved to this host. */
+  /** In a request for one address that is in use: its container, which has moved to this host. */
   readonly holder: string | undefined;
 }
 
@@ -91,7 +91,7 @@ export class SpaceRequests {
     return at;
   }
 
-  /** Moves the search for space in `wanted` on; called again until it says something else than "searching". */
+  /** Advances the search for space in `wanted`. Call it again while it returns "searching". */
   search(now: Millis, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array, holder?: string): SearchOutcome {
     const key = formatCidr(wanted);
     const search = this.#searchFor(now, key);

@@ -1,6 +1,6 @@
 /**
- * The snapshot that API and `weave status ipam` show, put together from the parts. What takes as long as there are tokens or
- * allocations is made when it is read, because attaching a container needs the range alone.
+ * The snapshot that API and `weave status ipam` show, put together from the parts. Fields that cost O(tokens) or
+ * O(allocations) are computed lazily, because attaching a container needs the range alone.
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
@@ -17,7 +17,7 @@ import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
 export interface StatusParts {
-  /** Of the last step. */
+  /** The time of the last step. */
   readonly now: Millis;
   readonly state: IpamState;
   readonly self: PeerKey;

@@ -70,7 +70,7 @@ export class StoreCheck {
     return !this.#fenced && (this.#state === "confirmed" || this.#state === "unconfirmed");
   }
 
-  /** A twin lives: for good. */
+  /** Another host uses our identity. This cannot be undone. */
   fence(): void {
     this.#fenced = true;
   }

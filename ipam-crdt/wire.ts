@@ -13,11 +13,11 @@ import { payloadBytesMax } from "../gossip/gossip-types.ts";
 import { ipam } from "./wire.pb.js";
 
 export const genesisBytesMax = 32_768;
-/** Of a value that is voted on: a genesis, or a decision that names 4,096 owners. */
+/** Limit of a value in a vote: a genesis, or a decision that names 4,096 owners. */
 const valueBytesMax = 65_536;
 export const meshIdLength = 16;
 const none = new Uint8Array(0);
-/** Of one answer to a record question: more than the largest ring takes. */
+/** Limit of one answer to a record question. The largest ring needs fewer parts. */
 const answerPartsMax = 16_384;
 /** Names of containers, interfaces and members. */
 export const nameBytesMax = 256;
@@ -70,7 +70,7 @@ export type Message =
       readonly number: number;
       readonly records: Uint8Array;
       readonly inUse: boolean;
-      /** Of an address in use, the container and its interface; empty: unknown. */
+      /** For an address in use: the container and its interface; empty: unknown. */
       readonly holder: string;
       readonly busy: boolean;
     }
@@ -88,7 +88,7 @@ export type Message =
     }
   | { readonly kind: "hand-over"; readonly number: number; readonly records: Uint8Array }
   | { readonly kind: "merged"; readonly number: number; readonly leaves: boolean }
-  /** Of a newer version. */
+  /** A message of a newer version. */
   | { readonly kind: "unknown" };
 
 export type KnownMessage = Exclude<Message, { readonly kind: "unknown" }>;
@@ -192,7 +192,7 @@ export function decodeMessage(bytes: Uint8Array): Result<{ readonly meshId: Uint
   return message ? ok({ meshId: plain(meshId), message }) : failed("message-content");
 }
 
-/** What may stand in a terminal. */
+/** Returns the text only if it is safe to print in a terminal. */
 function holderText(text: string): string {
   return text.length <= nameBytesMax && /^[\x20-\x7e]*$/.test(text) ? text : "";
 }

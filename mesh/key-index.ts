@@ -42,7 +42,7 @@ export class KeyIndex {
     if (this.#keys.get(linkIdOf(key)) === key) this.#keys.delete(linkIdOf(key));
   }
 
-  /** `before`: whom an earlier version listed; those listed it then or never. Both are in order. */
+  /** `before`: the peers that the previous version listed, which need no second check. Both lists are sorted. */
   #complete(record: PeerRecord, before: readonly PeerKey[]): readonly PeerKey[] {
     const completed: PeerKey[] = [];
     let old = 0;

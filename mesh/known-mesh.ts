@@ -1,10 +1,10 @@
 /**
- * What we know of the mesh: everybody's records, ours among them, the link graph, the routes and the view that follow.
- * It merges what gossip brings, publishes our record (persisted first), and settles at a pace (pacing.ts): routes
- * and view are derived anew, unreachable peers collected, short ids that collide drawn again.
+ * This host's knowledge of the mesh: all peers' records, the link graph, and the routes and view derived from them. It
+ * merges records from gossip and publishes our own, after persisting it. At a limited pace (pacing.ts) it settles: it
+ * derives routes and view again, removes unreachable peers, and redraws a colliding short id.
  *
- * Records of reachable peers are remembered durably (lazily, at most once in `rememberMs`), so that a restarted router
- * starts with the view it had: its tables stay as they are while it connects again.
+ * Records of reachable peers are persisted, at most once in `rememberMs`. So a restarted router starts with its
+ * previous view, and its tables do not change while it reconnects.
  */
 
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
@@ -33,7 +33,7 @@ export const rememberedPrefix = "mesh/peer/";
 /** Between two derivations of routes and view. */
 const settlePacing = { leastMs: 50, mostMs: 200, mostPerPeerMs: 2 };
 const rememberMs = 5_000;
-/** Within which a new neighbour is told that nobody else leads to. */
+/** Bounds of the delay before we announce a new neighbour that was unreachable until now. */
 const tellWithinMostMs = 500;
 const tellWithinPerPeerMs = 5;
 const introduceMs = 100;
@@ -43,7 +43,7 @@ const unverifiedPerDeltaMax = 4;
 export interface KnownMeshPorts extends MeshPorts {
   readonly emit: (output: MeshOutput) => void;
   readonly count: (what: string) => void;
-  /** Our record was heard above ours again and again. */
+  /** Called when newer versions of our own record keep arriving: another host uses our identity. */
   readonly twinHeard: () => void;
 }
 
@@ -56,7 +56,7 @@ export class KnownMesh {
   readonly #defaultPort: number;
   readonly #active: ReadonlyMap<PeerKey, Connection>;
   readonly #graph = new LinkGraph();
-  /** New neighbours whose record goes out with ours, since nobody else can have it yet. */
+  /** New neighbours whose record we publish with ours, because no other host can have it yet. */
   readonly #introduce = new Set<PeerKey>();
   readonly #toPublish = new Set<PeerKey>();
   readonly #remembered = new Map<PeerKey, PeerRecord>();
@@ -65,10 +65,10 @@ export class KnownMesh {
   #view: TopologyView;
   #reachable: readonly PeerRecord[] | undefined;
   #changed = true;
-  /** Of the record that is to be published. */
+  /** The patch for our record that awaits publication. */
   #ownPatch: RecordPatch | undefined;
   readonly #pacing = new Pacing(settlePacing);
-  /** Whatever the pace: a newcomer's coming is to be told. */
+  /** A deadline that overrides the pacing, so that a new neighbour is announced soon. */
   #settleBy: Millis = never;
   #rememberAt: Millis = never;
 
@@ -117,8 +117,8 @@ export class KnownMesh {
   }
 
   /**
-   * All that may be dialled: who was reached, and who was linked to us at the last launch. Not who only has a record: a
-   * member can sign those of peers that do not exist, a thousand a second.
+   * The peers that may be dialled: those that were reachable once, or were linked to us at the last launch. A record
+   * alone is not enough, because a member can sign a thousand records of invented peers a second.
    */
   others(): ReadonlySet<PeerKey> {
     const known = new Set<PeerKey>([...this.own.linkedPeers, ...this.topology.proven]);
@@ -163,7 +163,7 @@ export class KnownMesh {
     this.#changed = true;
   }
 
-  /** A newcomer connects to several, and it is enough when one of them tells the others at once. */
+  /** A random delay: a new host connects to several peers, and only one of them needs to announce it at once. */
   #tellWithin(): Millis {
     return randomFraction(this.#ports.random) * Math.min(tellWithinMostMs, tellWithinPerPeerMs * this.#routes.reached);
   }
@@ -246,7 +246,7 @@ export class KnownMesh {
     if (this.#eventBudget.allows(now)) this.#ports.emit(event("warn", what, { peer, reason }));
   }
 
-  /** Expires, publishes and settles what is due; true when the set of peers or routes may have changed. */
+  /** Runs all timers that are due. Returns true if the set of peers or routes may have changed. */
   runTimers(now: Millis): boolean {
     for (const peer of this.own.expire(now)) {
       this.#ports.emit(event("info", "restart-window-over", { peer }));

@@ -125,8 +125,8 @@ function openStatus(connection: Connection, maker: ConnectionMaker, translated: 
 }
 
 /**
- * Whether the dialling end is behind a NAT: whether the other end sees it at an address that is not its own. The peer's record says
- * where it sees us. False while either is unknown.
+ * Whether the dialling end is behind a NAT: whether the other end sees it at an address that is not its own. The peer's
+ * record lists where it sees us. False while either is unknown.
  */
 function isTranslated(
   { outbound, remote, remoteEndpoint, theirAddresses }: Connection,

@@ -73,7 +73,7 @@ export type MeshOutput =
   | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly records: Uint8Array }
   /** Another living host has our identity: allocate nothing any more. At most once; see `status().fenced`. */
   | { readonly kind: "fenced"; readonly addresses: readonly string[]; readonly reason: string }
-  /** What a peer showed that we refuse, or that refuses us. */
+  /** The credentials of a peer that we refuse, or that refuses us. */
   | {
       readonly kind: "credentials";
       readonly peer: PeerKey;
@@ -118,7 +118,7 @@ export interface PeerView {
   }[];
 }
 
-/** Who may take part (`mesh/members/members.ts`). */
+/** Decides which peers may take part (`mesh/members/members.ts`). */
 export interface MeshMembers {
   isMember(peer: PeerKey): boolean;
   /** For our hellos. */
@@ -133,11 +133,11 @@ export interface MeshPorts {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** Of 32 bytes, at most 3; none in an open mesh. A handshake uses the first, and accepts each. Asked at each handshake. */
+  /** At most 3 secrets of 32 bytes; none in an open mesh. Called for each handshake, which uses the first and accepts all. */
   readonly secrets: () => readonly Uint8Array[];
   /** Absent: each record is decoded as it comes. */
   readonly records?: RecordReader | undefined;
-  /** Absent: whoever connects may take part. */
+  /** If absent, every peer that connects may take part. */
   readonly members?: MeshMembers | undefined;
 }
 
@@ -208,7 +208,7 @@ export interface OtherMesh {
   readonly name: PeerName;
   readonly nickname: string;
   readonly address: string;
-  /** Of that handshake. */
+  /** The time of that handshake. */
   readonly metAt: Millis;
 }
 

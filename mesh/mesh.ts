@@ -1,9 +1,9 @@
 /**
  * The mesh of one router, as a state machine without I/O: control connections, topology and routes.
  *
- * It composes `Neighbours` (connections), `ConnectionMaker` (which peers to dial), `KnownMesh` (the topology and what follows
- * from it), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`. Each input goes to one of them. Then
- * everything runs that is due: heartbeats and deadlines, publication, routes, dials.
+ * It composes `Neighbours` (connections), `ConnectionMaker` (which peers to dial), `KnownMesh` (the topology, routes
+ * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`. Each input goes to one of them.
+ * Then everything runs that is due: heartbeats and deadlines, publication, routes, dials.
  */
 import { formatEndpoint } from "../base/address.ts";
 import { assert, unreachable } from "../base/assert.ts";
@@ -290,7 +290,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     return proof.length > 0 ? { proof } : {};
   }
 
-  /** Ends connections with hosts that are no members any more, and forgets them; others may be new. */
+  /** Disconnects and forgets hosts that are no longer members. Other hosts may have become members. */
   #dropStrangers(): void {
     const isMember = (peer: PeerKey) => this.#ports.members?.isMember(peer) ?? true;
     for (const connection of Array.from(this.#neighbours.connections)) {

@@ -1,5 +1,5 @@
 /**
- * Our own record: what we say about ourselves and our links, when it is published, and how it outlives a restart.
+ * Our own record: its content, when it is published, and how it outlives a restart.
  *
  * Each publication is persisted first, so the incarnation is durable before another host gets it; the next launch
  * starts one above. The links of the last launch stay listed as stale: if our datapath process outlived the router,
@@ -34,7 +34,7 @@ const silentDatapathMs = 5_000;
 const ownSightingsMs = 60_000;
 /** The first sighting is our own past; two more above our jumps are a twin. */
 const ownSightingsMax = 2;
-/** A patch goes onto so many versions before it, so that one that was lost does no harm; not onto such as all know. */
+/** A patch applies to this many earlier versions, so a lost patch does no harm. Older changes have reached all peers. */
 const patchedVersions = 4;
 const patchedMs = 10_000;
 
@@ -174,7 +174,7 @@ export class OwnRecord {
     return false;
   }
 
-  /** Of two peers with one short id the one with the larger key picks again. */
+  /** If two peers have the same short id, the one with the larger key picks again. */
   settleShortId(records: ReadonlyMap<PeerKey, PeerRecord>): boolean {
     const own = this.#options.identity.key;
     const others = [...records.values()].filter((record) => record.key !== own && !record.withdrawn);
@@ -203,7 +203,8 @@ export class OwnRecord {
   }
 
   /**
-   * The next version, signed; the patch that makes it of earlier ones, where that is shorter; and what must be durable before it leaves. `peers`: how many are to be told.
+   * Signs the next version. Also returns a patch from earlier versions, if that is shorter, and the writes that must be
+   * durable before it is sent. `peers`: the number of receivers.
    */
   publish(
     now: Millis,
@@ -264,7 +265,7 @@ export class OwnRecord {
     return 2 * patch.bytes.length < record.bytes.length ? patch : undefined;
   }
 
-  /** Of two keys with the same beginning, one: a packed record cannot distinguish them. Only an attacker finds such keys. */
+  /** Lists only one of two keys with the same prefix: a packed record cannot distinguish them. Only an attacker has such keys. */
   #listedLinks(): readonly Link[] {
     return [...this.#links]
       .map(([peer, { remote, outbound }]) => ({ peer, remote, outbound }))
@@ -295,7 +296,7 @@ export function storedRecord({ bytes, linked }: PeerRecord): Uint8Array {
   return plain(mesh.OwnRecord.encode({ record: bytes, linked: linked.map(keyBytes) }).finish());
 }
 
-/** Whose links differ. */
+/** The ids of the links that were added, changed or removed. */
 function changedBetween(before: PeerRecord, after: PeerRecord): readonly LinkId[] {
   const said = ({ remote, outbound }: Link) => `${outbound} ${remote}`;
   const old = new Map(linksOf(before).map((link) => [link.peer, said(link)]));

@@ -36,7 +36,7 @@ export function linkIdOf(key: PeerKey): LinkId {
   return key.slice(0, 2 * idLength) as LinkId;
 }
 
-/** Of one link; `packLinks` joins them in the order of their peers. */
+/** `packLinks` joins the results in the order of their peers. */
 function packLink({ peer, remote, outbound }: Link): Uint8Array {
   const port = /:(\d{1,5})$/.exec(remote);
   const host = parseIpv4(port ? remote.slice(0, port.index) : remote);
@@ -83,7 +83,7 @@ export function checkLinks(packed: Uint8Array): Result<Uint8Array> {
   return ok(packed);
 }
 
-/** Of links that were checked: where each lies. */
+/** Calls `take` with the offsets of each link. `packed` must have been validated. */
 export function forEachLink(packed: Uint8Array, take: (at: number, end: number) => void): void {
   for (let at = 0; at < packed.length; ) {
     const end = linkEnd(packed, at);
@@ -92,7 +92,7 @@ export function forEachLink(packed: Uint8Array, take: (at: number, end: number) 
   }
 }
 
-/** Of a link that was checked: where the next one lies. */
+/** The offset of the next link. `packed` must have been validated. */
 export function linkEnd(packed: Uint8Array, at: number): number {
   return at + (linkLength(packed, at) as number);
 }
@@ -159,7 +159,7 @@ export function outboundAt(packed: Uint8Array, at: number): boolean {
   return ((packed[at + idLength] as number) & 1) === 1;
 }
 
-/** Byte for byte: whatever is no ASCII will not count as shown text, which an address never needs. */
+/** Replaces non-ASCII bytes by NUL, which fails the check for printable text. An address never needs them. */
 function textOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => (byte < 0x80 ? String.fromCharCode(byte) : "\u0000")).join("");
 }

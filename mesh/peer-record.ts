@@ -2,11 +2,11 @@
  * A peer's record of itself: its name, port and links. Only the peer writes it. It travels as a signed record
  * (gossip/signed-record.ts) of the kind `peer`: the incarnation is its epoch, the protobuf `PeerRecord` its content.
  *
- * Links are packed (packed-links.ts): they name a peer by the beginning of its key. A link to a peer whose record has not come
- * yet is counted in `unresolved` until it does.
+ * Links are packed (packed-links.ts): they name a peer by the beginning of its key. A link to a peer whose record has
+ * not arrived yet is counted in `unresolved` until it does.
  *
- * Records of one peer are ordered by (incarnation, version). If two routers with one identity sign different records with equal
- * numbers, the ids decide, so that all hosts keep the same one. Round trips and counters stay out of it.
+ * Records of one peer are ordered by (incarnation, version). If two routers with one identity sign different records
+ * with equal numbers, the ids decide, so that all hosts keep the same one. Round trips and counters stay out of it.
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
@@ -59,7 +59,7 @@ export interface PeerRecord {
   /** The peers to which it lists a link, in order, without those that are `unresolved`. */
   readonly linked: readonly PeerKey[];
   readonly withdrawn: boolean;
-  /** It prefers not to relay: paths of others lead over it only where there is no other path. */
+  /** The peer prefers not to relay: other peers route through it only if there is no other path. */
   readonly isStub: boolean;
   /** Its links, as they were signed; `linksOf` reads them. */
   readonly packed: Uint8Array;
@@ -131,7 +131,7 @@ export function laterVersion(
   return { ...known, version, packed, ...signed, ...resolved(packed, keyOfId, known) };
 }
 
-/** The record, with its link to the owner of `peer`, who is known now; the same when it has none, or listed it before. */
+/** Resolves the record's link to a peer that is now known. Returns the same object if there is no such unresolved link. */
 export function resolveLink(record: PeerRecord, { key: peer, publicKey }: PeerRecord): PeerRecord {
   const { packed, linked } = record;
   if (findLink(packed, publicKey) === undefined) return record;
@@ -167,7 +167,7 @@ function resolved(
   return { linked, unresolved };
 }
 
-/** What the record says of its links to peers that are known, in their order: O(links) each time. */
+/** The record's links to known peers, sorted. O(links) for each call. */
 export function linksOf({ packed, linked }: PeerRecord): readonly Link[] {
   const links: Link[] = [];
   forEachLink(packed, (at) => {
@@ -177,7 +177,6 @@ export function linksOf({ packed, linked }: PeerRecord): readonly Link[] {
   return links;
 }
 
-/** What the record says of its link to `peer`. */
 export function linkTo({ packed, linked }: PeerRecord, { key, publicKey }: PeerRecord): Link | undefined {
   const at = lists(linked, key) ? findLink(packed, publicKey) : undefined;
   return at === undefined ? undefined : linkAt(packed, at, key);
@@ -192,7 +191,7 @@ export function lists(linked: readonly PeerKey[], peer: PeerKey): boolean {
   return linked[placeIn(linked, peer)] === peer;
 }
 
-/** Where `peer` stands among `peers`, which are in order, or would. */
+/** The index at which `peer` is, or would be inserted, in the sorted `peers`. */
 export function placeIn(peers: readonly PeerKey[], peer: PeerKey): number {
   let low = 0;
   let high = peers.length;
@@ -205,8 +204,9 @@ export function placeIn(peers: readonly PeerKey[], peer: PeerKey): number {
 }
 
 /**
- * `known`, an earlier record of perhaps the same peer, saves hashing its key again; `keyOfId` knows the peers of its links.
- * Everything but the signature is checked; `verifyRecord` takes longer and comes after the comparison with what we have.
+ * `known`, an earlier record of perhaps the same peer, saves hashing its key again; `keyOfId` knows the peers of its
+ * links. Everything but the signature is checked; `verifyRecord` is slower and runs after the comparison with the
+ * stored record.
  */
 export function decodeRecord(
   crypto: Crypto,

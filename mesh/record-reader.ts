@@ -1,6 +1,6 @@
 /**
- * Reads what others sign: records and patches. A port, since of many routers in one process each would read the same
- * bytes again and keep a copy of its own; a large simulation hands in one that remembers (test/scale).
+ * Decodes and verifies the records and patches of other peers. It is a port so that a large simulation can share one
+ * caching reader among its routers (test/scale), instead of decoding and storing the same bytes for each.
  */
 import type { Result } from "../base/error.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";

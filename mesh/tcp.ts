@@ -1,13 +1,13 @@
 /**
- * The sockets of control connections. Executes the mesh's `dial`, `resolve`, `write` and `close`, and reports `accepted`,
- * `dialed`, `dial-failed`, `bytes`, `closed`, `backlog` and `resolved`.
+ * The sockets of control connections. Executes the mesh's `dial`, `resolve`, `write` and `close`, and reports
+ * `accepted`, `dialed`, `dial-failed`, `bytes`, `closed`, `backlog` and `resolved`.
  *
- * Connections that the mesh dials have odd numbers, accepted ones even numbers. After `close` nothing more is reported of a
- * connection. Its socket gets up to `lingerMs` to send what was written, and discards what it receives: closing a socket with
+ * Connections that the mesh dials have odd numbers, accepted ones even numbers. After `close` nothing more is reported
+ * of a connection. Its socket gets up to `lingerMs` to flush its output, and discards its input: closing a socket with
  * unread bytes would reset it, and the other end would not receive our reason.
  *
- * When an address is removed from this host, TCP notices only after seconds of silence that connections from it are dead. So the
- * host's addresses are checked every `checkAddressesEachMs`, and such connections are closed at once.
+ * When an address is removed from this host, TCP notices only after seconds of silence that connections from it are
+ * dead. So the host's addresses are checked every `checkAddressesEachMs`, and such connections are closed at once.
  */
 import { lookup } from "node:dns/promises";
 import { createServer, isIPv6, type Server, Socket } from "node:net";

@@ -27,7 +27,7 @@ export function topologyViewOf(sources: ViewSources): TopologyView {
   return { self: sources.self, peers, routes: sources.routes.view() };
 }
 
-/** Where it is and what it is linked to is found when asked for: most views are never asked for most peers. */
+/** Computes the endpoint and the links lazily, because most are never read. */
 class RecordView implements PeerView {
   readonly reachable: boolean;
   readonly stale: boolean;

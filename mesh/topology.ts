@@ -21,9 +21,9 @@ import { type RecordReader, recordReader } from "./record-reader.ts";
 import { encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
 
 /**
- * With records of `recordBytesMax` that is 512 MiB, the most that one member could make everybody keep. In memory it is
- * little more: a record of 1,024 links to peers that nobody knows has 15 kB and takes 18 kB, one of 100 known ones 2 and
- * 10. Digests and the datapath's tables have room for three times as many peers.
+ * With records of `recordBytesMax`, one member can make every host store at most 512 MiB. Decoding adds little: a
+ * record with 1,024 links to unknown peers has 15 kB and takes 18 kB; one with 100 known peers has 2 kB and takes 10
+ * kB. Digests and the datapath's tables have room for three times as many peers.
  */
 export const peersMax = 4_096;
 /** A delta is closed when it has this many bytes; one more record may follow. */
@@ -34,16 +34,16 @@ export interface News {
   readonly record: PeerRecord;
   /** Peers whose links to this one, unknown until now, count from now on. */
   readonly completed: readonly PeerKey[];
-  /** Who made room for it. */
+  /** The peer whose record was removed to make room. */
   readonly evicted: PeerKey | undefined;
 }
 
 export type MergeOutcome =
   | News
-  /** Our own record, signed by our key, that differs from what we published: a twin, or our past. */
+  /** A record with our signature that differs from the one we published: from a twin, or from an earlier launch. */
   | { readonly kind: "own"; readonly record: PeerRecord }
   | { readonly kind: "known" }
-  /** A patch of a version that we lack, or one (`unverified`) that does not make what its owner signed. */
+  /** A patch for a version that we lack, or (`unverified`) one whose result does not match its signature. */
   | { readonly kind: "gap"; readonly unverified: boolean }
   | { readonly kind: "refused"; readonly reason: string };
 
@@ -56,7 +56,7 @@ export class Topology implements ChannelState {
   readonly #reader: RecordReader;
   readonly #options: TopologyOptions;
   readonly #index: KeyIndex;
-  /** Of the records that spread. */
+  /** Covers only the records that we pass on: those of reachable or withdrawn peers. */
   readonly #digest = new RecordDigest<PeerRecord>();
   readonly #spreading = new Map<PeerKey, PeerRecord>();
   readonly #unreachableSince = new Map<PeerKey, Millis>();
@@ -131,7 +131,7 @@ export class Topology implements ChannelState {
     return this.#digest.questionFor(message);
   }
 
-  /** Takes note of who is reachable now, and returns the peers whose records were collected. */
+  /** Notes which peers are reachable now, and returns the peers whose records were removed. */
   settle(now: Millis, isReached: (peer: PeerKey) => boolean): readonly PeerKey[] {
     this.#isReached = isReached;
     const collected: PeerKey[] = [];

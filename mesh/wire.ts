@@ -50,11 +50,11 @@ export interface Hello {
   readonly mode?: string;
   /** Describes the sender's mesh; undefined before there is one. */
   readonly mesh: MeshSummary | undefined;
-  /** In a closed mesh: what makes the sender a member (mesh/members/credentials.ts). */
+  /** In a closed mesh: the sender's proof of membership (mesh/members/credentials.ts). */
   readonly credentials?: Uint8Array;
 }
 
-/** Describes a mesh to people who meet it from another one. */
+/** Describes a mesh to the user of another mesh that connects to it. */
 export interface MeshSummary {
   readonly range: string;
   /** Reachable hosts, with the sender. */
@@ -94,7 +94,7 @@ export type Control =
   /** The addresses of the sender's interfaces, where it can be dialled after it or the receiver has moved. */
   | { readonly kind: "addresses"; readonly addresses: readonly string[] }
   | { readonly kind: "records"; readonly bytes: Uint8Array }
-  /** Of a newer version. */
+  /** A message of a newer version. */
   | { readonly kind: "unknown" };
 
 export function encodeHello(hello: Hello): Uint8Array {

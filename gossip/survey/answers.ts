@@ -112,7 +112,7 @@ export class Answers {
   }
 }
 
-/** Without its containers where their names are monstrous: then their number is told. */
+/** If the description is too large, replaces the list of containers by their number. */
 function encodeWithinBounds(description: Description): Uint8Array {
   const bytes = encodeDescription(bounded(description));
   if (bytes.length <= descriptionBytesMax) return bytes;

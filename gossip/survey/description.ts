@@ -1,6 +1,7 @@
 /**
- * What a host says of itself when it is asked. Bounded, so that neither who asks nor the mesh between pays for a host with
- * thousands of containers: what is beyond the bounds is counted. Names of containers are told by other means (`features/dns/host-names.ts`).
+ * A host's description of itself for the survey. Lists are truncated and the rest is counted, so that a host with
+ * thousands of containers does not burden the asker or the relays. DNS names are shared separately
+ * (`features/dns/host-names.ts`).
  */
 import type { EventView, MapContainerView, MapMoreView, MapPathView } from "../../api/mesh-map.ts";
 import type { Millis } from "../../base/time.ts";
@@ -28,7 +29,7 @@ export const warningsMax = 16;
 export const addressesMax = 16;
 export const eventsMax = 16;
 export const factsMax = 8;
-/** Of any text, in characters. */
+/** Limit of every text field, in characters. */
 export const textLengthMax = 512;
 
 /** The first of each list, and its texts' beginnings. */
@@ -55,7 +56,7 @@ function boundedFacts(facts: DescribedEvent["facts"]): DescribedEvent["facts"] {
   return Object.fromEntries(kept.map(([name, value]) => [cut(name), cut(String(value))]));
 }
 
-/** What people see at a glance; the same for two descriptions that differ in figures alone. */
+/** A fingerprint of the visible state. It is equal for two descriptions that differ only in measurements. */
 export function outlineOf({ version, containers, paths, warnings }: Description): string {
   const ways = paths.map(({ to, path, via, loss }) => [to, path, via, (loss ?? 0) > 0].join(" "));
   return JSON.stringify([version, containers.map(({ id }) => id).toSorted(), ways.toSorted(), warnings.length]);

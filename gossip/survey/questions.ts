@@ -1,10 +1,11 @@
 /**
- * Asks other hosts while a user looks at the mesh, and keeps their answers. A host without a known description answers at once. Others
- * may wait until they have news, or until their description is old: the time that it takes to ask all, and at least a second.
+ * Asks other hosts while a user looks at the mesh, and keeps their answers. A host without a known description answers
+ * at once. Others may wait until they have news, or until their description is old: the time that it takes to ask all,
+ * and at least a second.
  *
- * Bounds: of all hosts `asksPerBeat` are asked in `beatMs`, so that 300 are known after 8 s and 1,000 after 25 s, and half as many
- * when nothing changes; each host once in `spacingMs`, and anew after `patienceMs` without an answer. Of what was answered the latest
- * `keptBytesMax` are kept.
+ * Bounds: `asksPerBeat` hosts are asked in `beatMs`, so that 300 are known after 8 s and 1,000 after 25 s, and half as
+ * many when nothing changes; each host once in `spacingMs`, and anew after `patienceMs` without an answer. The latest
+ * `keptBytesMax` of answers are kept.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import { event } from "../../base/machine.ts";
@@ -24,7 +25,7 @@ const asksPerBeat = 4;
 const spacingMs: Millis = 250;
 const patienceMs: Millis = 5_000;
 const ageMsLeast: Millis = 1_000;
-/** Half of what we may ask: the other half is for news. */
+/** Refreshing uses half of the allowed questions. The other half is left for changes. */
 const ageMsPerHost: Millis = (2 * beatMs) / asksPerBeat;
 /** Forgets all descriptions when no user has looked for this long. */
 const keptMs: Millis = 600_000;
@@ -96,7 +97,7 @@ export class Questions {
     return [event("debug", "host-changed", { peer: peerNameOf(crypto, keyBytes(source)) })];
   }
 
-  /** Those first who were asked longest ago, or never. */
+  /** Asks hosts that were never asked first, then those asked longest ago. */
   #ask(now: Millis): readonly SurveyOutput[] {
     if (now < this.#beatAt || now >= this.#lookedAt + lookMs) return [];
     this.#beatAt = now + beatMs;
@@ -112,7 +113,7 @@ export class Questions {
     });
   }
 
-  /** Until what is known of the host is old. */
+  /** The time until the host's description is out of date. */
   #waitMsOf(host: PeerKey, now: Millis): Millis {
     const knownAt = this.kept.get(host)?.at ?? Number.NEGATIVE_INFINITY;
     const ageMsMost = Math.max(ageMsLeast, ageMsPerHost * this.#present.size);

@@ -1,4 +1,4 @@
-/** What the machine of the survey takes and gives. */
+/** Inputs and outputs of the survey machine. */
 import type { EventOutput, Wake } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -31,6 +31,6 @@ export interface SurveyStatus {
   readonly answered: number;
   /** Payloads that were malformed or not asked for. */
   readonly refused: number;
-  /** Questions beyond what we answer. */
+  /** Questions that were dropped because of a limit. */
   readonly unanswered: number;
 }

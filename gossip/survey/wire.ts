@@ -36,7 +36,7 @@ export interface Answer {
 }
 
 export const nonceBytes = 16;
-/** Twice what a host with 256 containers says. */
+/** Twice the size for a host with 256 containers. */
 export const descriptionBytesMax = 131_072;
 /** Longer than it takes to ask a thousand hosts. */
 const waitMsMax: Millis = 60_000;
@@ -44,7 +44,7 @@ const waitMsMax: Millis = 60_000;
 export function encodeMessage(message: Question | Answer): Uint8Array {
   const { nonce } = message;
   if (message.kind === "question") {
-    // Zero is what stands for nothing.
+    // Zero is the default, so omit it.
     const waitMs = message.waitMs || null;
     return plain(wire.Message.encode({ question: { nonce, waitMs } }).finish());
   }
@@ -120,7 +120,7 @@ function pathOf(path: wire.Path.$Properties): MapPathView {
   };
 }
 
-/** Of a level that we do not know it is one to be read. */
+/** An unknown level becomes "info". */
 function eventOf({ ageMs, level, name, facts }: wire.Event.$Properties): DescribedEvent {
   const known = (["debug", "warn", "error"] as const).find((one) => one === level) ?? "info";
   const texts = facts ?? [];
@@ -132,7 +132,7 @@ function areTexts(texts: readonly (string | null | undefined)[], countMax: numbe
   return texts.length <= countMax && texts.every((text) => (text?.length ?? 0) <= textLengthMax);
 }
 
-/** A double may be anything; JSON has neither infinity nor what is no number. */
+/** A double can be infinite or NaN, which JSON cannot represent. */
 function areQuantities(...values: readonly (number | null | undefined)[]): boolean {
   return values.every((value) => value === null || value === undefined || (Number.isFinite(value) && value >= 0));
 }

@@ -1,11 +1,12 @@
 /**
- * Chooses which control connections a host needs (docs/decisions/0010). While it knows no more peers than its connection limit
- * allows, it needs all of them. Beyond that it needs its neighbours in a few random cycles through all reachable peers
- * (random-cycles.ts), so that two routers with the same view agree whether they need each other.
+ * Chooses which control connections a host needs (docs/decisions/0010). While it knows no more peers than its
+ * connection limit allows, it needs all of them. Beyond that it needs its neighbours in a few random cycles through all
+ * reachable peers (random-cycles.ts), so that two routers with the same view agree whether they need each other.
  *
- * A peer that cannot be connected to is replaced by the next one in the same direction, and is still tried. The neighbours in
- * the cycles through all known peers are tried as well, reachable or not: they join the parts of a mesh that was cut. Of what a
- * peer says about its links only its reachability matters. Cost: O(peers) when a peer comes or goes, O(cycles) a choice.
+ * A peer that cannot be connected to is replaced by the next one in the same direction, and is still tried. The
+ * neighbours in the cycles through all known peers are tried as well, reachable or not: they join the parts of a mesh
+ * that was cut. A peer's links matter only for its reachability. Cost: O(peers) when a peer comes or goes, O(cycles) a
+ * choice.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import { RandomCycles } from "./random-cycles.ts";

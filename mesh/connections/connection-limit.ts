@@ -1,12 +1,12 @@
 /**
- * Keeps the number of control connections at the limit, whatever the size of the mesh. It asks connection-choice.ts which peers
- * we need, tells neighbours how much we need their connection (`Need`), closes the least needed ones beyond the limit, and
- * decides which new peers to accept at the limit.
+ * Keeps the number of control connections at the limit, whatever the size of the mesh. It asks connection-choice.ts
+ * which peers we need, reports to neighbours how much we need their connection (`Need`), closes the least needed ones
+ * beyond the limit, and decides which new peers to accept at the limit.
  *
- * Each end knows the other one's need, so both agree: the end that is beyond its limit closes a connection that neither needs,
- * and neither dials it again. Below the limit nothing is closed, so a mesh that grows past it loses one connection a host at a
- * time. Against flapping, a connection is closed only `dropAgeMs` after it came up, a few every `dropEveryMs`, and never if it
- * is the only way to the peer.
+ * Each end knows the other one's need, so both agree: the end that is beyond its limit closes a connection that neither
+ * needs, and neither dials it again. Below the limit nothing is closed, so a mesh that grows past it loses one
+ * connection a host at a time. Against flapping, a connection is closed only `dropAgeMs` after it came up, a few every
+ * `dropEveryMs`, and never if it is the only way to the peer.
  *
  * Without a limit, or when only the user's targets are dialled, only the limit itself applies.
  */
@@ -136,7 +136,7 @@ export class ConnectionLimit {
     return connectionLimit + headroomFor(connectionLimit) - (neighbours.count - targets);
   }
 
-  /** Until when the choice stays, even if peers come or go. */
+  /** The choice is kept until this time, even if peers join or leave. */
   #restsUntil(): Millis {
     if (!this.#isWellConnected) return 0;
     return Math.min(this.#membersChangedAt + calmMs, this.#chosenAt + settleMaxMs);

@@ -35,7 +35,7 @@ export type MakerOutput =
   | { readonly kind: "dial"; readonly endpoint: Endpoint; readonly destination: Destination };
 
 export interface PeerLocator {
-  /** Where the topology says that the peer listens. */
+  /** The endpoints at which the peer listens, according to the topology. */
   locate(peer: PeerKey): readonly Endpoint[];
   /** The peer is, or was at our last launch, a neighbour. */
   wasLinked(peer: PeerKey): boolean;
@@ -54,7 +54,7 @@ export class ConnectionMaker {
   readonly #discovered = new Map<PeerKey, Destination>();
   readonly #referrals: Referrals;
   readonly #dials = new Map<ConnectionId, Destination>();
-  /** Where each neighbour can be dialled again. Its destinations may not exist yet when it says so. */
+  /** Where each neighbour can be dialled again. It may report this before its destinations exist. */
   readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
   readonly #history = new DialHistory();
   readonly #unknownPeerDials: UnknownPeerDials;

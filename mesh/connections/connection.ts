@@ -37,7 +37,7 @@ import { FrameReader, frame } from "./framing.ts";
 import { Heartbeat, RecordsInFlight } from "./heartbeat.ts";
 import type { WallClock } from "./wall-clock.ts";
 
-/** A refusal, or what only one side sees. */
+/** A refusal, or a failure that is not sent to the other side. */
 export type EndCode = RefusalCode | "lost" | "unreachable" | "slow";
 
 export interface ConnectionEnd {

@@ -1,6 +1,6 @@
 /**
- * What the connection maker dials, and how long it waits after a failure. A destination is a target of the user, a peer from
- * the topology, or an address that a full peer referred us to.
+ * Destinations of the connection maker, and their back-off after a failure. A destination is a target of the user, a
+ * peer from the topology, or an address that a full peer referred us to.
  */
 import type { Endpoint } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";

@@ -1,14 +1,14 @@
 /**
  * Several connections to one peer: which one survives.
  *
- * Two connections to the same launch of a peer are duplicates. The one with the lower nonces survives; both ends know both
- * nonces of each connection, so they choose alike. If the survivor has been active for a while it is pinged first, because
- * the peer may have lost it without our notice. A peer that accepts the new connection has lost the old one for certain, so
- * then no answer is awaited.
+ * Two connections to the same launch of a peer are duplicates. The one with the lower nonces survives; both ends know
+ * both nonces of each connection, so they choose alike. If the survivor has been active for a while it is pinged first,
+ * because the peer may have lost it without our notice. A peer that accepts the new connection has lost the old one for
+ * certain, so then no answer is awaited.
  *
- * Two connections to different launches mean that the peer restarted, or that two living hosts have one identity (twins).
- * Both connections are pinged. If both answer within `answerMs` they are twins, and each is sent what the other one signed.
- * If only the new one answers the peer restarted, and the old connection ends.
+ * Two connections to different launches mean that the peer restarted, or that two living hosts have one identity
+ * (twins). Both connections are pinged. If both answer within `answerMs` they are twins, and each is sent the payload
+ * that the other one signed. If only the new one answers the peer restarted, and the old connection ends.
  */
 import { formatEndpoint } from "../../base/address.ts";
 import { bytesEqual, compareBytes, concatBytes } from "../../base/bytes.ts";
@@ -30,7 +30,7 @@ interface Probe {
 }
 
 export interface DuplicatePorts {
-  /** Handles what a method of the connection returned. */
+  /** Handles the events that a method of the connection returned. */
   run(now: Millis, connection: Connection, events: Iterable<ConnectionEvent>): void;
   accept(now: Millis, connection: Connection): void;
   twinsFound(peer: PeerKey, addresses: readonly string[]): void;

@@ -1,6 +1,6 @@
 /**
- * Pings on one control connection: when they are due, and what their answers tell, which is the round-trip time and how many
- * bytes of the datapath's records have arrived.
+ * Schedules pings on one control connection. The answers give the round-trip time, and how many bytes of the datapath's
+ * records have arrived.
  */
 import { type Millis, never } from "../../base/time.ts";
 import { recordsBytesMax } from "../wire.ts";
@@ -8,8 +8,8 @@ import { recordsBytesMax } from "../wire.ts";
 /** Heartbeats of all connections fall on multiples of this, so that a router with many neighbours wakes once for all. */
 const beatSpacingMs: Millis = 500;
 /**
- * If the other end was heard since the last beat no ping is needed to know that it lives. But not more than so many are
- * skipped in a row, because a ping also measures the round trip.
+ * A ping is skipped if the other end sent anything since the last beat. The number skipped in a row is limited, because
+ * pings also measure the round trip.
  */
 const skippedMax = 3;
 

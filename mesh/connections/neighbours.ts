@@ -32,7 +32,7 @@ export interface NeighbourPorts {
   readonly listener: NeighbourListener;
 }
 
-/** What the mesh does about its connections. */
+/** Callbacks by which the mesh reacts to its connections. */
 export interface NeighbourListener {
   /** For the shell, gossip or the datapath; nothing in the mesh depends on it. */
   output(output: MeshOutput): void;

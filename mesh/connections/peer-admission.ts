@@ -93,7 +93,7 @@ export class PeerAdmission {
     const [isFounded, isTheirsFounded] = [this.meshId.length > 0, remote.meshId.length > 0];
     if (isFounded && isTheirsFounded) return bytesEqual(this.meshId, remote.meshId) ? undefined : "other-mesh";
     const routes = this.#mode === "routed";
-    // A host that was not told to route must never join a routed mesh. A bridged mesh accepts both.
+    // A host that was not configured to route must never join a routed mesh. A bridged mesh accepts both.
     const isBridgedFounded = routes ? isTheirsFounded : isFounded;
     if (routes !== (hello.mode === "routed") && !isBridgedFounded) return "other-mode";
     // The range that a host routes is its own choice, too.

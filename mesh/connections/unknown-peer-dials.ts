@@ -30,7 +30,7 @@ export class UnknownPeerDials {
     this.#emptyAt = Math.max(now, this.#emptyAt) + 1_000 / failuresPerSecond;
   }
 
-  /** Until when a destination with `failures` must wait; undefined when it may be dialled now. */
+  /** The time at which a destination with `failures` may be dialled, or undefined if it may be dialled now. */
   waitsUntil(now: Millis, underWay: number, failures: number): Millis | undefined {
     const from = this.#emptyAt - (failuresBurst * 1_000) / failuresPerSecond;
     if (from <= now && underWay < underWayMax) return undefined;

@@ -1,6 +1,6 @@
 /**
- * This host's wall clock, which the shell sets, for comparison with the neighbours' clocks: a person who reads the logs of two
- * hosts wants to know when they differ. Protocols use monotonic time only.
+ * This host's wall clock, which the shell sets, for comparison with the neighbours' clocks: a difference matters when
+ * you compare the logs of two hosts. Protocols use monotonic time only.
  */
 import type { Millis } from "../../base/time.ts";
 

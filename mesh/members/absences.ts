@@ -1,6 +1,6 @@
 /**
- * Tells an admin which of its ephemeral hosts have been gone for their time. The times are in memory, so they begin again when the
- * admin's router starts.
+ * Finds an admin's ephemeral hosts that have been absent longer than their limit. The times are kept in memory, so they
+ * restart with the admin's router.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";

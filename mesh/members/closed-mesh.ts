@@ -73,7 +73,7 @@ function storedKey(durable: DurableState, name: string): PeerKey | undefined {
   return stored && parsePeerKey(String.fromCharCode(...stored));
 }
 
-/** Takes the place of a password in handshakes. It hides the names of hosts from strangers, and admits no host. */
+/** Replaces the password in handshakes. It hides the names of hosts from outsiders, but does not admit a host. */
 export function handshakeSecretOf(crypto: Crypto, recoveryKey: PeerKey): Uint8Array {
   return crypto.sha256(utf8Encode("weave closed mesh\0"), keyBytes(recoveryKey));
 }

@@ -1,6 +1,6 @@
 /**
- * What a host shows of itself in each handshake: the records that make it a member, or its invitation. So two hosts
- * recognize each other even if one of them was away while admins and members changed.
+ * The credentials that a host presents in each handshake: the records that make it a member, or its invitation. So two
+ * hosts recognize each other even if one of them was away while admins and members changed.
  */
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
@@ -10,7 +10,7 @@ import { members as wire } from "./wire.pb.js";
 
 export interface ShownInvitation {
   readonly invitation: PeerKey;
-  /** Of the invitation's key over the host's. */
+  /** The host's key, signed with the invitation's key. */
   readonly signature: Uint8Array;
 }
 

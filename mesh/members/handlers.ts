@@ -178,7 +178,7 @@ function hostCalled(parts: MembersOperations, text: string, expected: readonly s
   return { peer, nickname: [...hosts, ...parts.known()].find((host) => host.peer === peer)?.nickname ?? "" };
 }
 
-/** For people: 12 digits are enough to tell invitations apart. */
+/** For display: 12 digits are enough to distinguish invitations. */
 function shortId(invitation: PeerKey): string {
   return invitation.slice(0, 12);
 }

@@ -1,6 +1,6 @@
 /**
- * An invitation is a key pair. `weave invite` prints its secret as a token, and the admin publishes its public half. The
- * new host proves that it has the token by a signature over its own key, so nobody can use what others see of it.
+ * An invitation is a key pair. `weave invite` prints its secret as a token, and the admin publishes its public half.
+ * The new host proves that it has the token by a signature over its own key, so the proof is useless to any other host.
  */
 import { base64urlnopad } from "@scure/base";
 import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.ts";

@@ -1,4 +1,4 @@
-/** What the machine of membership takes and gives. */
+/** Inputs and outputs of the membership machine. */
 import type { EventOutput, PersistOutput, Wake } from "../../base/machine.ts";
 import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -15,7 +15,7 @@ export interface MembersOptions {
   readonly join?: Token | undefined;
   /** A mesh without encryption. */
   readonly open?: boolean;
-  /** At the launch, in milliseconds since 1970: dates what it founds. */
+  /** The time of the launch, in milliseconds since 1970. It dates the records of a new mesh. */
   readonly unixMs?: number;
 }
 
@@ -62,7 +62,7 @@ export type MembersInput =
   | Wake
   /** A payload of the channel `members`. */
   | { readonly kind: "merge"; readonly payload: Uint8Array }
-  /** What a peer showed in a handshake. */
+  /** The credentials that a peer presented in a handshake. */
   | ({ readonly kind: "credentials"; readonly credentials: Uint8Array } & NamedPeer)
   /** A member asks this host to admit another one. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
@@ -103,7 +103,7 @@ export interface HostStatus extends NamedPeer {
   readonly by: PeerKey | undefined;
   /** Seconds since 1970. */
   readonly at: number;
-  /** By which it came. */
+  /** The invitation with which the host joined. */
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
 }

@@ -1,7 +1,7 @@
 /**
- * Membership as a state machine without I/O: it founds a closed mesh or joins one, admits hosts with an invitation, ejects
- * hosts, and keeps the records that all hosts share (statement.ts). Other machines ask it who is a member. A host is closed
- * once it knows a recovery key. Cost: O(records) when admins change, otherwise O(admins).
+ * Membership as a state machine without I/O: it founds a closed mesh or joins one, admits hosts with an invitation,
+ * ejects hosts, and keeps the records that all hosts share (statement.ts). Other machines ask it whether a peer is a
+ * member. A host is closed once it knows a recovery key. Cost: O(records) when admins change, otherwise O(admins).
  */
 import { event, type Machine } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
@@ -94,7 +94,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return (this.#mesh?.membership.isMember(peer) ?? true) || this.#next?.mesh.membership.isMember(peer) === true;
   }
 
-  /** In an open mesh every host may do what admins do. */
+  /** In an open mesh every host has the rights of an admin. */
   isAdmin(peer: PeerKey): boolean {
     return this.#mesh?.membership.isAdmin(peer) ?? true;
   }

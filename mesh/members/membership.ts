@@ -1,9 +1,9 @@
 /**
- * Who is in a closed mesh: a pure function of its records, so hosts with the same records agree. There are no clocks, votes
- * or orders in it.
+ * The members of a closed mesh: a pure function of its records, so hosts with the same records agree. There are no
+ * clocks, votes or orders in it.
  *
- * A host is a member if it is an admin, or if an admin admitted it and no admin ejects it. The recovery key alone appoints
- * and dismisses admins. What a dismissed admin said does not count.
+ * A host is a member if it is an admin, or if an admin admitted it and no admin ejects it. The recovery key alone
+ * appoints and dismisses admins. Statements of a dismissed admin are ignored.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
@@ -21,10 +21,10 @@ export type MemberRecord = SignedRecord<Statement>;
 type HostRecord = SignedRecord<HostStatement>;
 type AdminRecord = SignedRecord<AdminStatement>;
 
-/** Whether a host may take part, and the admin that says so. */
+/** Whether a host may take part, and which admin decided that. */
 export interface Standing {
   readonly state: "admin" | "member" | "ejected" | "unknown";
-  /** The records that say so: what convinces another host. */
+  /** The records that prove the state to another host. */
   readonly proof: readonly MemberRecord[];
   /** An admin has none. */
   readonly terms: Terms;
@@ -99,7 +99,7 @@ export class Membership {
   }
 
   standingOf(peer: PeerKey): Standing {
-    // Strangers can make us ask about any number of keys, which the cache must not keep.
+    // Outsiders can make us look up any number of keys, so do not cache unknown ones.
     if (!this.wasMember(peer)) return unknown;
     const standing = this.#standings.get(peer) ?? this.#findStanding(peer);
     this.#standings.set(peer, standing);
@@ -126,8 +126,8 @@ export class Membership {
   }
 
   /**
-   * What the next statement about a host must repeat. If no admin has signed one, those of dismissed admins count here: a host
-   * that lost its admission must not return with more rights.
+   * The invitation and terms that the next statement about a host must repeat. If no admin has signed one, those of
+   * dismissed admins count here: a host that lost its admission must not return with more rights.
    */
   originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms"> {
     const current = this.statementsAbout(peer).map(({ statement }) => statement);
@@ -235,9 +235,9 @@ export class Membership {
     return admins.filter((peer) => present.has(peer));
   }
 
-  /** Of all admins, also the dismissed ones. */
+  /** Includes the records of dismissed admins. */
   appointments(): readonly AdminRecord[] {
-    // Records come in any order, and all hosts name the same admin.
+    // Sorted, so that all hosts name the same admin whatever the order of arrival.
     return [...this.#appointments.values()].toSorted((a, b) => (a.value.peer < b.value.peer ? -1 : 1));
   }
 

@@ -1,5 +1,5 @@
 /**
- * The recovery phrase: the recovery key's seed as 12 words on paper (BIP-39, 128 bits and a checksum). Whoever has it can
+ * The recovery phrase: the recovery key's seed as 12 words on paper (BIP-39, 128 bits and a checksum). Its holder can
  * appoint and dismiss admins.
  */
 import { entropyToMnemonic, mnemonicToEntropy } from "@scure/bip39";

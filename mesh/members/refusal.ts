@@ -5,7 +5,7 @@ import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-reco
 import type { ClosedMesh } from "./closed-mesh.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
 
-/** `credentials`: what the peer showed. `seconds`: since 1970. */
+/** `credentials`: from the peer's handshake. `seconds`: since 1970. */
 export function whyRefuse(
   mesh: ClosedMesh,
   self: PeerKey,

@@ -1,5 +1,5 @@
 /**
- * What the signed records of membership say. All hosts of a closed mesh keep the same ones (gossip/record-set.ts).
+ * The content of the signed membership records. All hosts of a closed mesh keep the same ones (gossip/record-set.ts).
  *
  *   admin         by the recovery key: a host is an admin, or is dismissed
  *   host          by an admin: a host is admitted, or ejected
@@ -30,12 +30,12 @@ export interface HostStatement {
   readonly ejected: boolean;
   readonly nickname: string;
   readonly at: number;
-  /** Of an ejected host: when an admin takes its addresses. */
+  /** For an ejected host: when an admin reclaims its addresses. */
   readonly releaseAt: number;
   /** The public key of the invitation by which it came. */
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
-  /** Of an ejected host: another host may use the invitation in its place. */
+  /** For an ejected host: another host may reuse its invitation. */
   readonly keepsToken: boolean;
 }
 
@@ -63,7 +63,7 @@ export const invitationsMax = 1_024;
 /** Dismissed ones too. */
 export const adminsMax = 256;
 const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
-/** Of one admin. Above it the oldest statements are lost, so an admin stops admitting at half of it and can always eject. */
+/** The limit per admin. Beyond it the oldest statements are lost, so an admin stops admitting at half and can always eject. */
 const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
 const authorBytesMax = 67_108_864;
@@ -80,7 +80,7 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
       if ((statement.value.kind === "admin") !== (author === recoveryKey)) return failed("author");
       return ok({ key: keyOf(author, statement.value), value: statement.value });
     },
-    // Once appointed, an author may write: what a dismissed admin says is kept, and does not count.
+    // An author that was ever appointed may write. Statements of a dismissed admin are stored but ignored.
     mayWrite: ({ author }, set) => author === recoveryKey || set.at(adminKeyOf(author)).length > 0,
     rivalsMax: 1,
     limit: ({ author }) =>

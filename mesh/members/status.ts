@@ -1,4 +1,4 @@
-/** What people see of a mesh's members. */
+/** The members of a mesh, for display. */
 import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
 import type { Crypto } from "../../crypto/crypto-port.ts";
 import { peerNameOf } from "../../crypto/identity.ts";

@@ -27,7 +27,7 @@ export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined
 const termsBytesMax = 512;
 const nameBytesMax = 128;
 
-/** If the records of several admins differ, the host gets only what all of them allow. */
+/** If the records of several admins differ, the host gets only the rights that all of them grant. */
 export function strictestOf(all: readonly Terms[]): Terms {
   return all.reduce(stricter, noTerms);
 }

@@ -1,17 +1,19 @@
 /**
- * The shortest paths of our neighbours that do not lead over us. They give two things: loop-free alternates (RFC 5286), which
- * are the neighbours that lead to a peer; and our children in each broadcast tree, which are the neighbours whose path to a
- * source does lead over us.
+ * The shortest paths of our neighbours that do not lead over us. They give two things: loop-free alternates (RFC 5286),
+ * which are the neighbours that lead to a peer; and our children in each broadcast tree, which are the neighbours whose
+ * path to a source does lead over us.
  *
- * The broadcast tree of a source consists of each router's first hop towards it (reverse path forwarding, Dalal and Metcalfe
- * 1978). Routers with the same records compute the same tree, a broadcast crosses each of its edges once, and one search from
- * each neighbour is enough for the trees of all sources. Of equally short paths the one over the first neighbour counts.
+ * The broadcast tree of a source consists of each router's first hop towards it (reverse path forwarding, Dalal and
+ * Metcalfe 1978). Routers with the same records compute the same tree, a broadcast crosses each of its edges once, and
+ * one search from each neighbour is enough for the trees of all sources. Among equally short paths, the one through the
+ * first neighbour wins.
  *
- * Only `nextHopsMax` alternates are kept for each peer, because each costs memory and is measured as a relay. Behind the shortest
- * path they are drawn by a hash of both peers. Otherwise the first in order would relay for all, where many are equally near.
+ * Only `nextHopsMax` alternates are kept for each peer, because each costs memory and is measured as a relay. Behind
+ * the shortest path they are drawn by a hash of both peers. Otherwise the first in order would relay for all, where
+ * many are equally near.
  *
- * Cost: a breadth-first search from each neighbour, O(neighbours x links) at worst and O(neighbours x peers) in a dense mesh.
- * The result takes about 14 bytes a peer.
+ * Cost: a breadth-first search from each neighbour, O(neighbours x links) at worst and O(neighbours x peers) in a dense
+ * mesh. The result takes about 14 bytes a peer.
  */
 import type { GraphSnapshot } from "./link-graph.ts";
 import type { Slot } from "./link-rows.ts";

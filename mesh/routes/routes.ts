@@ -1,11 +1,11 @@
 /**
- * Routes over the link graph: shortest paths by hops. Of equally short paths the one over the first neighbour counts, in order of
- * names and keys. A `Routes` object belongs to one state of the graph. Reachability and first hops are computed at once;
- * alternative next hops and broadcast trees when they are first needed (neighbour-paths.ts).
+ * Routes over the link graph: shortest paths by hops. Among equally short paths, the one through the first neighbour
+ * wins, in order of names and keys. A `Routes` object belongs to one state of the graph. Reachability and first hops
+ * are computed at once; alternative next hops and broadcast trees when they are first needed (neighbour-paths.ts).
  *
- * `nextHop` never loops while views agree, because the distance to the destination shrinks at each hop. It is for gossip, so it
- * prefers neighbours with a control connection to stale ones. Frames use `nextHops`, where a stale neighbour is as good as the
- * others, because its datapath answers.
+ * `nextHop` never loops while views agree, because the distance to the destination shrinks at each hop. It is for
+ * gossip, so it prefers neighbours with a control connection to stale ones. Frames use `nextHops`, where a stale
+ * neighbour is as good as the others, because its datapath answers.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { TopologyView } from "../mesh-types.ts";

@@ -27,8 +27,8 @@ export class ShortestPaths {
   }
 
   /**
-   * Paths never lead over `without`, and the search ends once `enough` peers are reached. Of equally short paths the one with the
-   * lowest first hop counts.
+   * Paths never lead over `without`, and the search ends once `enough` peers are reached. Among equally short paths,
+   * the one with the lowest first hop wins.
    */
   run(graph: GraphSnapshot, start: Slot, without: Slot | undefined, enough: number): void {
     const { distances, firstHops } = this;
@@ -79,8 +79,8 @@ export class ShortestPaths {
   }
 
   /**
-   * Links have different costs, so there is a queue for each distance (Dial 1969). Begins with the first `near` entries of the
-   * queue, and discards what was found after them.
+   * Links have different costs, so there is a queue for each distance (Dial 1969). Begins with the first `near` entries
+   * of the queue, and discards the entries after them.
    */
   #withStubs(graph: GraphSnapshot, near: number, found: number): number {
     const { distances, firstHops } = this;
