@@ -11,7 +11,7 @@ const labFiles = (names: string) =>
     .trim()
     .split(/\s+/)
     .map((name) => `test/lab/${name}.test.ts`);
-/** What `./test/run` plays: every module with real packets, and every real client. */
+/** The lab tests of `./test/run`: every module with real packets, and every real client. */
 const labs = labFiles(`
   clients cni cni-plugins commands datapath dns docker entrances fast-path-bulk hosts ipam kubernetes lan map-page members multicast
   nat-mesh netavark networks ownership policy-mesh routes runtimes services tutorial
@@ -30,7 +30,7 @@ export default defineConfig({
           include: ["**/*.test.ts"],
           exclude: [...exclude, allLabs, cluster, conformance, packages],
           setupFiles: ["test/fast-check.ts"],
-          // Ends what hangs; a busy machine may take ten times as long as one at rest.
+          // Only stops tests that hang: a busy machine may be ten times slower than an idle one.
           testTimeout: 120_000,
           hookTimeout: 120_000,
           maxWorkers: 2,
@@ -48,7 +48,7 @@ export default defineConfig({
         },
       },
       { test: { ...labTimes, name: "lab-alone", include: labsAlone, exclude, fileParallelism: false } },
-      // What is installed: `./test/run --package`.
+      // The installed package: `./test/run --package`.
       { test: { ...labTimes, name: "package", include: [packages], exclude, fileParallelism: false } },
       // A whole Kubernetes: `./test/run --kubernetes`.
       { test: { ...labTimes, name: "kubernetes", include: [cluster], exclude, fileParallelism: false } },

@@ -93,7 +93,7 @@ export const ExposureView = v.object({
   from: about(v.array(v.string()), "The interfaces and networks that may connect to containers through this host."),
 });
 
-/** What holds addresses: an interface of a container. */
+/** Addresses belong to an interface of a container. */
 const owner = { container: word, interface: word };
 export const OwnerRequest = v.object(owner);
 export const AllocateRequest = v.object({

@@ -139,7 +139,7 @@ export interface Problem {
   readonly title: string;
   /** The HTTP status. */
   readonly status: number;
-  /** What happened, why, and what to do next. */
+  /** The failure, its cause, and the next step. */
   readonly detail: string;
   readonly code: string;
   readonly facts: Facts;

@@ -16,7 +16,7 @@ export interface PodObject {
   readonly name: string;
   readonly uid: string;
   readonly labels: Labels;
-  /** Of both families, as text; empty until they are known. */
+  /** IPv4 and IPv6, as text; empty until they are known. */
   readonly addresses: readonly string[];
   /** Those with a name. */
   readonly ports: readonly NamedPort[];

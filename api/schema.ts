@@ -5,9 +5,9 @@
 import * as v from "valibot";
 import { parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
 
-/** What a schema describes, as JSON has it. */
+/** The JSON type that a schema accepts. */
 export type Json<S extends v.GenericSchema> = Frozen<v.InferInput<S>>;
-/** What a handler gets: `Json`, with texts such as addresses parsed. */
+/** The type that a handler receives: `Json`, with texts such as addresses parsed. */
 export type Parsed<S extends v.GenericSchema> = Frozen<v.InferOutput<S>>;
 
 type Frozen<T> = T extends object ? { readonly [Key in keyof T]: Frozen<T[Key]> } : T;

@@ -1,6 +1,7 @@
 /**
- * The status of a router: `GET /v1/status`, and what it shares with other answers. Peers have a `name` (unique) and a `nickname`.
- * Addresses are text. Names of fields end in their unit. `null`: there is no value, or it is unknown.
+ * The status of a router: `GET /v1/status`, and the types that other answers share with it. Peers have a `name`
+ * (unique) and a `nickname`. Addresses are text. Names of fields end in their unit. `null`: there is no value, or it is
+ * unknown.
  */
 import * as v from "valibot";
 import { MembersView } from "./members.ts";

@@ -1,6 +1,7 @@
 /**
- * `weave-ipam`: addresses of the mesh for interfaces that other plugins make (`bridge`, `macvlan`), so that no two hosts give
- * the same. They are held under the network's name until DEL or GC: no interface of ours tells whether the container lives.
+ * `weave-ipam`: addresses of the mesh for interfaces that other plugins make (`bridge`, `macvlan`), so that no two
+ * hosts assign the same one. They are held under the network's name until DEL or GC: we have no interface that shows
+ * whether the container still exists.
  */
 import { formatCidr, formatIpv4, subnetOf } from "../base/address.ts";
 import type { DualAddress, Overlay } from "../features/containers/overlay.ts";
@@ -42,7 +43,7 @@ export async function answerAddresses(
   return { kind: "done", result: undefined };
 }
 
-/** Of the owners of a network's addresses. */
+/** The common prefix of the owners of a network's addresses. */
 function prefixOf({ network }: Invocation): string {
   return `${cniPrefix}${network}/`;
 }
@@ -69,7 +70,7 @@ async function add(
     ]);
     return renderResult({ interfaces: [], ips, routes: network.routes, dns: network.dns }, invocation.version);
   } catch (error) {
-    // Why nothing was given is what the runtime must hear; what cannot go back now goes with its DEL.
+    // Report the original error. If the release fails too, the runtime's DEL frees the addresses.
     await overlay.release(owner).catch(() => {});
     throw error;
   }

@@ -1,7 +1,7 @@
 /**
- * The MAC that the plugins behind ours left, such as `tuning`. They run when we have answered. libcni stores the result of the
- * whole chain, and the runtime starts no process in the container before that: so the file says what the runtime's plugins
- * did, and never what the container did.
+ * Reads the MAC that later plugins of the chain, such as `tuning`, set after we answered. libcni stores the result of
+ * the whole chain before the runtime starts any process in the container, so the file shows only changes by plugins,
+ * never changes by the container.
  */
 import { readFile, stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";

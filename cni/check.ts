@@ -1,6 +1,6 @@
 /**
- * CHECK: whether a container's interface is as ADD made it. What later plugins of the chain may have changed (more routes,
- * more addresses) is no fault; what is gone of ours is.
+ * CHECK: verifies that a container's interface still has everything that ADD gave it. Routes and addresses that later
+ * plugins of the chain added are allowed.
  */
 
 import type { CniRequest } from "../api/containers.ts";

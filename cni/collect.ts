@@ -1,7 +1,7 @@
 /**
- * GC of `weave-net`: what its network's plugin made for containers that the runtime does not know any more goes. Another
- * plugin that gave them addresses is called with DEL for each of them, since `host-local` for one collects nothing by itself,
- * and with GC in the end. All of it is tried; the first failure is told.
+ * GC of `weave-net`: removes the network's attachments that the runtime no longer knows. A delegated address plugin
+ * gets a DEL for each, because `host-local` collects nothing by itself, and then a GC. All steps are tried, and the
+ * first failure is reported.
  */
 
 import type { CniRequest } from "../api/containers.ts";

@@ -1,8 +1,7 @@
 /**
- * Plugins that the network names for addresses (`host-local`, `static`, `dhcp`). The executable runs them, not the
- * router: there they have the runtime's files, its CNI_PATH and its mounts, which a router in a container of its own
- * may not see. So an answer may ask to run one, and the executable calls again with what it said. What an answer wants to
- * know again it has `carried` along.
+ * Delegated address plugins (`host-local`, `static`, `dhcp`). The plugin executable runs them, because a router in a
+ * container may not see the runtime's files, CNI_PATH and mounts. So the router's answer may ask the executable to run
+ * one and call again with its output. State between the calls travels in `carried`.
  */
 import type { CniRequest } from "../api/containers.ts";
 import { WeaveError } from "../base/error.ts";
@@ -14,7 +13,7 @@ import { delegateOf, resultOf } from "./network.ts";
 import type { CniResult } from "./result.ts";
 
 export type CniAnswer =
-  /** `result`: what is printed; nothing but after ADD. */
+  /** `result` is printed. Only ADD has one. */
   | { readonly kind: "done"; readonly result: object | undefined }
   | { readonly kind: "failed"; readonly failure: CniFailure }
   | {
@@ -40,7 +39,7 @@ export function runDelegate(
   return { kind: "run", program, command, owner, input: call.config, carried };
 }
 
-/** The failure that an earlier answer of the same call had to tell in the end. @throws CNI_DECODING_FAILED */
+/** The failure that an earlier answer in this call deferred to the end. @throws CNI_DECODING_FAILED */
 export function carriedFailure({ carried = "" }: CniRequest): CniFailure | undefined {
   if (carried === "") return undefined;
   const failure = parseJson(Buffer.from(carried, "base64url").toString());
@@ -88,7 +87,7 @@ export async function alsoDelegated(
   return program === undefined ? { kind: "done", result: undefined } : runDelegate(call, program, invocation.command);
 }
 
-/** The exit status by which the executable says that there is no such plugin. */
+/** The exit status that the executable reports for a missing plugin. */
 const notFound = 127;
 
 /** @throws CNI_DELEGATE_FAILED, CNI_CONFIG_INVALID */

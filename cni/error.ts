@@ -1,6 +1,6 @@
 /**
- * Errors as the CNI specification numbers them. Inside they are `WeaveError`s like all others; what a runtime sees is made
- * here, with our stable code in `details`. From 100 on the numbers are ours.
+ * Maps `WeaveError`s to the error numbers of the CNI specification, with our stable code in `details`. Numbers from 100
+ * on are ours.
  */
 import { type Facts, WeaveError } from "../base/error.ts";
 
@@ -11,7 +11,7 @@ export type CniErrorCode =
   | "CNI_FIELD_UNSUPPORTED"
   /** Environment variables are missing or wrong; the message names them. */
   | "CNI_ENVIRONMENT_INVALID"
-  /** Not JSON, or not what the specification says. */
+  /** Not JSON, or not valid according to the specification. */
   | "CNI_DECODING_FAILED"
   /** A value in the network's configuration is wrong. */
   | "CNI_CONFIG_INVALID"
@@ -56,7 +56,7 @@ const numbers: Readonly<Record<string, number>> = {
   IPAM_SUBNET_INVALID: 7,
   IPAM_SUBNET_TOO_SMALL: 7,
   IPAM_ADDRESS_RESERVED: 7,
-  // What passes: another host answers again, an address is freed, the router is there again.
+  // Temporary failures: another host may answer again, an address may be freed, the router may return.
   IPAM_TIMEOUT: tryLater,
   IPAM_NO_SPACE: tryLater,
   IPAM_NO_MAJORITY: tryLater,

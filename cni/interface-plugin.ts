@@ -58,7 +58,7 @@ function ownerOf({ containerId, interface: name }: Invocation): AddressOwner {
 }
 
 interface Network extends Configured {
-  /** Of the mesh's network; undefined: the default one. */
+  /** The name of the mesh's network; undefined: the default one. */
   readonly name: string | undefined;
 }
 
@@ -108,7 +108,7 @@ async function add(
   } catch (error) {
     // After a plugin that was killed the interface may be the next one's already.
     if (program === asksThroughInterface && !signal.aborted) await overlay.leave(owner);
-    // What the other plugin gave goes back to it.
+    // Return the addresses to the delegated plugin.
     if (error instanceof WeaveError) return runDelegate(call, program, "DEL", { failure: failureOf(error) });
     throw error;
   }
@@ -224,7 +224,7 @@ function podTag(uid = ""): string | undefined {
   return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(uid) ? recordTag(uid) : undefined;
 }
 
-/** What is refused shows as a container that sends from a MAC which it was not given. */
+/** If the MAC is refused, the container is later reported for sending from a MAC that it was not given. */
 async function takeMacOfChain(invocation: Invocation, overlay: CniOverlay): Promise<void> {
   const mac = await macLeftByChain(invocation);
   if (mac !== undefined) await overlay.takeMac(ownerOf(invocation), mac);
@@ -325,7 +325,7 @@ function describe(
   };
 }
 
-/** Whether containers can be added. Other hosts that do not answer are no reason to send work away from this one. */
+/** Throws unless containers can be added. Unreachable peers do not count: this host can still run workloads. */
 async function assertAvailable(overlay: CniOverlay): Promise<void> {
   const failed = (await overlay.ready()).checks.filter(({ ok }) => !ok);
   const limited = failed.find(({ name }) => name === "datapath" || name === "bridge");

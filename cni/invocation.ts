@@ -1,6 +1,6 @@
 /**
- * What a runtime called a plugin with, checked as the specification wants it: the command, its environment variables, and
- * what every configuration has. The network's own keys are read by `network.ts`, when a command needs them.
+ * A runtime's call of a plugin, validated according to the specification: the command, its environment variables, and
+ * the common keys of the configuration. `network.ts` reads the network's own keys when a command needs them.
  */
 
 import type { CniRequest } from "../api/containers.ts";
@@ -28,7 +28,7 @@ export interface Invocation {
   readonly config: Fields;
 }
 
-/** Of containers and networks; longer ids do not fit where attachments are recorded. */
+/** Container ids and network names. Longer ones do not fit into the record of an attachment. */
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,127}$/;
 const interfacePattern = /^(?!\.{1,2}$)[^\s/:]{1,15}$/;
 
@@ -115,7 +115,7 @@ function versionOf(config: Fields, command: CniCommand): CniVersion {
   throw cniError("CNI_VERSION_INCOMPATIBLE", text);
 }
 
-/** `IP=10.32.0.9;MAC=...`; what is unknown is an error unless the caller says that it is none. */
+/** Parses `IP=10.32.0.9;MAC=...`. An unknown key is an error unless `IgnoreUnknown` is set. */
 function argumentsOf({ arguments: text }: CniRequest): ReadonlyMap<string, string> {
   const pairs = new Map<string, string>();
   for (const pair of text.split(";").filter((part) => part !== "")) {

@@ -1,6 +1,6 @@
 /**
- * A network's own keys: what `docs/cni.md` lists, and what a runtime adds for one container (`runtimeConfig`, `args`,
- * CNI_ARGS). What another interface plugin would do and this one does not is refused; all else is others' and ignored.
+ * A network's own keys (`docs/cni.md`), and those that a runtime adds for one container (`runtimeConfig`, `args`,
+ * CNI_ARGS). Options of other interface plugins that we do not implement are refused. All other keys are ignored.
  */
 
 import type { AddressRequest } from "../api/address-notation.ts";
@@ -29,18 +29,18 @@ export interface Network {
   readonly ipMasq: boolean;
   /** Containers get addresses of the mesh in this family only; undefined: in both. */
   readonly ipFamily: IpFamily | undefined;
-  /** What containers may send from besides their own. Of the administrator's, never of what a pod's author can say. */
+  /** Additional source addresses for containers. Only the administrator can set them, never a pod's author. */
   readonly allowed: readonly string[];
   readonly routes: readonly CniRoute[];
   readonly dns: object | undefined;
-  /** Of the router's own addresses. */
+  /** The subnet from which the router allocates. */
   readonly subnet: Cidr | undefined;
   /** A gateway that is there already. */
   readonly gateway: string | undefined;
   readonly wanted: Wanted;
 }
 
-/** What the runtime wants for this container. */
+/** The runtime's requests for this container. */
 export interface Wanted {
   /** `prefixLength` undefined: that of the subnet. */
   readonly addresses: readonly { readonly address: number; readonly prefixLength: number | undefined }[];
@@ -171,7 +171,7 @@ function routesAt(fields: Fields, key: string): readonly CniRoute[] {
   });
 }
 
-/** Later ones win: CNI_ARGS is the oldest way to say it. */
+/** `runtimeConfig` takes precedence over `args`, and both over CNI_ARGS, the oldest form. */
 function wantedOf({ config, arguments: given }: Invocation): Wanted {
   const runtime = fieldsAt(config, "runtimeConfig");
   const conventional = fieldsAt(fieldsAt(config, "args"), "cni");

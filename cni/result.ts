@@ -1,6 +1,6 @@
 /**
- * Results as the CNI specification has them, in the newest form; `renderResult` writes them as older versions want. Before
- * 1.0.0 an address says its family; 1.1.0 brought the MTU of interfaces and routes.
+ * CNI results in the newest form; `renderResult` converts them for older versions. Before version 1.0.0 an address has
+ * a field for its family; version 1.1.0 added the MTU of interfaces and routes.
  */
 import { type CniVersion, isAtLeast } from "./version.ts";
 
@@ -16,7 +16,7 @@ export interface CniAddress {
   /** With prefix length. */
   readonly address: string;
   readonly gateway?: string | undefined;
-  /** Whose it is, in the list of interfaces. */
+  /** An index into the list of interfaces. */
   readonly interface?: number | undefined;
 }
 
@@ -34,7 +34,7 @@ export interface CniResult {
   readonly dns: object | undefined;
 }
 
-/** What a plugin earlier in the chain made, and then ours. */
+/** Appends our result to that of the earlier plugins in the chain. */
 export function addedTo(previous: CniResult | undefined, ours: CniResult): CniResult {
   if (previous === undefined) return ours;
   const shift = previous.interfaces.length;

@@ -1,4 +1,4 @@
-/** What a runtime says at GC that is still there: everything else that was made for the network is stale. */
+/** The attachments that a runtime lists as valid in GC. All others of the network are stale. */
 import { isFields, listAt, textAt } from "../base/fields.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import type { Invocation } from "./invocation.ts";
@@ -6,7 +6,7 @@ import type { Invocation } from "./invocation.ts";
 /** The key of the specification, and that of its first text, which libcni sends besides. */
 const keys = ["cni.dev/valid-attachments", "cni.dev/attachments"] as const;
 
-/** Undefined when the runtime does not say: then nothing is known to be stale. @throws CNI_CONFIG_INVALID */
+/** Undefined if the runtime gives no list: then nothing is known to be stale. @throws CNI_CONFIG_INVALID */
 export function validAttachmentsOf({ config }: Invocation): { has(owner: AddressOwner): boolean } | undefined {
   const key = keys.find((one) => Object.hasOwn(config, one));
   if (key === undefined) return undefined;

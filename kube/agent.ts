@@ -1,7 +1,7 @@
 /**
- * The Kubernetes agent: a process beside the router, which it speaks to by the API only. One watch tells the nodes; each part
- * compares what is with what should be, in its own time, and mends it. A part that fails is tried again with back-off and
- * keeps no other waiting; without the API server everything stays as it is.
+ * The Kubernetes agent: a separate process that uses the router only through its API. One watch reports the nodes. Each
+ * part reconciles on its own schedule; a part that fails is retried with back-off and does not delay the others. While
+ * the API server is unreachable, nothing changes.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleepFor } from "node:timers/promises";

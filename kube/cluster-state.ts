@@ -1,6 +1,6 @@
 /**
- * The cluster as policies see it, and what of it the router has not been told: all of it, or what came, changed and
- * went since it was last told. Most of what the API server tells changes nothing here, and is no news.
+ * The cluster's objects that policies depend on, and the changes that were not yet sent to the router. Most updates
+ * from the API server do not affect these objects, and are dropped here.
  */
 import type {
   ClusterPolicyObject,
@@ -59,7 +59,7 @@ export class ClusterState {
     return [this.namespaces, this.pods, this.#policies, this.clusterPolicies];
   }
 
-  /** Counts as told from now on. */
+  /** Returns all objects and clears the pending changes. */
   takeAll(): PolicyObjects {
     this.takeChanges();
     return {
@@ -71,7 +71,7 @@ export class ClusterState {
     };
   }
 
-  /** Counts as told from now on. What came and went meanwhile is among the removed. */
+  /** Returns and clears the pending changes. An object that was added and deleted in between is listed as removed. */
   takeChanges(): Omit<PolicyChanges, "revision"> {
     if (this.#areNodesNew) {
       this.policies.renew();
@@ -114,7 +114,7 @@ export class ClusterState {
 class Kind<T> implements Listener<Named<T>> {
   readonly #noted: () => void;
   readonly #byName = new Map<string, T>();
-  /** Names of what came, changed or went since the router was told. */
+  /** Names of the objects that were added, changed or deleted since the last update of the router. */
   readonly #news = new Set<string>();
   #isListed = false;
 

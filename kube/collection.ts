@@ -1,7 +1,7 @@
 /**
- * All objects of a kind, and every change to them: listed page by page, then watched from the list's version on. A
- * connection that ends is taken up again where it was; a version that is too old for that (410 Gone) is listed anew. While
- * the API server is away the listener hears nothing, so nothing changes.
+ * Lists all objects of a kind page by page, then watches them from the list's version. A broken watch resumes at its
+ * last version; if that is too old (410 Gone), the objects are listed again. While the API server is unreachable the
+ * listener is not called.
  */
 import { WeaveError } from "../base/error.ts";
 import { type Random, randomFraction } from "../base/random.ts";
@@ -15,7 +15,7 @@ export interface Collection<T, Kept> {
   readonly path: string;
   /** `fieldSelector`, and so on. */
   readonly query?: Readonly<Record<string, string>>;
-  /** What is wanted of an object. Whole ones are large, so of a long list no more than a page of them is held at a time. */
+  /** Extracts the needed fields. Whole objects are large, so only one page of them is in memory at a time. */
   readonly keep: (object: T) => Kept;
 }
 
@@ -42,7 +42,7 @@ export interface Pacing {
 }
 
 export interface Surroundings extends Pacing {
-  /** Told of each failure; the next attempt follows by itself. */
+  /** Called for each failure. The retry is automatic. */
   readonly failed: (error: WeaveError) => void;
 }
 
@@ -50,7 +50,7 @@ export interface Surroundings extends Pacing {
 const pageSize = 100;
 const backoffMsFirst: Millis = 500;
 const backoffMsMax: Millis = 30_000;
-/** The server ends a watch after this and up to as much again, so that not all agents come back together. */
+/** The server ends a watch after one to two times this, so that agents do not all reconnect together. */
 const watchSeconds = 240;
 const watchGraceMs: Millis = 15_000;
 
@@ -77,13 +77,13 @@ export async function listAll<T extends KubeObject, Kept>(
   }
 }
 
-/** Where a watch goes on. */
+/** The point at which a watch resumes. */
 interface Position<T, Kept> {
   readonly collection: Collection<T, Kept>;
   version: string;
 }
 
-/** Goes on until `signal`. */
+/** Runs until `signal` aborts. */
 export async function follow<T extends KubeObject, Kept>(
   server: ApiServer,
   wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
@@ -137,7 +137,7 @@ function isNotServed(wanted: object, error: unknown): boolean {
   return "paths" in wanted && error instanceof WeaveError && error.facts["status"] === 404;
 }
 
-/** Tells the listener, and yields each version from which a later watch can go on. */
+/** Passes events to the listener, and yields each version from which a later watch can resume. */
 async function* watch<T extends KubeObject, Kept>(
   server: ApiServer,
   { collection, version }: Position<T, Kept>,

@@ -1,4 +1,4 @@
-/** Tells the router to dial the other nodes. Targets from other sources stay; the agent stores its own on disk. */
+/** Makes the router dial the other nodes. Targets from other sources stay; the agent stores its own on disk. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { StatusView } from "../api/status.ts";

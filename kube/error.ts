@@ -1,14 +1,14 @@
-/** What can go wrong between the agent and the Kubernetes API server. */
+/** Errors between the agent and the Kubernetes API server. */
 import { type Facts, WeaveError } from "../base/error.ts";
 
 export type KubeErrorCode =
   /** No answer, or the connection broke off. Facts: path. */
   | "KUBE_UNREACHABLE"
-  /** The answer is no JSON of the kind asked for. Facts: path. */
+  /** The answer is not JSON of the requested kind. Facts: path. */
   | "KUBE_ANSWER_INVALID"
   /** Another client changed the object first (409). Facts: path. */
   | "KUBE_CONFLICT"
-  /** The version that was asked from is too old to tell what came after it (410). Facts: path. */
+  /** The requested version is too old for a watch (410). Facts: path. */
   | "KUBE_VERSION_GONE"
   /** Every other refusal: no permission, no such object. Facts: path, status. */
   | "KUBE_REFUSED"

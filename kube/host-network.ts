@@ -1,10 +1,10 @@
 /**
- * Tells kubelet and the scheduler whether this host's network works. Kubelet by the CNI configuration, which is there when
- * it does; the scheduler by the node's condition. A runtime needs the configuration to stop containers, too, so it stays
- * while any is on the mesh: then the condition alone keeps new pods away.
+ * Reports whether this host's network works: to kubelet by the presence of the CNI configuration, and to the scheduler
+ * by the node's condition. A runtime needs the configuration to stop containers, too, so it stays while any is on the
+ * mesh: then the condition alone keeps new pods away.
  *
- * A network works when the host itself reaches pods, too: the API server calls webhooks from nodes that have no pod, and
- * load balancers use the NodePort of any node. So the host has its addresses on the mesh first.
+ * A network works when the host itself reaches pods, too: the API server calls webhooks from nodes that have no pod,
+ * and load balancers use the NodePort of any node. So the host has its addresses on the mesh first.
  */
 
 import { existsSync } from "node:fs";
@@ -44,7 +44,7 @@ export class HostNetwork {
 
   async look(): Promise<void> {
     const file = networkFile(this.#folders);
-    // Whatever the router says: once it answers, pods come by what is there.
+    // Do not wait for the router: as soon as it answers, pods would start with Weave Net's configuration.
     if (weaveNetsFiles(this.#folders).length > 0) await this.#place(file);
     this.#trouble = await this.#troubleNow();
     // The first pods would keep addresses of a family that the cluster does not have.
@@ -73,7 +73,7 @@ export class HostNetwork {
       this.#parts.say("info", "ip-family-changed", { family: family ?? "both" });
   }
 
-  /** Once for each set of files: pods that come by them are not on the mesh. */
+  /** Warns once for each set of files that take precedence over ours: their pods are not on the mesh. */
   #tellEarlier(file: string): void {
     const earlier = earlierNetworks(this.#folders).join(" ");
     if (earlier !== "" && earlier !== this.#earlier)
@@ -98,7 +98,7 @@ export class HostNetwork {
     }
   }
 
-  /** Makes the Node object say what is so; other writers are corrected. */
+  /** Writes the current state to the Node object, and corrects changes by other writers. */
   async tell(): Promise<void> {
     const { server, node, nodes, say } = this.#parts;
     const known = nodes.get(node);

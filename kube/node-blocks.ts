@@ -1,7 +1,7 @@
 /**
- * `ipBlock`s that name a node. What a node sends to pods of other nodes bears its address on the mesh, while a policy names
- * the node by the address that `kubectl get nodes -o wide` shows. So where a block matches a node, the node's addresses on the
- * mesh are added to the rule; where `except` matches it, they are excepted, too. Pure.
+ * `ipBlock`s that name a node. A node's packets to pods of other nodes have its mesh address as their source, while a
+ * policy names the node by the address that `kubectl get nodes -o wide` shows. So where a block matches a node, the
+ * node's addresses on the mesh are added to the rule; where `except` matches it, they are excepted, too. Pure.
  */
 import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
 import { networkHas, networkOfOne } from "../base/address.ts";

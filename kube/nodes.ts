@@ -22,7 +22,7 @@ export const meshIdAnnotation = "weave/mesh-id";
 export interface NodeFacts extends NodeAddresses {
   readonly name: string;
   readonly labels: Labels;
-  /** Of its router; undefined: its agent has written no valid one. */
+  /** Its router's key; undefined until its agent has written a valid one. */
   readonly key: PeerKey | undefined;
   readonly hasRing: boolean;
   /** Its first addresses of the types InternalIP and ExternalIP, where its router is dialled. */
@@ -30,11 +30,11 @@ export interface NodeFacts extends NodeAddresses {
   readonly external: readonly string[];
   /** Its kubelet reports. */
   readonly isReady: boolean;
-  /** `NetworkUnavailable`, as it stands. */
+  /** The current `NetworkUnavailable` condition. */
   readonly network: Condition | undefined;
 }
 
-/** Of one type. Some clouds list every address of every interface. */
+/** The limit for each address type. Some clouds list every address of every interface. */
 const addressesMax = 4;
 /** Enough for a gateway and some exposed addresses, in both families. */
 export const meshAddressesMax = 32;

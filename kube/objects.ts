@@ -58,7 +58,7 @@ export interface Pod extends NamespacedObject {
   readonly status?: {
     readonly phase?: string;
     readonly podIP?: string;
-    /** Of both families; `podIP` is the first. */
+    /** IPv4 and IPv6; `podIP` is the first. */
     readonly podIPs?: readonly { readonly ip: string }[];
   };
 }

@@ -1,6 +1,6 @@
 /**
- * Takes containers off the mesh whose pods are gone and which the runtime forgot. What is a pod's is recorded with its
- * interface when the runtime said so: others may put containers on the mesh, too.
+ * Detaches containers whose pods are gone and which the runtime forgot. Only attachments for which the runtime named a
+ * pod are considered, because other programs may attach containers too.
  */
 import { formatCidr } from "../base/address.ts";
 import { listAttached, recordTag } from "../host/attachment.ts";
@@ -23,7 +23,7 @@ export class Pods {
       this.#orphans.pause();
       return;
     }
-    // Containers first: a pod that comes meanwhile is in the later list.
+    // List containers first, so that a pod that starts in between is in the later list.
     const attached = await listAttached();
     const containers = attached.flatMap((one) => (one.pod === undefined ? [] : [{ ...one, pod: one.pod }]));
     const query = { fieldSelector: `spec.nodeName=${node}` };

@@ -1,7 +1,7 @@
 /**
- * Hands over to this host's router what policies are made of, which the router enforces: the whole cluster once, then
- * what changes. A change is told at once; while more come they go together, so that a roll-out of a thousand pods costs
- * some dozen requests. Whenever it is not certain what the router has, it is told everything anew.
+ * Sends the objects that policies depend on to this host's router, which enforces them: the whole cluster once, then
+ * changes. A single change is sent at once and further ones in batches, so a roll-out of a thousand pods costs a few
+ * dozen requests. If the router's state is uncertain, everything is sent again.
  */
 import type { PolicyRevisionView } from "../api/policy.ts";
 import type { WeaveError } from "../base/error.ts";
@@ -12,7 +12,7 @@ import { keepClusterPolicy, keepNamespace, keepPod, keepPolicy } from "./policy-
 import { repeat } from "./repeat.ts";
 import type { Parts } from "./surroundings.ts";
 
-/** Between two requests; doubled while each finds something to tell. */
+/** The pause between two requests. It doubles while changes keep arriving. */
 const pauseMsFirst: Millis = 20;
 const pauseMsMax: Millis = 500;
 /** A router that restarted from an older copy is found out by then, though nothing changes. */
@@ -29,10 +29,10 @@ export class Policies {
   readonly #pacing: Pacing;
   readonly #cluster: ClusterState;
   #wake = () => {};
-  /** The API server's, as it was said last; empty: it told something since. */
+  /** The API server's last logged error; empty after it has sent an update. */
   #trouble = "";
   #pauseMs = pauseMsFirst;
-  /** What the router has, by its last answer; undefined: unknown. */
+  /** The router's revision according to its last answer; undefined: unknown. */
   #revision: string | undefined;
 
   constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
@@ -80,7 +80,7 @@ export class Policies {
       say("warn", "policy-object-refused", { kind, name, reason });
   }
 
-  /** Undefined: the router has something else than it was told. */
+  /** Returns undefined if the router is not at `revision`. */
   async #tellChanges(revision: string): Promise<PolicyRevisionView | undefined> {
     try {
       return await this.#parts.router.call("PATCH /v1/policy/kubernetes", { revision, ...this.#cluster.takeChanges() });
@@ -90,7 +90,7 @@ export class Policies {
     }
   }
 
-  /** Until there is something to tell, or to ask. */
+  /** Waits until there are changes to send, or the router's revision is due for a check. */
   async #news(): Promise<void> {
     const { sleep } = this.#pacing;
     await sleep(this.#pauseMs);

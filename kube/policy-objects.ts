@@ -1,6 +1,6 @@
 /**
- * What policies are made of, taken from the API server's objects: of a pod's ten kilobytes some hundred bytes. Pods in
- * the node's own network and pods that ended are no pods to policy.
+ * Reduces the API server's objects to the fields that policies need: a few hundred bytes of a pod's ten kilobytes.
+ * Policy ignores pods in the node's own network and pods that have ended.
  */
 import type {
   ClusterPolicyObject,
@@ -60,7 +60,7 @@ function machineOf({ metadata, spec: { nodeName } }: Pod): PodMachine | undefine
   return { uid: owner.uid, ...(nodeName && { node: nodeName }) };
 }
 
-/** Of the containers that run as long as the pod. */
+/** The named ports of the containers that run as long as the pod. */
 function namedPorts({ containers, initContainers = [] }: Pod["spec"]): readonly NamedPort[] {
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
   return [...containers, ...sidecars]

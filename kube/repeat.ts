@@ -1,11 +1,11 @@
-/** How each part of the agent goes on by itself: again and again, with back-off after a failure. */
+/** Runs one part of the agent in a loop, with back-off after a failure. */
 import { backoffMs, type Pacing } from "./collection.ts";
 import type { Say } from "./surroundings.ts";
 
 interface Part {
   readonly name: string;
   readonly look: () => Promise<void>;
-  /** Between a look that went well and the next. */
+  /** The wait after a successful run. */
   readonly pause: () => Promise<unknown>;
 }
 
@@ -13,7 +13,7 @@ interface Surroundings extends Pacing {
   readonly say: Say;
 }
 
-/** Goes on until `signal`. Says a trouble once, and that it is over. */
+/** Runs until `signal` aborts. Logs each distinct error once, and the recovery. */
 export async function repeat(part: Part, { sleep, random, say }: Surroundings, signal: AbortSignal): Promise<void> {
   let said = "";
   for (let failures = 0; !signal.aborted; ) {

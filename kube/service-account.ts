@@ -1,4 +1,4 @@
-/** What a pod is told about its API server: the address by environment, the rest in files that kubelet keeps fresh. */
+/** A pod's access to its API server: the address from the environment, the rest from files that kubelet keeps fresh. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Access } from "./api-server.ts";

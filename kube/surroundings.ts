@@ -1,4 +1,4 @@
-/** What every part of the agent needs: API clients, the node's name, clocks and the log. */
+/** Dependencies of every part of the agent: API clients, the node's name, clocks and the log. */
 import type { WeaveClient } from "../api/client.ts";
 import type { Facts } from "../base/error.ts";
 import type { Millis } from "../base/time.ts";
@@ -7,7 +7,6 @@ import type { Nodes } from "./nodes.ts";
 
 export interface Parts {
   readonly server: ApiServer;
-  /** Of this host's router. */
   readonly router: WeaveClient;
   /** The name of this host's Node object. */
   readonly node: string;

@@ -1,8 +1,8 @@
 /**
  * Chooses the addresses that a router dials to connect to the cluster's nodes. Pure.
  *
- * A Node does not say in which site it is, so its addresses are tried. Its key decides whether an address works, because two sites
- * may use the same private addresses. See docs/decisions/0050-nodes-in-several-sites.md.
+ * A Node does not name its site, so its addresses are tried. Its key decides whether an address works, because two
+ * sites may use the same private addresses. See docs/decisions/0050-nodes-in-several-sites.md.
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
@@ -10,7 +10,7 @@ import type { NodeFacts } from "./nodes.ts";
 
 type Dialled = Pick<NodeFacts, "name" | "key" | "internal" | "external">;
 
-/** What the dialling router knows. */
+/** The mesh as the dialling router sees it. */
 export interface MeshView {
   /** The remote address of each established connection. */
   readonly connected: ReadonlyMap<string, string>;

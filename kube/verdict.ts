@@ -1,6 +1,6 @@
 /**
- * Whether this host's network works, for others to act on: kubelet, the scheduler. The first look counts at once; later a
- * change must hold for a while, a bad one longer than a good one, so that a router's restart moves no pods.
+ * Debounces the health of this host's network for kubelet and the scheduler. The first success counts at once. Later a
+ * change must last for a while, a failure longer than a recovery, so that a router's restart moves no pods.
  */
 import type { Millis } from "../base/time.ts";
 
@@ -10,10 +10,10 @@ export const goodAfterMs: Millis = 4_000;
 
 export class Verdict {
   #works: boolean | undefined;
-  /** Since when every look said otherwise. */
+  /** The time since which all checks have contradicted the verdict. */
   #otherwiseSince: Millis | undefined;
 
-  /** @returns the verdict after this look; undefined: it has not worked yet, and not been bad for long */
+  /** @returns the verdict after this check; undefined if the network has never worked and has not failed for long yet */
   look(now: Millis, works: boolean): boolean | undefined {
     if (works === this.#works) this.#otherwiseSince = undefined;
     else {

@@ -7,7 +7,7 @@ export function failingConnections(status: StatusView): readonly ConnectionView[
   const failing = status.connections.filter(
     (one) => one.state === "failed" || (one.state === "retrying" && !isRemoved(one, status)),
   );
-  // A failure that needs the user says more than a timeout at another address of the same host.
+  // Prefer a failure that needs the user to a timeout at another address of the same host.
   const byHost = Map.groupBy(failing, ({ name, remote }) => name ?? remote);
   return [...byHost.values()].flatMap((rows) => rows.find(({ state }) => state === "failed") ?? rows.slice(0, 1));
 }
@@ -42,7 +42,7 @@ export function agoText(ageMs: number): string {
   return ageMs < 1_000 ? "just now" : `${duration(ageMs)} ago`;
 }
 
-/** The command that ends the attempts to connect to a host that is gone for good. */
+/** The command that stops the attempts to connect to a host that is permanently gone. */
 export function removalOf(connection: ConnectionView, status: StatusView): string {
   // The other host chose its nickname, and root pastes this line into a shell.
   const host = /^\w[\w.-]*$/.test(connection.nickname ?? "") ? connection.nickname : connection.name;

@@ -47,7 +47,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     ...failingConnections(status).map((connection) => connectionFinding(connection, status)),
     ...crashes(status),
     ...floodFilter(status),
-    // What each host says of a missing bridge is that again.
+    // Without a bridge, each probe would only repeat that finding.
     ...(hasBridge(facts) ? facts.probes.map((probe) => path(probe, status.router.port)) : []),
     ...(facts.unprobed > 0
       ? [ok("path", `${plural(facts.unprobed, "more host")} not probed; weave trace HOST does`)]
@@ -130,7 +130,7 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
 function readiness({ ready, status }: MeshFacts): readonly Finding[] {
   return ready.checks.flatMap(({ name, ok: holds, detail }) => {
     const [code, why, next] = checks[name] ?? (["router", "packets may not pass", "weave status"] as const);
-    // Then the identity is what is wrong.
+    // The finding about the identity already covers this.
     if (code === "addresses" && status.router.fenced !== null) return [];
     return [holds ? ok(code, detail) : fail(code, detail, why, next)];
   });

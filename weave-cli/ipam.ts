@@ -11,7 +11,6 @@ export async function explain(about: string, options: { readonly json?: boolean 
   if (answer.attention) process.exitCode = exitStatuses.failed.status;
 }
 
-/** The answer, its reasons, and what to do. */
 export function explainText({ sentence, todo, address, peer: about }: ExplainView): string {
   return [
     sentence,

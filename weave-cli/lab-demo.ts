@@ -76,7 +76,7 @@ interface Play {
 async function play(parts: Play): Promise<Round> {
   const { options, encrypt, keep, signal, say } = parts;
   const startedAt = performance.now();
-  // A lab that was up before is not ours to remove: this fails then. One that does not come up is removed by it.
+  // Fails if the lab already exists, which is not ours to remove. `labUp` itself removes a lab that fails to start.
   const lab = await labUp({
     name: options.name,
     hosts,
@@ -133,7 +133,7 @@ async function livePings(lab: LabView, json: boolean, say: (text: string) => voi
   return results;
 }
 
-/** What to try next, with the addresses that the containers of `lab` have. */
+/** Suggests commands to try next, with the addresses of the lab's containers. */
 export function closing({ keep, name: labName }: DemoOptions, lab: LabView): string {
   const name = nameFlag(labName);
   const weave = typedCommand();

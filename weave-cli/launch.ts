@@ -99,7 +99,7 @@ function writeSecret(file: string, secret: string): string {
   return file;
 }
 
-/** The router's words for what commander parsed; it checks the values itself. */
+/** Converts commander's options back to flags for the router, which checks the values itself. */
 export function flagsOf(options: Readonly<Record<string, unknown>>): readonly string[] {
   return launchOptions.flatMap(({ name, value }) => {
     const given = options[propertyOf(name.replace(/^no-/, ""))] as string | boolean | undefined;
@@ -114,7 +114,7 @@ function propertyOf(name: string): string {
   return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** Does not return: this process goes on as the router, with the same id, terminal and signals. */
+/** Does not return: this process becomes the router, with the same id, terminal and signals. */
 function becomeRouter(flags: readonly string[]): never {
   const environment = { ...process.env, ...routerEnvironment(), WEAVE_FOREGROUND: "1" };
   process.execve?.(
@@ -126,11 +126,11 @@ function becomeRouter(flags: readonly string[]): never {
 }
 
 /**
- * Node keeps what it made of our sources in the cache, where `weave` names one: a router starts in a third of the time, which
- * its respawn needs, and takes less memory. So it does with one heap for all of Node's threads, which hardly use theirs.
+ * With Node's compile cache, if `weave` names one, a router starts in a third of the time, which its respawn needs, and
+ * takes less memory. One malloc arena for all of Node's threads also saves memory.
  *
- * The threshold is the C library's own (bytes). Setting it keeps the library from raising it after the first large message, and
- * with it the amount of freed memory that it does not return to the system, up to 64 MB (mallopt(3)).
+ * The threshold is the C library's own (bytes). Setting it keeps the library from raising it after the first large
+ * message, and with it the amount of freed memory that it does not return to the system, up to 64 MB (mallopt(3)).
  */
 function routerEnvironment(): Readonly<Record<string, string>> {
   const cache = process.env["NODE_COMPILE_CACHE"];
@@ -191,7 +191,7 @@ function withoutPasswordInEnvironment(flags: readonly string[]): readonly string
   return [`--password-file=${file}`, ...flags];
 }
 
-/** @throws what the router said, LAUNCH_FAILED, LAUNCH_TIMEOUT */
+/** @throws the router's error, LAUNCH_FAILED, LAUNCH_TIMEOUT */
 async function awaitReady(start: Start): Promise<StatusView> {
   const { failure } = runPaths(process.env);
   const client = new WeaveClient({ timeoutMs: 5_000 });

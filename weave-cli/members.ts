@@ -101,7 +101,7 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   );
 }
 
-/** What an ejection did to the invitations. */
+/** Describes the effect of an ejection on the invitations. */
 function tokenNotes(before: MembersView, after: MembersView): readonly string[] {
   const open = new Set(after.invitations.map(({ id }) => id));
   const earlier = new Set(before.members.flatMap(({ key, state }) => (state === "ejected" ? [key] : [])));

@@ -17,7 +17,7 @@ interface Manifest {
 
 const manifestNames = /\.(ya?ml|json)$/;
 
-/** Of folders the manifests that lie in them. Nothing is applied unless all can be read. */
+/** A folder means the manifests in it. Nothing is applied unless all can be read. */
 export async function apply(paths: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
   const manifests = paths.flatMap(filesAt).flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");

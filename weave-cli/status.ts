@@ -100,7 +100,7 @@ async function awaitReady(wait: string): Promise<ReadyView> {
   }
 }
 
-/** Waits until packets pass. `waiting`: what needs them, for the error. @throws SETUP_NOT_POSSIBLE, as `awaitReady` */
+/** Waits until packets pass. `waiting` names the action, for the error. @throws SETUP_NOT_POSSIBLE, as `awaitReady` */
 export async function assureReady(wait: string, waiting: string): Promise<void> {
   const answer = await awaitReady(wait);
   if (!answer.ready) throw cliError("SETUP_NOT_POSSIBLE", `${waiting}: ${whyNotReady(answer)}`);

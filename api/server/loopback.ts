@@ -1,4 +1,4 @@
-/** What servers share that listen for this host's programs by TCP, where every user and every web page of the host can ask. */
+/** Shared code of the servers that listen on TCP loopback, where every local user and web page can send requests. */
 import type { Server } from "node:http";
 import { isIP } from "node:net";
 import type { Endpoint } from "../../base/address.ts";
@@ -22,7 +22,7 @@ export function listenAt(server: Server, { host, port }: Endpoint): Promise<void
     server.once("error", reject);
     server.listen({ host, port, exclusive: true }, () => {
       server.off("error", reject);
-      // A caller that cannot be accepted (no memory, too many files) comes again; it must not end the router.
+      // A failed accept (no memory, too many files) must not end the router. The client retries.
       server.on("error", () => {});
       resolve();
     });

@@ -45,13 +45,13 @@ export async function readFields(route: Route, request: IncomingMessage, paramet
 
 interface Field {
   readonly type: string;
-  /** Of an optional field. */
+  /** The inner schema of an optional field. */
   readonly wrapped?: Field;
 }
 
 /**
- * A query has texts only: they become what the schema wants, if they can.
- * @throws API_REQUEST_INVALID for a field that the schema does not have: it may be a misspelt limit of what to delete
+ * Converts the query's strings to the types of the schema, where possible. @throws API_REQUEST_INVALID for an unknown
+ * field, which may be a misspelt filter of a deletion
  */
 function fieldsOfQuery(schema: object, url: string): Fields {
   const query = new URLSearchParams(url.split("?", 2)[1]);

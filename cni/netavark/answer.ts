@@ -98,7 +98,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   };
 }
 
-/** The host's own addresses in the subnet, without prefix length. It forwards and translates what leaves the mesh. */
+/** The host's own addresses in the subnet, without prefix length. The host masquerades traffic that leaves the mesh. */
 async function gatewaysOf(
   overlay: Overlay,
   network: string | undefined,
@@ -139,7 +139,7 @@ async function tearDown({ overlay, names }: Parts, owner: AddressOwner): Promise
   const attachment = await findAttachment({ containerId: owner.container, interface: owner.interface });
   await overlay.leave(owner);
   if (attachment === undefined) return;
-  // Now, and not at the router's next look: after `podman restart` the name must not have the old address.
+  // Do not wait for the next reconciliation: after `podman restart` the name must not have the old address.
   const addresses = [...attachment.addresses.map(formatCidr), ...attachment.ipv6].map(checkedAddress);
   await names.remove((one) => one.owner === owner.container, addresses);
 }

@@ -9,7 +9,7 @@ import { unicastMac } from "../../host/allowed-address.ts";
 import { interfaceNamePattern } from "../../host/link.ts";
 
 export interface Network {
-  /** Of the mesh's network. Undefined: podman has not stored the network yet. */
+  /** The name of the mesh's network; undefined until podman has stored the network. */
   readonly name: string | undefined;
   /** Undefined: the subnet of the mesh's network. */
   readonly subnet: Cidr | undefined;

@@ -1,8 +1,8 @@
 /**
- * `node bundle.ts TREE ARCHITECTURE`: what a package in the folder TREE has of our sources, for `amd64` or `arm64`. The programs
- * are plain JavaScript with the npm packages that they use inside, since Node runs no TypeScript below `node_modules`. The
- * manifest has npm install Node. The inventory lists all that is inside, also a Node that is in TREE already. The same sources
- * make the same bytes, wherever they lie.
+ * `node bundle.ts TREE ARCHITECTURE`: bundles our sources into the package folder TREE, for `amd64` or `arm64`. The
+ * programs are plain JavaScript with the npm packages that they use inside, because Node runs no TypeScript below
+ * `node_modules`. The manifest makes npm install Node. The inventory lists all contents, including a Node that is
+ * already in TREE. The output is reproducible in any directory.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,10 @@ import { fileURLToPath } from "node:url";
 import { build, RUNTIME_MODULE_ID } from "rolldown";
 import { boringSslPart, linkedParts, npmPart, pageParts, writeInventory } from "./inventory.ts";
 
-/** Whatever is started by its path. What they share is one folder below the root as well, as `host/program.ts` expects. */
+/**
+ * All programs that are started by path. Their shared chunks are also one folder below the root, as `host/program.ts`
+ * expects.
+ */
 const programs = [
   "weave-cli/main.ts",
   "router/main.ts",

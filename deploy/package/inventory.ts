@@ -1,6 +1,7 @@
 /**
- * What is inside a package: `sbom.cdx.json` (CycloneDX 1.5) lists it, `third-party-licenses.txt` has the licence of each part as
- * its authors wrote it. A part without one ends the build. Versions and hashes of npm packages are those of the lock file.
+ * The inventory of a package: `sbom.cdx.json` (CycloneDX 1.5) lists its parts, and `third-party-licenses.txt` has the
+ * licence of each part as its authors wrote it. A part without one fails the build. Versions and hashes of npm packages
+ * are those of the lock file.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -15,7 +16,7 @@ export interface Part {
   /** SPDX expression. */
   readonly license: string;
   readonly licenseText: string;
-  /** Of the archive that npm or cargo downloaded; the content is in hex. */
+  /** The hash of the archive that npm or cargo downloaded, in hex. */
   readonly hash?: { readonly alg: "SHA-256" | "SHA-512"; readonly content: string };
 }
 
@@ -53,7 +54,7 @@ export function npmPart(name: string, folder = join(root, "node_modules"), locke
   };
 }
 
-/** What the map's page is bundled from: all that it does not need for development alone. */
+/** The production dependencies of the map's page. */
 export function pageParts(): readonly Part[] {
   const locked = lockedIn("router/map/page");
   const names = Object.entries(locked).flatMap(([path, { dev }]) =>

@@ -188,7 +188,7 @@ export class Controller {
   };
 }
 
-/** A router never refuses its admin, so a refusal comes from a stranger, and is no reason to wait. */
+/** A router never refuses its admin, so a refusal comes from a foreign host and needs no back-off. */
 function viewOf({ connections, peers, targets }: MeshStatus): MeshView {
   const hostOf = (endpoint: string) => parseHostPort(endpoint, 1)?.host ?? "";
   const established = connections.filter(({ state }) => state === "established");

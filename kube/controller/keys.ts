@@ -1,4 +1,4 @@
-/** The controller's keys, which all follow from one Secret, and the ConfigMap that tells routers whose admissions count. */
+/** The controller's keys, all derived from one Secret, and the ConfigMap from which routers learn which admin to trust. */
 import { utf8Encode } from "../../base/bytes.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { realCrypto } from "../../crypto/primitives.ts";

@@ -38,8 +38,9 @@ export class Departures {
   }
 
   /**
-   * Members whose Node was gone, or named another key, at every look for `afterMs`. It returns at most one whose router may still
-   * run, the one that waited longest: many of them mean that Nodes were deleted by mistake, or that etcd was restored.
+   * Members whose Node was gone, or named another key, at every call for `afterMs`. It returns at most one whose router
+   * may still run, the one that waited longest: many of them mean that Nodes were deleted by mistake, or that etcd was
+   * restored.
    */
   look(
     now: Millis,

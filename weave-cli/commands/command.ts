@@ -1,4 +1,4 @@
-/** The texts of a command: what `weave --help`, `weave COMMAND --help` and the manual show. */
+/** The texts of a command for `weave --help`, `weave COMMAND --help` and the manual. */
 import type { Command } from "commander";
 
 export interface CommandText {

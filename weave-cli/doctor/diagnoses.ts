@@ -3,7 +3,7 @@
  * page print this.
  */
 export const diagnoses = {
-  // Of the host, with or without a router.
+  // Checks of the host, with or without a router.
   configuration: "weave.conf is invalid",
   root: "doctor does not run as root, so it cannot check everything",
   programs: "ip, bridge or nsenter is not installed",
@@ -30,11 +30,11 @@ export const diagnoses = {
   "state-files": "the identity or the store is damaged",
   "identity-file": "other users can read the host's secret key",
   "password-file": "every user can read the mesh's password, or the router cannot",
-  // Of the ways to other hosts: those that a running router knows, or that weave.conf names.
+  // Checks of the paths to other hosts: those that a running router knows, or that weave.conf names.
   "path-mtu": "large packets are lost on the way to a host, small ones pass",
   tcp: "TCP passes in one direction only, or not at all",
   "rp-filter": "the kernel drops a host's packets, because answers leave by another interface",
-  // Of the mesh, with a running router.
+  // Checks of the mesh, which need a running router.
   router: "the router ended, does not answer, or warns of something",
   version: "the running router is not the installed version",
   identity: "two hosts have the same identity, or the state directory was copied",

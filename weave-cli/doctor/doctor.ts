@@ -1,6 +1,6 @@
 /**
- * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has the reason and what to do. Exit status 0: no
- * problem found; 1: at least one failure or warning.
+ * `weave doctor`: checks this host and, if a router runs, the mesh. Each finding has a reason and a remedy. Exit status
+ * 0: no problem found; 1: at least one failure or warning.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,13 +1,13 @@
 /**
- * What one expression of a rule (linux/netfilter/nf_tables.h) does with a packet of which only a part is known. What we do not know
- * of an expression is taken for anything that it could do.
+ * Evaluates one expression of a rule (linux/netfilter/nf_tables.h) for a partly known packet. An unknown expression is
+ * assumed to have any possible effect.
  */
 import { type Data, type Expression, verdicts } from "../../host/nftables/expressions.ts";
 import type { ListedRanges } from "../../host/nftables/listing.ts";
 import type { KnownPacket } from "./known-packet.ts";
 import { type Match, not, type Registers } from "./registers.ts";
 
-/** What an expression does: whether the rule goes on, and the verdicts that it may give, each for what the ones before left. */
+/** An expression's effect: whether the rule continues, and its possible verdicts. Each applies if no earlier one did. */
 export interface Step {
   readonly match: Match;
   readonly verdicts?: readonly Possible[];
@@ -21,7 +21,7 @@ export interface Possible {
 
 const goesOn: Step = { match: "yes" };
 const mayStop: Step = { match: "maybe" };
-/** Whatever it does with the packet. */
+/** An expression that may do anything with the packet. */
 const unknown: Step = { match: "maybe", verdicts: [{ verdict: undefined, match: "maybe" }] };
 const destinationNat = 1;
 /** Expressions of which we know only that they load or compare something. */
@@ -127,7 +127,7 @@ export async function step(
   }
 }
 
-/** Of iptables. */
+/** Evaluates an iptables target. */
 function target(name: string, packet: KnownPacket): Step {
   if (name === "REJECT") return decided([{ verdict: { code: verdicts.drop }, match: "yes" }]);
   if (passingTargets.includes(name)) return goesOn;

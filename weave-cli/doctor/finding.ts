@@ -1,18 +1,18 @@
-/** What `weave doctor` finds: one thing looked at, how it stands, and for what is not well why it matters and what to do. */
+/** A finding of `weave doctor`: the check, its result, and for a problem its consequence and remedy. */
 import type { DiagnosisCode } from "./diagnoses.ts";
 
 export type FindingLevel = "ok" | "warn" | "fail";
 
 export interface Finding {
-  /** What was looked at. Each has one meaning, in `diagnoses.ts`. */
+  /** The check. `diagnoses.ts` defines each code. */
   readonly code: DiagnosisCode;
   /** `warn`: it works, less well or not always. `fail`: packets or launches do not work. */
   readonly level: FindingLevel;
-  /** What was found, one sentence without a full stop. */
+  /** The result, in one sentence without a full stop. */
   readonly what: string;
-  /** Why it matters; empty when it is well. */
+  /** Why it matters; empty if the check passed. */
   readonly why: string;
-  /** What to do next; empty when it is well. */
+  /** The remedy; empty if the check passed. */
   readonly next: string;
 }
 

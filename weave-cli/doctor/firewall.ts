@@ -1,4 +1,4 @@
-/** What drops weave's port, containers' frames on the bridge, and what they send beyond the mesh. Pure. */
+/** Finds rules that drop weave's port, containers' frames on the bridge, or their traffic beyond the mesh. Pure. */
 import { type Finding, fail, ok, warn } from "./finding.ts";
 import type { Direction, Packet } from "./known-packet.ts";
 import type { Dropper, Fate, Judgement } from "./ruleset.ts";
@@ -6,9 +6,9 @@ import type { Dropper, Fate, Judgement } from "./ruleset.ts";
 export interface FirewallFacts {
   /** Undefined: it could not be read. */
   readonly rules: Judgement | undefined;
-  /** Rules of the older iptables, `-A INPUT ...`, which stand beside nftables; empty when there is no such table. */
+  /** Rules of legacy iptables (`-A INPUT ...`), which apply in addition to nftables; empty if there is no such table. */
   readonly legacyRules: readonly string[];
-  /** `firewall-cmd --state` says running. */
+  /** `firewall-cmd --state` reports "running". */
   readonly firewalld: boolean;
   /** /etc/ufw/ufw.conf has ENABLED=yes. */
   readonly ufw: boolean;
@@ -62,7 +62,7 @@ function textOf({ chain, rule }: Dropper): string {
   return rule === undefined ? `the policy of ${chain}` : `rule ${rule} of ${chain}`;
 }
 
-/** firewalld and ufw open what comes in; what goes out only a rule of the operator's own drops. */
+/** The command that opens the port. firewalld and ufw filter input; only an operator's own rule drops output. */
 function opening({ firewalld, ufw, port }: FirewallFacts, hook: string, protocol: string, by: Dropper): string {
   if (hook === "input" && firewalld)
     return `firewall-cmd --permanent --add-port=${port}/${protocol} && firewall-cmd --reload`;
@@ -70,7 +70,7 @@ function opening({ firewalld, ufw, port }: FirewallFacts, hook: string, protocol
   return `nft insert rule ${by.chain} ${protocol} dport ${port} accept, and the same where the host's rules are kept`;
 }
 
-/** By the words of iptables-save: only what names our port and drops. */
+/** Matches the text of iptables-save, and finds only rules that name our port and drop. */
 function legacyFindings({ legacyRules, port }: FirewallFacts): readonly Finding[] {
   return legacyRules
     .filter(
@@ -103,7 +103,7 @@ function forwardFinding({ bridgedFramesAreFiltered }: FirewallFacts, rules: Judg
   const code = "forward-policy";
   if (!bridgedFramesAreFiltered) return ok(code, "frames on the bridge do not pass the host's IP firewall");
   const dropping = rules.droppingForwardChains;
-  // What Docker's chain is for: a launch puts one rule of ours there.
+  // Docker's forward chain is not a problem: a launch adds our rule to DOCKER-USER.
   const others = dropping.filter((chain) => !(rules.hasDockersChain && /^ip6? filter FORWARD$/.test(chain)));
   if (others.length === 0)
     return ok(

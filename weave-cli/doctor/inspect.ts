@@ -1,8 +1,8 @@
 /**
- * Looks at this host and says what it finds: gathers facts, then judges them by the files beside this one, which are pure.
- * Every fact that cannot be had (not root, a program missing) makes its check say so or drop out; nothing is changed, but
- * for kernel modules that the kernel loads for a device in a namespace that is thrown away. About 20 programs, 0.2 s; a
- * second or two more where other hosts do not answer.
+ * Inspects this host: gathers facts, and passes them to the pure checks in this folder. A check whose fact is
+ * unavailable (not root, a program missing) reports that or is skipped. Nothing is changed, except that a test device
+ * in a temporary namespace may load kernel modules. About 20 programs, 0.2 s; a second or two more if other hosts do
+ * not answer.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
@@ -30,7 +30,7 @@ import { type StateFacts, type StateRefusal, stateFindings } from "./state.ts";
 import { type Listener, underlayFindings } from "./underlay.ts";
 import { waysFindings } from "./ways.ts";
 
-/** What the router has, or would have. */
+/** The router's configuration, whether or not it runs. */
 export interface InspectOptions {
   readonly port: number;
   readonly metricsPort: number;
@@ -38,7 +38,7 @@ export interface InspectOptions {
   readonly tunnelBytes: number;
   readonly range: Cidr;
   readonly stateDirectory: string;
-  /** Why a launch would refuse the state directory, as the router's own code says. */
+  /** Why a launch would refuse the state directory, according to the router's own check. */
   readonly stateRefusals: readonly StateRefusal[];
   readonly passwordFiles: readonly string[];
   /** Process ids of this host's router and datapath process. */
@@ -167,7 +167,7 @@ async function readListeners(): Promise<readonly Listener[]> {
 
 const datapathProgram = "datapath/process";
 
-/** Process ids of what of weave listens, by program, whether or not its router answers. */
+/** The process ids of weave's listening programs, whether or not the router answers. */
 function weavesAmong(listeners: readonly Listener[]): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   for (const { pid } of listeners) {
@@ -242,7 +242,7 @@ function textOf(path: string): string | undefined {
   }
 }
 
-/** What a program prints; undefined when it is not there or fails: then there is nothing to be seen. */
+/** A program's output, or undefined if it is missing or fails. */
 async function printed(command: string, args: readonly string[]): Promise<string | undefined> {
   return run(command, args).then(
     ({ stdout }) => stdout,

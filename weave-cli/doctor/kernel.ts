@@ -1,4 +1,4 @@
-/** What the kernel and the host's programs must offer. Pure; the facts are gathered in `inspect.ts`. */
+/** Checks the required kernel features and programs. Pure; the facts are gathered in `inspect.ts`. */
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface KernelFacts {
@@ -14,7 +14,7 @@ export interface KernelFacts {
   /** Programs that are not installed, with Debian's package. */
   readonly missingPrograms: readonly { readonly name: string; readonly remedy: string }[];
   readonly root: boolean;
-  /** What to do when /proc/sys is read-only. */
+  /** The remedy for a read-only /proc/sys. */
   readonly settingsRemedy: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What is known of the first packet of a new connection with another host, or of a datagram: nothing of addresses and interfaces, but
- * that it does not come from this host. IPv4, because almost all underlays have it.
+ * The known fields of the first packet of a connection with another host, or of a datagram. Addresses and interfaces
+ * are unknown, except that they are not loopback. IPv4 only, because almost all underlays have it.
  */
 import type { Expression } from "../../host/nftables/expressions.ts";
 import { headers, metaKeys, trackedKeys } from "../../host/nftables/selectors.ts";
@@ -38,7 +38,7 @@ export class KnownPacket {
     put(this.#network, 0, [0x40], 0xf0);
     put(this.#network, 9, protocol);
     put(this.#transport, 2, bytesOf("inet_service", packet.port));
-    // Of the flags only `syn`; those of ECN are unknown.
+    // Only the flag `syn` is set; the ECN flags are unknown.
     if (packet.protocol === "tcp") put(this.#transport, 13, [2], 0x3f);
     const [index, name] =
       direction === "input" ? ([metaKeys.iif, metaKeys.iifname] as const) : ([metaKeys.oif, metaKeys.oifname] as const);
@@ -61,7 +61,7 @@ export class KnownPacket {
     this.#priority = priority;
   }
 
-  /** What such an expression loads; undefined: not known. */
+  /** The value that the expression loads; undefined: unknown. */
   field(expression: Expression): Field | undefined {
     if (expression.name === "meta") return this.#meta.get(expression.key ?? -1);
     if (expression.name === "payload") {
@@ -109,7 +109,7 @@ export class KnownPacket {
     return asksForMore ? "maybe" : "yes";
   }
 
-  /** A rule may have changed it, or where it goes to. */
+  /** A rule may have changed the packet or its destination. */
   mayChange(): void {
     this.#isTranslated = true;
     this.#transport.known.fill(0);

@@ -1,7 +1,7 @@
 /**
- * Tries the ways to other hosts from here: pings that must not be fragmented, a TCP connection that is closed as soon as it
- * stands, and a question to the kernel whether it would drop what comes from there. A shell file; about a second where
- * something does not answer, and at most `atOnce` hosts at a time.
+ * Tests the paths to other hosts: pings that must not be fragmented, a TCP connection that is closed at once, and a
+ * route lookup that shows whether the kernel would drop the host's packets. Takes about a second if a host does not
+ * answer, for at most `atOnce` hosts at a time.
  */
 import { connect, isIPv4, isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -16,7 +16,7 @@ export interface Way {
   readonly port: number | undefined;
   readonly isConnected: boolean;
   readonly cannotDialUs: boolean;
-  /** Packets do not pass as they should: reason to look for what drops them. */
+  /** Packets do not pass, so check the reverse path filter. */
   readonly isCutOff: boolean;
   /** As probes of the datapath found it; for hosts that answer no pings. */
   readonly mtu: number | undefined;
@@ -96,7 +96,7 @@ function dial(host: string, port: number): Promise<WayFacts["dialled"]> {
   });
 }
 
-/** The kernel answers for a packet as it would come in (`iif`); it refuses the one that its filter drops. */
+/** Looks up the route of an incoming packet (`iif`). The lookup fails if the reverse path filter would drop it. */
 async function dropsFrom(address: string, seenAt: readonly string[]): Promise<string | undefined> {
   if (!isIPv4(address)) return undefined;
   for (const [device, rows = []] of Object.entries(networkInterfaces()))

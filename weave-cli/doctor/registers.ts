@@ -7,7 +7,7 @@ export type Match = "yes" | "no" | "maybe";
 
 export const not = (match: Match): Match => (match === "yes" ? "no" : match === "no" ? "yes" : "maybe");
 
-/** What is known of a value: these bits of it (all, without `known`), or only that it does not begin with `never`. */
+/** A partly known value: the bits in `known` (default: all), or only that it does not begin with `never`. */
 export type Field = { readonly value: Uint8Array; readonly known?: Uint8Array } | { readonly never: Uint8Array };
 
 const bytesOfAll = 64;

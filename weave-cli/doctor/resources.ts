@@ -4,9 +4,9 @@ import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface ResourceFacts {
   readonly memoryAvailableBytes: number;
-  /** A router runs, so that what it needs is taken already. */
+  /** A router runs, so its resources are already allocated. */
   readonly running: boolean;
-  /** Hard limit of open files of the router, or of what this command's children would get. */
+  /** The router's hard limit of open files, or the limit that this command's children would get. */
   readonly openFilesMax: number;
   /** Wall clock, in the calendar's year. */
   readonly year: number;

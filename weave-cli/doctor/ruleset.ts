@@ -1,7 +1,7 @@
 /**
- * What the rules of other programs do with a packet to a port: an interpreter of nftables' expressions for a packet of which only a part
- * is known (`known-packet.ts`). A chain then has several possible ends, and the answer is `dropped` only when all of them are a drop.
- * iptables' rules of today are nftables' rules, too.
+ * Predicts how other programs' rules treat a packet to a port: an interpreter of nftables' expressions for a packet of
+ * which only a part is known (`known-packet.ts`). A chain then has several possible ends, and the answer is `dropped`
+ * only when all of them are a drop. This covers the rules of iptables-nft, too.
  *
  * Base chains of a hook are passed by priority; a drop ends the packet, an accept the chain (nft(8), "verdicts").
  */
@@ -32,10 +32,10 @@ export type Fate =
   /** `certain`: every such packet; else some, or by rules that we do not understand in full. */
   | { readonly kind: "dropped"; readonly certain: boolean; readonly by: Dropper };
 
-/** Of the whole rule set. */
+/** The result for the whole rule set. */
 export interface Judgement {
   readonly fates: readonly { readonly packet: Packet; readonly direction: Direction; readonly fate: Fate }[];
-  /** Base chains that drop what no rule of theirs accepts: `ip filter FORWARD`. */
+  /** Base chains whose policy is drop, such as `ip filter FORWARD`. */
   readonly droppingForwardChains: readonly string[];
   /** Docker's chain for rules of others, in which a launch puts ours. */
   readonly hasDockersChain: boolean;
@@ -85,13 +85,13 @@ const ways = {
   output: [hooks.output, hooks.postrouting],
 } as const satisfies Record<Direction, readonly number[]>;
 const families = ["ip", "inet"];
-/** Tables of ours: they drop what comes from containers, never what comes from other hosts. */
+/** Our own tables are skipped: they drop packets of containers, never control traffic of other hosts. */
 const ourTables = /^weave($|_)/;
 
 class Walk {
   readonly #ruleset: Ruleset;
   readonly #packet: KnownPacket;
-  /** Of chains that were passed already, by what was known of the packet then. Also ends a walk in circles. */
+  /** Results of visited chains, keyed by the packet's known fields at that time. This also stops loops. */
   readonly #ends = new Map<string, Ends>();
 
   constructor(ruleset: Ruleset, packet: KnownPacket) {
@@ -184,7 +184,7 @@ class Walk {
         const inner = await this.#endsOf(rule.table, chain);
         ends.accepts ||= inner.accepts;
         drop(inner.dropper, isForAll && !inner.returns);
-        // What was gone to returns to where this chain was called, what was jumped to returns here.
+        // After a goto the chain returns to our caller; after a jump it returns here.
         if (code === verdicts.goto) ends.returns ||= inner.returns;
         return code === verdicts.jump && inner.returns;
       }

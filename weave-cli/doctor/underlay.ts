@@ -1,4 +1,4 @@
-/** Ports, MTU and routes: what the underlay offers, and who else wants the same. Pure. */
+/** Checks the underlay's ports, MTU and routes, and conflicts with other programs. Pure. */
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
@@ -28,7 +28,7 @@ export interface Listener {
   readonly pid: number | undefined;
 }
 
-/** Of the datapath: it cuts frames to fit, down to this. */
+/** The smallest MTU for which the datapath fragments frames. */
 const underlayMtuMin = 576;
 
 export function underlayFindings(facts: UnderlayFacts): readonly Finding[] {

@@ -1,4 +1,4 @@
-/** What packets meet on their way to other hosts: how large they may be, whether TCP passes, what this host's kernel drops. Pure. */
+/** Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure. */
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface WayFacts {
@@ -8,11 +8,11 @@ export interface WayFacts {
   readonly mtu: number | undefined;
   /** It has a control connection with this host, so that its port must be open. */
   readonly isConnected: boolean;
-  /** What became of a connection to its port: `silent`, no answer at all; undefined: not tried. */
+  /** The result of a connection to its port. `silent`: no answer at all; undefined: not tried. */
   readonly dialled: "open" | "refused" | "silent" | undefined;
   /** The other host tried in vain to dial this one. */
   readonly cannotDialUs: boolean;
-  /** The interface on which the reverse path filter drops what it sends. */
+  /** The interface on which the reverse path filter drops its packets. */
   readonly droppedOn: string | undefined;
   /** The share of packets that is lost, 0 to 1. */
   readonly lost: number;
@@ -36,7 +36,7 @@ export function waysFindings(facts: WaysFacts): readonly Finding[] {
   const found = [...sizes(facts), ...connections(facts), ...reversePaths(ways), ...losses(ways)];
   const known = ways.filter(({ mtu }) => mtu !== undefined).length;
   const open = ways.filter(({ dialled }) => dialled === "open").length;
-  // What it said may be minutes old, and mended since; it knows better now.
+  // The peer's report may be minutes old, and the problem may be fixed, so this is not a warning.
   const deaf = ways.filter(({ cannotDialUs }) => cannotDialUs);
   const well = [
     ...(known > 0 ? [ok("path-mtu", `packets of ${facts.packetBytes} bytes get to ${hosts(known)} and back`)] : []),

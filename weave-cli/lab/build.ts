@@ -1,6 +1,6 @@
 /**
- * Building a lab up to the point where routers can start: its files, the switch, and hosts that are powered on. What was
- * asked for is written down first, so that whatever goes wrong later, `down` finds it.
+ * Building a lab up to the point where routers can start: its files, the switch, and hosts that are powered on. The
+ * request is stored first, so that `down` finds the lab after any later failure.
  */
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
@@ -37,7 +37,7 @@ export interface LabRequest {
   readonly containers: number;
   readonly topology: Topology;
   readonly underlay?: Underlay;
-  /** By host, what stands between it and the underlay; none when absent. */
+  /** The NAT between each host and the underlay; default: none. */
   readonly nats?: Readonly<Record<string, NatKind>>;
   /** How long a NAT keeps a mapping that is not used; 120 when absent. */
   readonly natTimeoutSeconds?: number;
@@ -49,7 +49,7 @@ export interface LabRequest {
   readonly launchers?: Readonly<Record<string, string>>;
 }
 
-/** What fails is taken down again. @throws LAB_INVALID_ARGUMENT, LAB_NOT_ROOT, LAB_EXISTS, HOST_COMMAND_FAILED */
+/** A lab that fails to build is removed. @throws LAB_INVALID_ARGUMENT, LAB_NOT_ROOT, LAB_EXISTS, HOST_COMMAND_FAILED */
 export async function buildLab(request: LabRequest): Promise<Lab> {
   const lab: Lab = { version: 1, launchFlags: [], launchers: {}, ...request, createdAt: Date.now() };
   check(lab);
@@ -65,7 +65,7 @@ export async function buildLab(request: LabRequest): Promise<Lab> {
   }
 }
 
-/** From here on the name is taken, and no other lab's end removes what this one stands on. @throws LAB_EXISTS */
+/** Reserves the name, and keeps other labs from removing the shared mount points. @throws LAB_EXISTS */
 async function register(lab: Lab): Promise<void> {
   await using _turn = await takeTurn();
   if ((await labNames()).includes(lab.name)) {
@@ -97,9 +97,9 @@ async function writeFiles(lab: Lab): Promise<void> {
   }
 }
 
-/** What names of hosts stand for. The file is mounted inside hosts, so it is written in place. */
+/** Writes the lab's /etc/hosts. The file is mounted inside hosts, so it is written in place. */
 export async function writeHostNames(lab: Lab): Promise<void> {
-  // One address a name: with two it would be tried over IPv6 first, and cuts of one family are not what a lab is about.
+  // One address per name: with two, IPv6 would be tried first, and labs do not test cuts of a single family.
   const lines = hostsOf(lab).map((host) => `${host.address} ${host.name}\n`);
   const local = "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n";
   await writeFile(join(labFolder(lab.name), "hosts"), local + lines.join(""));

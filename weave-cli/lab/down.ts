@@ -23,7 +23,7 @@ export async function labDown(name: string): Promise<boolean> {
   return true;
 }
 
-/** The same, but for what all labs share. False when there was nothing. @throws LAB_INVALID_ARGUMENT */
+/** Removes a lab, but not the mount points that labs share. False if there was none. @throws LAB_INVALID_ARGUMENT */
 export async function clearLab(name: string): Promise<boolean> {
   checkLabName(name);
   const namespaces = (await filesIn(namedNamespaces)).filter((netns) => isNetnsOf(name, netns));
@@ -40,7 +40,7 @@ export async function labDownOrFail(name: string): Promise<void> {
   throw labError("LAB_UNKNOWN", `there is no lab ${name}; weave lab ls shows those that are up`, { lab: name });
 }
 
-/** Whatever `holder.json` there is: the lab's own description may be gone. */
+/** Reads every `holder.json`, because the lab's own description may be gone. */
 async function holdersOf(name: string): Promise<readonly ProcessRecord[]> {
   const holders = await Promise.all(
     (await filesIn(labFolder(name))).map((entry) =>

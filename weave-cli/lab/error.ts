@@ -1,4 +1,4 @@
-/** What can go wrong in a lab. Codes are stable; messages say what to do next. */
+/** Errors of labs. Codes are stable, and messages include the remedy. */
 import { type Facts, WeaveError } from "../../base/error.ts";
 
 export type LabErrorCode =
@@ -16,7 +16,7 @@ export type LabErrorCode =
   | "LAB_HOST_DOWN"
   /** Something did not become ready in time. Facts: lab, what, log. */
   | "LAB_NOT_READY"
-  /** A NAT does not behave as its kind says. Facts: lab, host, kind. */
+  /** A NAT does not behave like its kind. Facts: lab, host, kind. */
   | "LAB_NAT_DIFFERS"
   /** The line between a host and the switch does not run or answer. Facts: lab, host. */
   | "LAB_LINE_FAILED"

@@ -26,7 +26,7 @@ export async function labExec(request: LabExecRequest): Promise<number> {
   return runInForeground("nsenter", args, environment);
 }
 
-/** To its end, with its output returned; any exit status is. For what has no terminal. Throws as `labExec`. */
+/** Like `labExec`, but without a terminal: waits for the end and returns the output. Any exit status is accepted. */
 export async function labRun(
   request: LabExecRequest,
   options: { readonly input?: string; readonly timeoutMs?: number } = {},

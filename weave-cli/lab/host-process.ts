@@ -18,7 +18,7 @@ import { hostsOf, type Lab, type LabHost, labFolder, readHolder } from "./state.
 import { isLinked } from "./underlay.ts";
 import { entryTo } from "./virtual-host.ts";
 
-/** The `weave` that a host runs: this one, unless the lab says otherwise. */
+/** The `weave` that a host runs: this one, unless the lab names another. */
 export function launcherOf(lab: Lab, host: LabHost): string {
   return lab.launchers[host.name] ?? join(installation, "weave");
 }
@@ -125,7 +125,7 @@ export async function awaitRouter(lab: Lab, host: LabHost, deadline: number, sig
   }
 }
 
-/** What programs inside a host find in their environment. */
+/** The environment of programs inside a host. */
 export function hostEnvironment(lab: Lab, host: LabHost): Readonly<Record<string, string>> {
   return {
     PATH: `${programsFolder(host)}:${process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin"}`,
@@ -158,7 +158,7 @@ export async function processesOf(host: LabHost, kind: "router" | "datapath"): P
   return found;
 }
 
-/** Routers that this process started: tells at once when one ended instead of becoming ready. */
+/** Routers that this process started, to detect at once when one exits before it is ready. */
 const launchedOf = new Map<string, ProcessRecord>();
 
 function isKind(words: readonly string[], kind: "router" | "datapath"): boolean {

@@ -20,7 +20,7 @@ import { isAlive, killAndWait, type ProcessRecord, recordOf } from "./process.ts
 import { hostNamed, type Lab, type LabHost, readJson, switchNetns, writeJson } from "./state.ts";
 import { farPort, switchBridge, underlayInterface, underlayMtu } from "./underlay.ts";
 
-/** What one direction of one pair suffers. Zero: nothing. */
+/** The impairments of one direction of one pair. Zero: none. */
 export interface LineRule {
   readonly delayUs: number;
   readonly lossPpm: number;
@@ -34,7 +34,7 @@ export interface LineRule {
 
 export const idleRule: LineRule = { delayUs: 0, lossPpm: 0, reorderPpm: 0, duplicatePpm: 0, rateBps: 0, mtu: 0 };
 
-/** What happened to the frames of one direction of one pair since its first rule. */
+/** Frame counters of one direction of one pair, since its first rule. */
 export interface LineCount {
   readonly direction: "out" | "in";
   /** The host at the other end. */
@@ -79,13 +79,13 @@ export async function rulesOf(host: LabHost): Promise<LineState["rules"]> {
   return (await readLine(host)).rules;
 }
 
-/** What the host's line counted; empty when it has none. @throws LAB_LINE_FAILED */
+/** The counters of the host's line; empty if it has none. @throws LAB_LINE_FAILED */
 export async function countsOf(lab: Lab, host: LabHost): Promise<readonly LineCount[]> {
   if ((await readLine(host)).process === undefined) return [];
   return parseCounts(lab, await converse(lab, host, "show\n"));
 }
 
-/** Runs the line that the host's settings ask for: nothing when they ask for none. For a host that comes up again. */
+/** Restarts the line of a host that comes up again, if its settings need one. */
 export async function ensureLine(lab: Lab, host: LabHost): Promise<void> {
   const state = await readLine(host);
   if (Object.keys(state.rules).length === 0) return;

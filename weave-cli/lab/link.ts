@@ -1,5 +1,5 @@
 /**
- * Faults on the underlay between two hosts: cutting and healing it, and what a line does to it. Both directions unless
+ * Faults on the underlay between two hosts: cutting and healing it, and impairments by a line. Both directions unless
  * `oneWay`, which means from the first to the second only.
  */
 import { labError } from "./error.ts";
@@ -36,7 +36,7 @@ export async function labHeal(choice: LinkChoice): Promise<void> {
   await changePairs(lab, "cut", "delete", pairs.map(names));
 }
 
-/** Sets what is given and leaves the rest; zero takes an effect away. Throws as `labCut`, and LAB_LINE_FAILED. */
+/** Changes only the given settings; zero removes an effect. Throws as `labCut`, and LAB_LINE_FAILED. */
 export async function labSetLine(choice: LinkChoice, change: Partial<LineRule>): Promise<void> {
   const { lab, pairs } = await chosen(choice);
   for (const [from, to] of pairs) {

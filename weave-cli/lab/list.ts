@@ -1,4 +1,4 @@
-/** What labs there are, and what is in each: from their files, and from the routers that answer. */
+/** Lists the labs and their contents, from their files and from the routers that answer. */
 import { stat } from "node:fs/promises";
 import { netnsOfName } from "../../host/netns.ts";
 import { clientOf } from "./host-process.ts";
@@ -20,7 +20,6 @@ export interface LabHostView {
   readonly state: "up" | "router down" | "down";
   /** On the underlay: where others see it. */
   readonly address: string;
-  /** What stands between it and the underlay. */
   readonly nat: NatKind;
   readonly netns: string;
   readonly containers: readonly LabContainerView[];

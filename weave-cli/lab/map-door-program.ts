@@ -1,4 +1,4 @@
-/** `node map-door-program.ts PORT`: what comes to the server that it is given goes to PORT on the loopback of its own network. */
+/** `node map-door-program.ts PORT`: forwards connections of the server that it inherits to PORT on its own loopback. */
 import { connect, type Server } from "node:net";
 import { pipeline } from "node:stream/promises";
 

@@ -1,6 +1,7 @@
 /**
- * The map of a host in a lab is served on the host's own loopback, which no browser of the machine reaches. So a process in the
- * host's network listens on the machine's (a socket stays where it was made) and passes on what comes. It ends with the host.
+ * The map of a host in a lab is served on the host's own loopback, which no browser of the machine reaches. So a
+ * process in the host's network listens on the machine's (a socket stays where it was made) and forwards connections.
+ * It ends with the host.
  */
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";

@@ -1,7 +1,7 @@
 /**
  * Runs inside the lab for `nat-probe.ts`, similar to RFC 5780. `serve A B` answers on two ports of two addresses with
- * the sender's address; the request says which socket must answer. `ask A B` runs on the host behind the NAT: it sends
- * the requests, and prints what it observed as JSON.
+ * the sender's address; the request names which socket must answer. `ask A B` runs on the host behind the NAT: it sends
+ * the requests, and prints its observations as JSON.
  */
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
@@ -28,7 +28,7 @@ export interface Observations {
   readonly internalPort: number;
   /** One socket's external ports as seen by A:1, A:2 and B:1; empty when nothing came back over UDP. */
   readonly externalPorts: readonly number[];
-  /** Whose packets reached a socket that had sent to A:1 alone. */
+  /** Which senders reached a socket that had sent only to A:1. */
   readonly letIn: { readonly otherPort: boolean; readonly otherAddress: boolean };
   /** Whether packets reached a socket that had sent nothing. */
   readonly unsolicited: boolean;
@@ -38,7 +38,7 @@ export interface Observations {
 
 const ports = [3478, 3479] as const;
 const hopsMax = 4;
-/** For what was sent before an answer that is here: a veth passes it in microseconds, a busy machine in a few ms. */
+/** The wait for packets sent before an answer that has arrived: microseconds on a veth, a few ms on a busy machine. */
 const stragglersMs = 100;
 /** Limit for datagrams without an answer. */
 const triesMax = 3;
@@ -92,14 +92,14 @@ async function ask(server: readonly string[]): Promise<Observations> {
     if (from[0] === 1) letIn.otherAddress = true;
     else if (from[1] === 1) letIn.otherPort = true;
   });
-  // Who was asked answers last: what is not there soon after was dropped.
+  // The socket that was asked answers last, so other answers that do not arrive soon after were dropped.
   const others = [{ from: [1, 1] }, { from: [0, 1] }, { from: [1, 1], port: silent.address().port }] as const;
   await answered(server, fresh, [0, 0], [...others, { from: [0, 0] }]);
   const hops = await hopsTo(server);
   return { internalPort, externalPorts, letIn, unsolicited, hops };
 }
 
-/** Sends with each time-to-live up to the largest, whose answer is waited for, and tells the smallest that was answered. */
+/** Sends with each time-to-live, waits for the answer to the largest, and returns the smallest that was answered. */
 async function hopsTo(server: readonly string[]): Promise<number> {
   const reached = [hopsMax];
   for (let hops = 1; hops < hopsMax; hops++) {
@@ -112,14 +112,14 @@ async function hopsTo(server: readonly string[]): Promise<number> {
   last.setTTL(hopsMax);
   await answered(server, last, [0, 0], [{ from: [0, 0] }]);
   await sleep(stragglersMs);
-  // What has arrived is read before this.
+  // Let the event loop read the packets that have arrived.
   await setImmediate();
   return Math.min(...reached);
 }
 
 /**
- * The answer of the socket that was asked; undefined when none comes. The server's answer over TCP says that it had its
- * turn, however busy the machine is.
+ * The answer of the socket that was asked, or undefined. The server's answer over TCP proves that it has handled the
+ * request, however busy the machine is.
  */
 async function answered(
   server: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * Proof that the NATs of a lab are what they claim to be, by real packets: from each host behind one to a server on the
- * underlay, in the manner of RFC 5780. The server has a namespace and a port of the switch to itself while it is needed,
- * so it sees all hosts whatever the topology.
+ * Verifies the behaviour of a lab's NATs with real packets: from each host behind one to a server on the underlay, in
+ * the manner of RFC 5780. The server has a namespace and a port of the switch to itself while it is needed, so it sees
+ * all hosts whatever the topology.
  */
 import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
@@ -21,7 +21,7 @@ const serverAddresses = ["10.99.255.1", "10.99.255.2"] as const;
 /** The same each time, or hosts would send the next probe to the last one's. */
 const serverMac = "02:99:00:00:ff:ff";
 
-/** Fails unless each host's NAT behaves as its kind says. @throws LAB_NAT_DIFFERS, HOST_COMMAND_FAILED */
+/** Fails unless each host's NAT behaves like its kind. @throws LAB_NAT_DIFFERS, HOST_COMMAND_FAILED */
 export async function checkNats(lab: Lab, hosts: readonly LabHost[]): Promise<void> {
   for (const [host, found] of await probeNats(lab, hosts)) {
     const differences = differencesOf(behaviourOf[host.nat], found);

@@ -1,15 +1,15 @@
 /**
  * The NAT routers between a host and the switch, each a namespace of its own: `eth0` towards the switch, `lan` towards
- * the host. All hosts behind NATs have the same private address, as homes do; a second router stands in the address
- * space of a provider (RFC 6598).
+ * the host. All hosts behind NATs have the same private address, as homes do; a second router uses the address space of
+ * a provider (RFC 6598).
  *
  *     switch === eth0 [router] lan === eth0 [host]          192.168.1.1 - 192.168.1.2
  *     switch === eth0 [outer] lan === eth0 [inner] lan === eth0 [host]    100.64.0.1 - 100.64.0.2, 192.168.1.1 - 192.168.1.2
  *
- * Linux's masquerading keeps ports and lets in only who was sent to: that is `port-restricted`. What the wider kinds let
- * in stands in a set, filled by what goes out, and is sent on to the host. What is not let in is dropped without an
- * answer and before it leaves a trace in the connection table: a trace of a peer's early packet would take the port away from
- * the host's own packet to that peer, and both would miss each other.
+ * Linux's masquerading keeps ports and admits only endpoints that the host sent to: that is `port-restricted`. The more
+ * open kinds record outgoing packets in a set, and forward matching inbound packets to the host. Other packets are
+ * dropped silently, before they create a conntrack entry: an entry for a peer's early packet would take the port from
+ * the host's own packet to that peer, and hole punching would fail.
  */
 import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
@@ -86,7 +86,7 @@ function timeoutOf(lab: Lab): number {
   return lab.natTimeoutSeconds ?? natTimeoutSecondsDefault;
 }
 
-/** What was tracked in another zone is as good as forgotten; so a new zone forgets everything, in one transaction. */
+/** Conntrack entries of another zone do not match, so a new zone forgets all mappings in one transaction. */
 function rulesOf(kind: NatKind, timeoutSeconds: number, zone: number): Transaction {
   const { passing = [], inbound = [], source = [] } = peculiarities[kind] ?? {};
   const to = new Transaction("ip", "nat");

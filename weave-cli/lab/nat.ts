@@ -1,6 +1,6 @@
 /**
  * The kinds of NAT that a host of a lab can be behind, and how each behaves in the terms of RFC 4787: which external
- * port an internal one gets (mapping), and whose packets then come in by it (filtering). Pure.
+ * port an internal one gets (mapping), and which senders can then reach it (filtering). Pure.
  */
 import { labError } from "./error.ts";
 
@@ -16,7 +16,7 @@ export const natKinds = [
 ] as const;
 export type NatKind = (typeof natKinds)[number];
 
-/** Of what else a decision depends, beyond the internal address and port: RFC 4787, sections 4.1 and 5. */
+/** The inputs of a decision besides the internal address and port: RFC 4787, sections 4.1 and 5. */
 export type Dependence = "endpoint-independent" | "address-dependent" | "address-and-port-dependent";
 
 export interface UdpBehaviour {
@@ -26,7 +26,7 @@ export interface UdpBehaviour {
   readonly ports: "preserved" | "sequential" | "random";
   /** Whether packets come in for a port that the host never sent from. */
   readonly unsolicited: "pass" | "dropped";
-  /** How many routers stand between the host and the underlay. */
+  /** The number of routers between the host and the underlay. */
   readonly routers: number;
 }
 
@@ -42,7 +42,7 @@ const portRestricted: UdpBehaviour = {
 };
 const symmetric: UdpBehaviour = { ...portRestricted, mapping: "address-and-port-dependent", ports: "random" };
 
-/** What each kind promises; `nat-probe.ts` holds it to that. */
+/** The expected behaviour of each kind. `nat-probe.ts` verifies it. */
 export const behaviourOf: Readonly<Record<NatKind, NatBehaviour>> = {
   none: { ...portRestricted, filtering: "endpoint-independent", unsolicited: "pass", routers: 0 },
   "full-cone": { ...portRestricted, filtering: "endpoint-independent" },
@@ -54,7 +54,7 @@ export const behaviourOf: Readonly<Record<NatKind, NatBehaviour>> = {
   double: { ...portRestricted, routers: 2 },
 };
 
-/** `h1=full-cone,h2=symmetric`, by host. Whether there are such hosts is for the lab to say. @throws LAB_INVALID_ARGUMENT */
+/** Parses `h1=full-cone,h2=symmetric`. The caller checks that the hosts exist. @throws LAB_INVALID_ARGUMENT */
 export function parseNats(text: string): Readonly<Record<string, NatKind>> {
   const nats: Record<string, NatKind> = {};
   for (const part of text.split(",")) {

@@ -14,7 +14,7 @@ export interface PingResult {
 }
 
 export interface PingOptions {
-  /** Called as results come. */
+  /** Called for each result as it arrives. */
   readonly onResult?: (result: PingResult) => void;
   /** How long an answer may take; 2 s when absent. */
   readonly waitMs?: number;

@@ -1,6 +1,6 @@
 /**
- * Ending parts of a host with SIGKILL, and starting them again. What is killed gets no chance to say goodbye or to write
- * anything; it stays dead until `labStart`.
+ * Kills parts of a host with SIGKILL, and starts them again. A killed process cannot notify its peers or write
+ * anything, and stays dead until `labStart`.
  */
 
 import { ignoring } from "../../base/error.ts";
@@ -40,8 +40,8 @@ export interface LabStartOptions {
 }
 
 /**
- * Brings a host back to where `up` left it: powered on, its line in, its router running, its containers attached. What
- * runs is left alone. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_NOT_READY
+ * Brings a host back to where `up` left it: powered on, its line in, its router running, its containers attached.
+ * Running parts are not touched. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_NOT_READY
  */
 export async function labStart(name: string, hostName: string, options: LabStartOptions = {}): Promise<void> {
   const lab = await readLab(name);

@@ -1,7 +1,4 @@
-/**
- * Percentages, durations and rates as people type them. Each parser refuses what it does not understand, with an error
- * that shows what it would.
- */
+/** Parses percentages, durations and rates as users type them. Errors show the accepted form. */
 import { labError } from "./error.ts";
 
 /** `5%`, `0.1%` or `5` (percent), in parts per million. @throws LAB_INVALID_ARGUMENT */

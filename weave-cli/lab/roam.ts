@@ -1,7 +1,7 @@
 /**
- * A host that moves to another address of the underlay while it runs, as a laptop does between networks, or a home whose
- * provider gives it another address at night. Sockets of the host live on; what they were connected to by the old address is
- * out of reach. Behind a NAT it is the outermost router's address that changes, and the host does not notice.
+ * A host that moves to another address of the underlay while it runs, as a laptop does between networks, or a home
+ * whose provider gives it another address at night. The host's sockets stay open, but connections from the old address
+ * stop working. Behind a NAT it is the outermost router's address that changes, and the host does not notice.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { ipBatch } from "../../host/link.ts";
@@ -15,7 +15,7 @@ import { addressLines, leaveAddresses, underlayInterface } from "./underlay.ts";
 import { isUp } from "./virtual-host.ts";
 
 export interface RoamOptions {
-  /** What the host has afterwards; the same as before when absent. */
+  /** The host's address families afterwards; default: unchanged. */
   readonly family?: Family;
   /** How long it is nowhere in between; 0 when absent. */
   readonly gapMs?: number;

@@ -1,8 +1,8 @@
 /**
- * What a lab is, on disk: a folder of files below /run/weave-lab/NAME, each written whole to a temporary name and then
+ * A lab's state on disk: a folder of files below /run/weave-lab/NAME, each written whole to a temporary name and then
  * renamed, so that every later command finds it as it is, also after a crash of the command that made it.
  *
- *   lab.json            what was asked for, and where hosts have moved since; written first, so that `down` finds even a
+ *   lab.json            the request, and where hosts have moved since; written first, so that `down` finds even a
  *                       lab that never came up
  *   token               the invitation for all hosts but the first, if the mesh is closed
  *   hosts               bound over /etc/hosts inside hosts; changed in place when a host moves
@@ -13,7 +13,7 @@
  *   HOST/map.json       the process by which the machine's browsers reach the host's map, and its port (absent: the map was not opened)
  *   HOST/line.json      the settings of the line between the host and the switch, and its process (absent: no line)
  *
- * Which pairs are cut stands in the switch's own rules (`link.ts`), nowhere else.
+ * Cuts are stored only in the switch's rules (`link.ts`).
  */
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -23,11 +23,11 @@ import type { ProcessRecord } from "./process.ts";
 
 export type Topology = "full" | "line" | "ring" | "star";
 
-/** What hosts have on the underlay: both families, and are dialled by IPv4; or IPv6 alone. */
+/** The underlay's address families: both, with hosts dialled by IPv4; or IPv6 alone. */
 export const underlays = ["both", "ipv6"] as const;
 export type Underlay = (typeof underlays)[number];
 
-/** What one host has on the underlay. */
+/** The address families of one host on the underlay. */
 export const families = ["both", "ipv4", "ipv6"] as const;
 export type Family = (typeof families)[number];
 
@@ -140,7 +140,7 @@ export async function readLab(name: string): Promise<Lab> {
 
 export const labNameDefault = "weave";
 
-/** What a command in a message needs to act on this lab: ` --name NAME`, or nothing. */
+/** The flag that a suggested command needs for this lab: ` --name NAME`, or nothing. */
 export function nameFlag(name: string): string {
   return name === labNameDefault ? "" : ` --name ${name}`;
 }
@@ -190,7 +190,7 @@ export function switchNetns(lab: Pick<Lab, "name">): string {
   return `wl-${lab.name}-sw`;
 }
 
-/** Where the server stands that NATs are probed from. */
+/** The namespace of the server that probes NATs. */
 export function probeNetns(lab: Pick<Lab, "name">): string {
   return `wl-${lab.name}-probe`;
 }

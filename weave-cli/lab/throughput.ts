@@ -1,6 +1,6 @@
 /**
  * How much one TCP stream carries between two containers: by iperf3 when it is installed, else by a stream of our own,
- * which is slower, so a figure says which it is. On one machine both ends and everything between share its processors.
+ * which is slower, so the result names the tool. On one machine both ends and everything between share its processors.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

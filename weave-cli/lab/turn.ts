@@ -1,7 +1,7 @@
 /**
  * One lab at a time registers itself, or removes what labs share on a machine (the mount points, the folder of labs).
- * Without turns a lab that goes down could remove `/run/weave` under one that comes up: Linux lets a folder go that is a
- * mount point in another namespace, and takes the mount there with it, so that a router's socket is suddenly elsewhere.
+ * Without turns a lab that goes down could remove `/run/weave` under one that comes up: Linux allows removing a folder
+ * that is a mount point in another namespace, and unmounts it there, so that a router's socket is suddenly elsewhere.
  *
  * The turn is an abstract unix socket: nothing on disk, and the kernel ends it with its process, however that ends.
  */

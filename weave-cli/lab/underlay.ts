@@ -1,8 +1,8 @@
 /**
  * The underlay of a lab: a switch that is a namespace of its own, with one port for each host. A host's cable is a veth
  * pair, `eth0` inside the host and a port called like the host in the switch. Two sets of the switch's nftables rules,
- * keyed by (port in, port out), say which pairs cannot reach each other: `apart` (the topology has no link) and `cut`
- * (`weave lab cut`). The switch drops their packets, and the hosts get no error, as with a broken path on the
+ * keyed by (port in, port out), list the pairs that cannot reach each other: `apart` (the topology has no link) and
+ * `cut` (`weave lab cut`). The switch drops their packets, and the hosts get no error, as with a broken path on the
  * Internet. Broadcasts are dropped by the same sets, so a cut is complete. Packets to addresses that hosts have left
  * (`left4`, `left6`) are dropped, too: neighbours would still send to the old MAC, and a host that forwards would
  * answer for them.
@@ -33,7 +33,7 @@ export const switchBridge = "sw";
 /** Name of a host's interface on the underlay. */
 export const underlayInterface = "eth0";
 export const underlayMtu = 1500;
-/** Of IPv4: 10.99.0.1 is h1, 10.99.1.1 is h1 after its first move. */
+/** IPv4: 10.99.0.1 is h1, and 10.99.1.1 is h1 after its first move. */
 export const underlayPrefixLength = 16;
 
 type NamePair = readonly [string, string];
@@ -75,7 +75,7 @@ export async function makeSwitch(lab: Lab): Promise<void> {
     netns,
   );
   await commit(switchRules(), netns);
-  // A switch does not look into packets, whatever the machine's rules say.
+  // A switch must not filter packets, whatever the machine's settings.
   await unfilterBridges(netns);
   await changePairs(lab, "apart", "add", absentPairs(lab));
 }
@@ -146,7 +146,7 @@ export function isDialable(lab: Lab, a: LabHost, b: LabHost): boolean {
   return isLinked(lab, a.number, b.number) && (a.nat === "none" || b.nat === "none");
 }
 
-/** Adds (from, to) pairs of host names to a set, or deletes them; what is already so is left. */
+/** Adds (from, to) pairs of host names to a set, or deletes them. Idempotent. */
 export async function changePairs(
   lab: Lab,
   name: PairSet,
@@ -158,7 +158,7 @@ export async function changePairs(
     portsOf(from).flatMap((enters) => portsOf(to).map((leaves) => ({ key: [enters, leaves] }))),
   );
   const to = changes();
-  // The kernel refuses to delete what is not there, so it is added before, in the same transaction.
+  // The kernel refuses to delete a missing element, so add it first in the same transaction.
   to.addElements(pairSet(name), elements);
   if (change === "delete") to.deleteElements(pairSet(name), elements);
   await commit(to, netnsOfName(switchNetns(lab)));

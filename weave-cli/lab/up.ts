@@ -19,7 +19,7 @@ import { isDialable, isLinked } from "./underlay.ts";
 export interface LabUpOptions extends LabRequest {
   /** One short sentence for each thing that is done. */
   readonly onProgress?: (text: string) => void;
-  /** Leaves a lab that does not come up, to be looked at. */
+  /** Keeps a lab that fails to start, for debugging. */
   readonly keepFailed?: boolean;
   /** For all of it; 60 s and 5 s more a host when absent. */
   readonly timeoutMs?: number;
@@ -27,7 +27,7 @@ export interface LabUpOptions extends LabRequest {
   readonly signal?: AbortSignal;
 }
 
-/** @throws what `buildLab` throws; LAB_NOT_READY; the codes of the router's answers to an attach; the signal's reason */
+/** @throws the errors of `buildLab` and of an attach; LAB_NOT_READY; the signal's reason */
 export async function labUp(options: LabUpOptions): Promise<LabView> {
   const { onProgress = () => {}, keepFailed = false, timeoutMs, signal, ...request } = options;
   const deadline = performance.now() + (timeoutMs ?? 60_000 + 5_000 * request.hosts);

@@ -65,7 +65,7 @@ export async function powerOff(lab: Lab, host: LabHost): Promise<void> {
   await clearNamespaces(namespaces, holder === undefined ? [] : [holder]);
   await unplug(lab, host);
   await writeHolder(host, undefined);
-  // What a reboot clears.
+  // A reboot clears /run.
   await rm(join(host.folder, "run"), { recursive: true, force: true });
 }
 
@@ -79,7 +79,7 @@ export async function clearNamespaces(names: readonly string[], holders: readonl
     );
     if (inode !== undefined) inodes.add(inode);
   }
-  // Those that are started meanwhile by what is being killed are found in the next round.
+  // A dying process may start another one, which the next round finds.
   for (let round = 0; round < 10; round++) {
     const victims = await processesIn(inodes, holders);
     // The holders last: the mount namespace is found through them.
@@ -179,7 +179,7 @@ export async function removeMountPoints(): Promise<void> {
 
 const madeFile = join(labsFolder, "made-folders.json");
 
-/** The mounts that hold these places: only they must be private, or what is bound there shows up on the machine. */
+/** The mount points that contain these paths. They must be private, or our bind mounts would appear on the machine. */
 async function mountPointsAbove(places: readonly string[]): Promise<ReadonlySet<string>> {
   const mounted = (await readFile("/proc/self/mountinfo", "utf8")).split("\n").map((line) => line.split(" ")[4] ?? "");
   const points = new Set(mounted.filter((point) => point !== ""));
