@@ -3,10 +3,10 @@ import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 
 interface Addon {
-  /** Descriptors of two sockets: of interfaces and routes, and of rules; -1 where the kernel does not tell. */
-  openWatch(): readonly [number, number];
-  /** Bits, which kernel-watch.ts names. */
-  takeChanges(routes: number, rules: number): number;
+  /** 0, or an errno. Call it once. `changed` is called when `takeChanges` has something to report. */
+  openWatch(changed: () => void): number;
+  /** Bits, which kernel/watch.ts names, and the names of our nftables tables that other programs changed. */
+  takeChanges(): readonly [bits: number, ...tables: string[]];
   /** A descriptor, or a negative errno. */
   openLog(group: number): number;
   /** Of each packet: the rule's prefix, its first bytes from the IP header on. */

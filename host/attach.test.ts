@@ -15,7 +15,7 @@ import { ensureBridge, overlayBridge } from "./bridge.ts";
 import { showLink } from "./link.ts";
 import { run } from "./run.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
-import { allowPort, assureAntiSpoofing, readPortDrops, restorePorts } from "./spoof.ts";
+import { readPortDrops, restorePorts } from "./spoof.ts";
 
 const bridgeMac = "02:00:00:00:00:01";
 
@@ -153,36 +153,6 @@ test("an inner end that a runtime takes itself waits in the host's namespace, an
   expect((await a.run("ping", "-c1", "-W5", "10.32.0.2")).status).toBe(0);
 });
 
-test("rules that another program flushed are noticed and restored, and other ports are left alone", async () => {
-  await using host = await hostWithBridge();
-  await using a = await scratchNamespace("a");
-  const attached = await attachContainer(requestFor(a, 1), host.path);
-  expect(await assureAntiSpoofing(host.path)).toBe(true);
-  const damages = [
-    ["flush", "ruleset"],
-    ["flush", "chain", "bridge", "weave", "checked"],
-    ["flush", "set", "bridge", "weave", "addresses6"],
-    ["delete", "table", "inet", "weave"],
-    ["delete", "element", "bridge", "weave", "macs", `{ "${attached.hostInterface}" . ${attached.mac} }`],
-  ];
-  for (const damage of damages) {
-    expect((await host.run("nft", ...damage)).status, damage.join(" ")).toBe(0);
-    expect(await assureAntiSpoofing(host.path), damage.join(" ")).toBe(false);
-    expect(await assureAntiSpoofing(host.path)).toBe(true);
-  }
-  // One that left is not missing, and gets no entries any more.
-  await using b = await scratchNamespace("b");
-  const left = await attachContainer(requestFor(b, 2), host.path);
-  await detachContainer({ containerId: b.name, interface: "ethwe" }, host.path);
-  expect(await assureAntiSpoofing(host.path)).toBe(true);
-  expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).not.toContain(left.mac);
-  // An attach under way has its port in the table, and no record yet.
-  await allowPort("vethwepl-other", { mac: "02:00:00:00:00:09", addresses: [], ipv6: [], allowed: [] }, host.path);
-  await host.run("nft", "flush", "set", "bridge", "weave", "addresses4");
-  expect(await assureAntiSpoofing(host.path)).toBe(false);
-  expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain("vethwepl-other");
-});
-
 test("detaching removes the pair, and may be repeated, also after the container's end", async () => {
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
@@ -267,7 +237,6 @@ for _ in range(60000): s.send(bytes.fromhex("${arp}"))`;
   expect(stormed).toBeGreaterThan(100);
   expect((await ping(b, "10.32.0.1")).status).toBe(0);
   await attachContainer(requestFor(b, 2), host.path);
-  expect(await assureAntiSpoofing(host.path)).toBe(true);
 });
 
 test("a container's own broadcasts do not come back to it, nor frames for unknown hosts; what goes to itself does", async () => {

@@ -4,7 +4,7 @@
  */
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
-import { type KernelChanges, watchKernel } from "./kernel-watch.ts";
+import { everythingChanged, type KernelChanges, watchKernel } from "./kernel/watch.ts";
 
 export interface Task {
   /** From the end of one run to the next, rounded to half a second. At least a second. */
@@ -23,13 +23,16 @@ export function startTasks(tasks: readonly Task[], report: (event: EventOutput) 
 
 function startTask(task: Task, report: (event: EventOutput) => void, signal: AbortSignal | undefined): void {
   const watch = watchKernel();
+  let isComplete = false;
   const run = async () => {
     if (signal?.aborted === true) return;
-    const changed = watch.take();
+    const taken = watch.take();
+    const changed = isComplete ? taken : everythingChanged;
+    isComplete = true;
     try {
       await task.run(changed);
     } catch (error) {
-      watch.putBack(changed);
+      isComplete = false;
       report(event("warn", "task-failed", { reason: (error as Error).message }));
     }
     runLater();

@@ -6,14 +6,17 @@
  * A rule accepts what it finds in a frame, and the rest is dropped. A rule that drops what it finds to be wrong lets pass
  * where it finds nothing: in a first fragment that ends before the field.
  */
+
 import { namePrefix } from "./attachment.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
+import { chainsFrom, type TableSpec } from "./kernel/state.ts";
 import { anyBridge, separateBridgePrefix } from "./network-devices.ts";
 import {
   accept,
   add,
   counterNamed,
   drop,
+  type Element,
   goto,
   limitPerSecond,
   match,
@@ -24,7 +27,7 @@ import {
   update,
 } from "./nftables/rules.ts";
 import type { Selector } from "./nftables/selectors.ts";
-import { type Hook, Transaction } from "./nftables/transaction.ts";
+import type { Hook } from "./nftables/transaction.ts";
 
 /** Who may send what. */
 export const spoofTable = { family: "bridge", name: "weave" } as const;
@@ -252,30 +255,15 @@ const dnsRules: readonly Rule[] = [
   [drop],
 ];
 
-/** A table with fewer rules was damaged. */
-export const ruleCounts = [
-  { table: spoofTable, count: Object.values(chains).flat().length },
-  { table: portTable, count: portRules.length + dnsRules.length },
-] as const;
+const spoofChains = chainsFrom(chains, hooks);
+const portChains = chainsFrom({ dns: dnsRules, ports: portRules }, { ports: arriving });
 
-/** Replaces the table. The sets of identities are empty. */
-export function newSpoofTable(): Transaction {
-  const to = new Transaction(spoofTable.family, spoofTable.name);
-  to.replaceTable();
-  for (const one of [...Object.values(identitySets), storms, ...Object.values(refusedMaps)]) to.addSet(one);
-  for (const name of ["spoofed", "stormed"]) to.addCounter(name);
-  for (const name of Object.keys(chains)) to.addChain(name, hooks[name]);
-  for (const [name, rules] of Object.entries(chains)) to.replaceRules(name, rules);
-  return to;
-}
-
-export function newPortTable(): Transaction {
-  const to = new Transaction(portTable.family, portTable.name);
-  to.replaceTable();
-  to.addSet(dnsClients);
-  to.addChain("ports", arriving);
-  to.addChain("dns");
-  to.replaceRules("dns", dnsRules);
-  to.replaceRules("ports", portRules);
-  return to;
+/** `elementsOf`: the elements of each set of identities. */
+export function spoofTables(elementsOf: (set: keyof typeof identitySets) => readonly Element[]): readonly TableSpec[] {
+  const identities = Object.values(identitySets).map((one) => ({ ...one, elements: elementsOf(one.name) }));
+  const sets = [...identities, storms, ...Object.values(refusedMaps)];
+  return [
+    { ...portTable, sets: [dnsClients], chains: portChains },
+    { ...spoofTable, sets, counters: ["spoofed", "stormed"], chains: spoofChains },
+  ];
 }

@@ -2,6 +2,7 @@
  * What a hostile container tries with frames that it makes itself, with real namespaces and packets. Each attack is tried
  * with what must pass beside it, so that a frame that is malformed does not look like one that was refused. Needs root.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
@@ -10,9 +11,11 @@ import { addBridgeAddresses, removeBridgeAddresses } from "../features/container
 import { type AttachRequest, attachContainer, reconcileAttachments } from "./attach.ts";
 import type { Attachment } from "./attachment.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
+import { kernelOf } from "./kernel/reconciler.ts";
+import { everythingChanged } from "./kernel/watch.ts";
 import { showLink } from "./link.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
-import { assureAntiSpoofing, readPortDrops, restorePorts } from "./spoof.ts";
+import { readPortDrops, restorePorts } from "./spoof.ts";
 import { frameMaker } from "./testing/frame-maker.ts";
 
 async function hostWithBridge(): Promise<ScratchNamespace> {
@@ -283,7 +286,6 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
     await takeThem();
     expect(await reach(), allowed.join()).toEqual([0, 0]);
     await reconcileAttachments(host.path);
-    expect(await assureAntiSpoofing(host.path), allowed.join()).toBe(true);
   }
   // Who may have any address can be a DHCP server and a router.
   await attach(b, host, 2, { allowed: ["2001:db8::/64"] });
@@ -304,7 +306,6 @@ test("allowed addresses made with the port are as good as those of a second atta
   const allowed = ["10.40.1.1", "10.40.0.0/16", "10.40.0.0/24", "fd00:77::/64", "fd00:77::/64", "02:00:5e:00:01:33"];
   await reconcileAttachments(host.path);
   await attach(a, host, 1, { allowed });
-  expect(await assureAntiSpoofing(host.path)).toBe(true);
 });
 
 test("no forged frame passes while the rules are written again", async () => {
@@ -320,7 +321,7 @@ test("no forged frame passes while the rules are written again", async () => {
   const sending = send(a, `[${frames.join(", ")}] * 20000`).finally(() => {
     isSending = false;
   });
-  while (isSending) await reconcileAttachments(host.path);
+  while (isSending) await kernelOf(host.path).restore(everythingChanged);
   await sending;
   const { stdout } = await b.run("nft", "list", "table", "netdev", "t");
   expect(stdout).toMatch(/10\.32\.0\.1 counter packets [1-9]/);

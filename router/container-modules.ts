@@ -59,7 +59,6 @@ export function containerModules(parts: ContainerModuleParts) {
       podRanges: () => rangesOf(ipam()),
       rest: restAfterWork,
       // The rules that keep containers from using the addresses of others may be gone as well.
-      rulesWereLost: () => containers.sweep({ interfaces: true, rules: true }),
     },
     {
       self: key,

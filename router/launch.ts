@@ -8,6 +8,7 @@
  *
  * A failure at any point ends the launch with its reason.
  */
+
 import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import type { RunPaths } from "../api/paths.ts";
@@ -24,7 +25,8 @@ import { handOverTap } from "../datapath/process-client.ts";
 import { addressOwner } from "../features/containers/owners.ts";
 import { HostMulticast } from "../features/multicast/host-multicast.ts";
 import type { HostNetworks } from "../features/networks/host-networks.ts";
-import { watchKernel } from "../host/kernel-watch.ts";
+import { kernelOf } from "../host/kernel/reconciler.ts";
+import { watchKernel } from "../host/kernel/watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
 import { sharedTurns, sparingly } from "../host/turns.ts";
@@ -113,6 +115,10 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   );
   assertRoutingChosen(config, core.ipamStatus());
 
+  const now = () => performance.now();
+  const report = (event: EventOutput) => log.event(now(), event);
+  const kernel = kernelOf();
+  kernel.start(report);
   const routed = routedSettingsOf(config, fastPath, name);
   const network = await bringUpNetwork({
     mac: name,
@@ -122,8 +128,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   for (const warning of [...configWarnings, ...network.warnings]) log.logger.warn(warning);
 
-  const now = () => performance.now();
-  const report = (event: EventOutput) => log.event(now(), event);
   const stalls = watchStalls(now);
   const times = new Times();
   const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings, report);
@@ -316,6 +320,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeState: () => {
         // A task would restore the rules that `weave reset` removes next.
         tasksEnd.abort();
+        kernel.close();
         for (const module of modules) module.close?.();
         store.close();
         state[Symbol.dispose]();

@@ -8,7 +8,6 @@
 import type { Endpoint } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
-import { floodTable } from "../datapath/flood-filter/flood-filter-rules.ts";
 import {
   closeControlPorts,
   ensureFastPathDevices,
@@ -25,16 +24,8 @@ import {
   type RoutedSettings,
   removeRouted,
 } from "../datapath/kernel/routed.ts";
-import { entrancesTable } from "../features/containers/entrance-rules.ts";
-import { removeTranslation } from "../features/containers/gateway.ts";
-import { removeMigrationTargets } from "../features/containers/migration-targets.ts";
 import { removeDnsAddress } from "../features/dns/dns-address.ts";
-import { removeDockerDns } from "../features/docker/docker-dns.ts";
-import { endCountingFlows } from "../features/flows/flow-counters.ts";
 import { releaseLanPorts, tapMtu } from "../features/lan/lan-interface.ts";
-import { isolateNetworks } from "../features/networks/network-isolation.ts";
-import { Enforcement } from "../features/policy/enforcement.ts";
-import { GroupGuard } from "../features/policy/group-guard.ts";
 import { removeGatewayRoutes } from "../features/subnet-routes/gateway-routes.ts";
 import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../host/attach.ts";
 import type { Attachment } from "../host/attachment.ts";
@@ -49,12 +40,11 @@ import {
 } from "../host/bridge.ts";
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
+import { removeAllTables } from "../host/kernel/tables.ts";
 import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
-import { removeTable } from "../host/nftables/remove-table.ts";
 import type { Task } from "../host/periodic.ts";
 import { recordProtection } from "../host/protections.ts";
-import { removeSpoofTable } from "../host/spoof.ts";
 import { restoreSysctls } from "../host/sysctl.ts";
 import { ensureTap, overlayTap, removeTap } from "../host/tap.ts";
 import { oneAtATime } from "../host/turns.ts";
@@ -241,19 +231,10 @@ export async function takeDownNetwork(): Promise<void> {
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
   await removeFastPath();
   await removeRouted();
-  await removeTable(floodTable);
   await removeGatewayRoutes();
   await removeDnsAddress();
-  await removeDockerDns();
   for (const network of await separateNetworks()) await removeSeparateDevices(network);
   await removeTap(overlayTap);
   await removeBridge(overlayBridge);
-  await isolateNetworks([]);
-  await removeTranslation();
-  await removeTable(entrancesTable);
-  await removeSpoofTable();
-  await removeMigrationTargets();
-  await endCountingFlows();
-  await new Enforcement().remove();
-  await new GroupGuard().guard(new Map());
+  await removeAllTables();
 }

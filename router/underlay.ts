@@ -4,7 +4,7 @@
  * because each path is searched separately.
  */
 import { defaultMtu, tunnelBytes } from "../api/defaults.ts";
-import type { KernelChanges } from "../host/kernel-watch.ts";
+import type { KernelChanges } from "../host/kernel/watch.ts";
 import type { Task } from "../host/periodic.ts";
 import { type UnderlayDevice, underlayDevices } from "../host/underlay-devices.ts";
 

@@ -9,6 +9,7 @@
  * So nothing is dropped without a flood, and nothing that the host only forwards to another address.
  */
 
+import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
   counterNamed,
@@ -22,7 +23,7 @@ import {
   set,
   update,
 } from "../../host/nftables/rules.ts";
-import { type Hook, type Table, Transaction } from "../../host/nftables/transaction.ts";
+import type { Hook, Table } from "../../host/nftables/transaction.ts";
 import { familyOf, type UnderlayFamily, underlayFamilies } from "../kernel/fast-path-rules.ts";
 
 export const floodTable: Table = { family: "inet", name: "weave_flood" };
@@ -55,7 +56,7 @@ export const budgets = {
 } as const satisfies Record<string, Limit>;
 
 /** The rules stop dropping this long after the last write: without a router the list of peers becomes outdated. */
-const leaseMs = 90_000;
+export const leaseMs = 90_000;
 const floodedMs = 10_000;
 
 const sessions: NamedSet = { name: "sessions", key: "session_index" };
@@ -123,58 +124,25 @@ function budgetRules(): readonly Rule[] {
   ];
 }
 
-/** The whole filter; with `isDropping` also the chain `early`. It renews the lease, and keeps counters and flooded addresses. */
-export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean): Transaction {
-  const rules = new Transaction(floodTable.family, floodTable.name);
-  const chain = (name: string, all: readonly Rule[], hook?: Hook) => {
-    rules.addChain(name, hook);
-    rules.replaceRules(name, all);
-  };
-  rules.addTable();
-  for (const name of Object.values(floodCounters)) rules.addCounter(name);
-  for (const { flooded, syns, segments } of families) for (const one of [flooded, syns, segments]) rules.addSet(one);
-  for (const one of [leasedPorts, sessions, ...families.map(({ peers }) => peers)]) {
-    rules.addSet(one);
-    rules.flushSet(one);
-  }
-  rules.addElements(leasedPorts, elements(numbersOf(ports)));
-  change(rules, "addElements", known);
-  chain("detect", detectRules());
-  chain("arriving", strangersTo("detect", ports), hookAt("input"));
-  if (!isDropping) return rules;
-
+/** The whole filter; with `isDropping` also the chain `early`. */
+export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean): TableSpec {
   const toFlooded = (port: number) =>
     families.map(({ ip, flooded }) => [isPort(port), match(`${ip} daddr`, "==", set(flooded.name)), goto("sort")]);
-  chain("budget", budgetRules());
-  chain("sort", strangersTo("budget", ports));
-  chain("early", numbersOf(ports).flatMap(toFlooded), hookAt("prerouting"));
-  return rules;
+  const dropping = {
+    budget: budgetRules(),
+    sort: strangersTo("budget", ports),
+    early: numbersOf(ports).flatMap(toFlooded),
+  };
+  const rules = { detect: detectRules(), arriving: strangersTo("detect", ports), ...(isDropping && dropping) };
+  const peersOf = (family: UnderlayFamily) => [...known.peers].filter((address) => familyOf(address) === family);
+  return {
+    ...floodTable,
+    counters: Object.values(floodCounters),
+    sets: [
+      setOf(leasedPorts, numbersOf(ports)),
+      setOf(sessions, known.sessions),
+      ...families.flatMap((one) => [setOf(one.peers, peersOf(one.family)), one.flooded, one.syns, one.segments]),
+    ],
+    chains: chainsFrom(rules, { arriving: hookAt("input"), early: hookAt("prerouting") }),
+  };
 }
-
-/** Removes the chain `early`. */
-export function droppingEnd(): Transaction {
-  const rules = new Transaction(floodTable.family, floodTable.name);
-  rules.flushChain("early");
-  rules.deleteChain("early");
-  return rules;
-}
-
-/** From what the table has to what it shall have. */
-export function floodChanges(before: Known, now: Known): Transaction {
-  const rules = new Transaction(floodTable.family, floodTable.name);
-  const without = (one: Known, other: Known) => ({
-    sessions: one.sessions.difference(other.sessions),
-    peers: one.peers.difference(other.peers),
-  });
-  change(rules, "deleteElements", without(before, now));
-  change(rules, "addElements", without(now, before));
-  return rules;
-}
-
-function change(rules: Transaction, how: "addElements" | "deleteElements", known: Known): void {
-  rules[how](sessions, elements([...known.sessions]));
-  for (const family of underlayFamilies)
-    rules[how](setsOf(family).peers, elements([...known.peers].filter((address) => familyOf(address) === family)));
-}
-
-const elements = (keys: readonly (string | number)[]) => keys.map((key) => ({ key }));

@@ -12,18 +12,19 @@ const moduleOf = (file: string) => JSON.stringify(new URL(file, import.meta.url)
 
 const filterProgram = `
   import { XdpFilter } from ${moduleOf("flood-filter-xdp.ts")};
-  import { budgets, droppingEnd, floodChanges, floodRules, floodTable, floodedSets } from ${moduleOf("flood-filter-rules.ts")};
-  import { commit } from ${moduleOf("nftables/kernel.ts")};
-  import { listCounters, listElements } from ${moduleOf("nftables/listing.ts")};
+  import { budgets, floodRules, floodTable, floodedSets } from ${moduleOf("flood-filter-rules.ts")};
+  import { kernelOf } from ${moduleOf("../../host/kernel/reconciler.ts")};
+  import { listCounters, listElements } from ${moduleOf("../../host/nftables/listing.ts")};
   // So that a sender on a busy machine is a flood, too.
   for (const budget of Object.values(budgets)) Object.assign(budget, { packets: 1, burst: 10 });
   const ports = { control: ${control}, vxlan: ${vxlan} }, eth0 = { name: "eth0", index: 77 };
   const knownOf = (sessions, peers) => ({ sessions: new Set(sessions), peers: new Set(peers) });
   let known = knownOf([], []), xdp;
+  const declare = (isDropping) => kernelOf().set("flood", { tables: [floodRules(ports, known, isDropping)] });
   const filters = {
     nftables: {
-      begin: () => commit(floodRules(ports, known, true)),
-      write: (next) => commit(floodChanges(known, (known = next))),
+      begin: () => declare(true),
+      write: (next) => ((known = next), declare(true)),
       dropped: async () => (await listCounters(floodTable)).get("dropped").packets,
     },
     xdp: {
@@ -119,7 +120,7 @@ describe.each(["nftables", "xdp"])("%s", (filter) => {
     await expectDrops("udp", stranger, control, { index: session });
     await expectDrops("udp", peer, vxlan);
     if (filter === "xdp") return;
-    await program.ask("commit(droppingEnd())");
+    await program.ask("declare(false)");
     expect(await drops("udp", peer, vxlan)).toBe(0);
   });
 });

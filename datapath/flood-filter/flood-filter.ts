@@ -2,13 +2,13 @@
  * Keeps the flood filter (`datapath/flood-filter/flood-filter-rules.ts`, `datapath/flood-filter/flood-filter-xdp.ts`) informed of this host's sessions and peers. A filter
  * that cannot be written is removed, because an outdated one would treat peers as strangers.
  */
+
 import { isIP } from "node:net";
 import type { FloodFilterView } from "../../api/status.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { commit } from "../../host/nftables/kernel.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
 import type { Task } from "../../host/periodic.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { ownAddresses, type UnderlayDevice } from "../../host/underlay-devices.ts";
@@ -18,26 +18,28 @@ import { guardTable, setsOf } from "../kernel/fast-path-rules.ts";
 import type { FromProcess, ToProcess } from "../process-messages.ts";
 import { sessionLifetimeMs } from "../session.ts";
 import {
-  droppingEnd,
   type FloodPorts,
-  floodChanges,
   floodCounters,
   floodedSets,
   floodRules,
   floodTable,
   type Known,
+  leaseMs,
 } from "./flood-filter-rules.ts";
 import { XdpFilter } from "./flood-filter-xdp.ts";
 
-/** Every sixth look reports changed rules (`host/kernel-watch.ts`), which renews the lease three times in its length. */
+/** The kernel does not announce that a counter has grown. */
 const lookEveryMs = 5_000;
 /** After the last sign of a flood. A flood that returns within this time is dropped at once. */
 const keepDroppingMs = 10 * 60_000;
+const owner = "flood filter";
 const formerNeighboursMax = 1_024;
 
 /** Never throws: rules that remain stop dropping when their lease ends. */
 export async function removeFloodFilter(): Promise<void> {
-  await removeTable(floodTable).catch(() => {});
+  await kernelOf()
+    .set(owner, { tables: [{ ...floodTable, chains: [] }] })
+    .catch(() => {});
 }
 
 export class FloodFilter {
@@ -45,12 +47,11 @@ export class FloodFilter {
   readonly tasks: readonly Task[] = [
     {
       everyMs: lookEveryMs,
-      run: async ({ rules, host }) => {
+      run: async ({ host }) => {
         if (this.#mode === "off") return;
-        this.#mustRewrite ||= rules;
         if (host) this.#own = undefined;
         await this.#lookForFlood();
-        if (this.#mustRewrite || host) await this.#write();
+        await this.#write();
       },
     },
   ];
@@ -71,10 +72,8 @@ export class FloodFilter {
   #ports: FloodPorts;
   #devices: readonly UnderlayDevice[] = [];
   #own: ReadonlySet<string> | undefined;
-  /** What the table has; undefined: there is no table. */
-  #written: Known | undefined;
-  /** Another program may have changed the table, or its chains are not the right ones. */
-  #mustRewrite = false;
+  /** Grows three times in the length of a lease, and each time renews it. */
+  #revision = -1;
   /** The table's counter `excess` at the last look. */
   #excess = 0;
   /** Undefined: there is no flood. */
@@ -160,19 +159,14 @@ export class FloodFilter {
   }
 
   async #lookForFlood(): Promise<void> {
-    if (this.#written === undefined) return;
     const excess = (await listCounters(floodTable))?.get(floodCounters.excess)?.packets ?? 0;
     const now = performance.now();
     if (excess > 0 && excess !== this.#excess) {
-      if (this.#dropsUntil === undefined) {
-        this.#mustRewrite = true;
-        this.#report(event("warn", "flood-began"));
-      }
+      if (this.#dropsUntil === undefined) this.#report(event("warn", "flood-began"));
       this.#dropsUntil = now + keepDroppingMs;
     } else if (this.#dropsUntil !== undefined && this.#dropsUntil < now) {
       this.#dropsUntil = undefined;
       this.#report(event("info", "flood-ended"));
-      await commit(droppingEnd());
     }
     this.#excess = excess;
   }
@@ -180,26 +174,19 @@ export class FloodFilter {
   /** Never throws. */
   async #writeNow(): Promise<void> {
     if (this.#mode === "off" || !this.#isComplete || this.#isClosed) return;
-    const before = this.#mustRewrite ? undefined : this.#written;
-    this.#mustRewrite = false;
-    if (before === undefined) await this.#readGuard();
+    const revision = Math.floor((3 * performance.now()) / leaseMs);
+    if (revision !== this.#revision) await this.#readGuard();
+    this.#revision = revision;
     if (this.#isClosed) return;
     const known = this.#known();
     if (this.#mode === "xdp") this.#writeXdp(known);
-    this.#written = known;
     try {
-      await commit(
-        before === undefined
-          ? floodRules(this.#ports, known, this.#dropsUntil !== undefined)
-          : floodChanges(before, known),
-      );
+      const table = floodRules(this.#ports, known, this.#dropsUntil !== undefined);
+      await kernelOf().set(owner, { tables: [{ ...table, revision }] });
       delete this.#troubles.rules;
     } catch (error) {
-      this.#written = undefined;
       this.#troubles.rules = (error as Error).message;
       await removeFloodFilter();
-      // Another program may have flushed the rules.
-      if (before !== undefined) void this.#write();
     }
   }
 

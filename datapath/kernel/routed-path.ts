@@ -14,7 +14,7 @@ import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerKey, PeerName } from "../../base/peer-name.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { startTasks } from "../../host/periodic.ts";
 import { protecting } from "../../host/protections.ts";

@@ -22,11 +22,9 @@ import type { Millis } from "../../base/time.ts";
 import { type AttachExtras, type AttachRequest, attachContainer, detachContainer } from "../../host/attach.ts";
 import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../../host/attachment.ts";
 import { type Container, resolveContainer } from "../../host/container.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { showLink } from "../../host/link.ts";
 import type { Task } from "../../host/periodic.ts";
-import { protecting } from "../../host/protections.ts";
-import { assureAntiSpoofing } from "../../host/spoof.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
 import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -125,7 +123,7 @@ export interface Containers {
    * Restores missing anti-spoofing rules, repeats refused claims, adds IPv6 addresses to containers that are older than
    * the ring, and releases the addresses of containers that are gone. Reads the kernel only when it changed.
    */
-  sweep(changed: Pick<KernelChanges, "interfaces" | "rules">): Promise<void>;
+  sweep(changed: Pick<KernelChanges, "interfaces">): Promise<void>;
 }
 
 /** A container that restarts within so much time gets its address back. */
@@ -338,8 +336,6 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         seen = departures;
         swept = await listAttached();
       }
-      if ((changed.interfaces || changed.rules) && !(await protecting("the anti-spoofing rules", assureAntiSpoofing)))
-        ports.event(event("warn", "anti-spoofing-restored", { containers: swept.length }));
       const attached = swept;
       adoption.look(attached);
       const here = new Set(attached.map((one) => nameOf({ container: one.containerId, interface: one.interface })));

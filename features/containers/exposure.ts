@@ -20,7 +20,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding, separateBridges } from "../../host/firewall.ts";
 import { sameAddress } from "../../host/inside.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { allAddresses, ipv4Addresses } from "../../host/link.ts";
 import { anyBridge, bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";

@@ -15,7 +15,7 @@ import type { Millis } from "../../base/time.ts";
 import { isShareable, type SharedValuesView } from "../../gossip/shared-values.ts";
 import { type Attachment, listAttached } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { resolvConf } from "../../host/resolv-conf.ts";

@@ -12,7 +12,7 @@ import { type Attachment, hasAttachments, listAttached } from "../../host/attach
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { dockerPid, followDocker } from "../../host/docker.ts";
 import { removeDockerNetwork } from "../../host/docker-network.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, queuesByName } from "../../host/turns.ts";

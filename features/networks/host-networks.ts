@@ -13,7 +13,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { type Attachment, listAttached } from "../../host/attachment.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { protecting } from "../../host/protections.ts";

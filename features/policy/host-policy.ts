@@ -24,7 +24,7 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, hostInterfaceName, recordTag } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
-import type { KernelChanges } from "../../host/kernel-watch.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
@@ -60,8 +60,6 @@ export interface PolicyOptions {
   readonly podRanges: () => readonly string[];
   /** Called after a burst of changes: memory may be collected now. */
   readonly rest: () => void;
-  /** Called after other programs removed the rules of policies, and maybe more. */
-  readonly rulesWereLost: () => Promise<void>;
 }
 
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
@@ -136,7 +134,8 @@ export class HostPolicy {
   }
 
   /** Reports dropped packets, and restores rules that other programs changed. */
-  async #look({ policy }: KernelChanges): Promise<void> {
+  async #look(changed: KernelChanges): Promise<void> {
+    const policy = changed.table("weave_policy");
     for (const packet of this.#log?.take() ?? [])
       this.#ports.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
     this.ownersChanged();
@@ -157,7 +156,6 @@ export class HostPolicy {
     this.#ports.event(event("warn", "policy-rules-restored", { reason: "others had changed them" }));
     this.#groups.forget();
     await this.#settle();
-    await this.#options.rulesWereLost();
   }
 
   /** In force when it returns. @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING */

@@ -1,14 +1,13 @@
-// Whether anything changed in this network namespace, as the kernel tells it (rtnetlink(7), groups of NETLINK_NETFILTER):
-// interfaces, addresses' routes and rules, nftables. Nothing is read of what changed but its kind, and whether it is our table
-// of policies or a container's port (host/kernel-watch.ts). What this process changed of nftables itself (nftables.cc) it
-// knows. A watch is two sockets that are never waited on: to look costs a system call or two, where to ask what there is costs a
-// program. Sockets that overflowed say that everything changed.
+// Notifications of changes in this network namespace (rtnetlink(7), groups of NETLINK_NETFILTER), for host/kernel/watch.ts. Only the
+// kind of each change is read, and the name of its nftables table. This process's own transactions (nftables.cc) are left out.
+// A thread waits for the sockets, because Node cannot poll a netlink socket. An overflow reports that everything changed.
 #include <arpa/inet.h>
 #include <linux/filter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,8 +16,11 @@
 #include <cstring>
 #include <initializer_list>
 #include <iterator>
+#include <mutex>
 #include <set>
+#include <string>
 #include <string_view>
+#include <thread>
 
 #include "addon.h"
 
@@ -28,11 +30,11 @@ namespace {
 // The kernel's memory for unread messages. After an overflow everything is read again, so no change is lost.
 constexpr int bufferBytes = 1 << 20;
 
-// What `takeChanges` returns, as kernel-watch.ts reads it.
+// What `takeChanges` returns, as watch.ts reads it.
 constexpr uint32_t interfaces = 1;
 constexpr uint32_t routes = 2;
 constexpr uint32_t rules = 4;
-constexpr uint32_t policy = 8;
+constexpr uint32_t allTables = 8;
 constexpr uint32_t ports = 16;
 constexpr uint32_t host = 32;
 constexpr uint32_t anyOfRouteSocket = interfaces | routes | ports | host;
@@ -40,7 +42,7 @@ constexpr uint32_t anyOfRouteSocket = interfaces | routes | ports | host;
 // How the names of containers' ports (attachment.ts) and of our bridges (network-devices.ts) begin.
 constexpr std::string_view portPrefix = "vethwepl";
 constexpr std::string_view bridgePrefix = "weave";
-constexpr char policyTable[] = "weave_policy";
+constexpr std::string_view tablePrefix = "weave";
 constexpr uint16_t tableName = 1;
 
 int listenTo(int protocol, std::initializer_list<int> groups) {
@@ -101,57 +103,106 @@ void ignoreOwn(int descriptor) {
   setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 
-// Whether a message is about the table of policies: of all but the generation's number the first attribute names the table.
-bool isAboutPolicy(const nlmsghdr *message) {
-  if (message->nlmsg_type == (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWGEN)) return false;
+// The table that a message is about, if it may be ours. The first attribute of each object names its table.
+void addTableOf(const nlmsghdr *message, std::set<std::string> &tables) {
+  if (message->nlmsg_type == (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWGEN)) return;
   const auto *body = static_cast<const char *>(NLMSG_DATA(message));
   const auto *attribute = reinterpret_cast<const rtattr *>(body + sizeof(nfgenmsg));
   int left = static_cast<int>(message->nlmsg_len) - static_cast<int>(NLMSG_LENGTH(sizeof(nfgenmsg)));
-  for (; RTA_OK(attribute, left); attribute = RTA_NEXT(attribute, left))
-    if (attribute->rta_type == tableName)
-      return RTA_PAYLOAD(attribute) == sizeof policyTable && memcmp(RTA_DATA(attribute), policyTable, sizeof policyTable) == 0;
-  return false;
+  for (; RTA_OK(attribute, left); attribute = RTA_NEXT(attribute, left)) {
+    if (attribute->rta_type != tableName) continue;
+    const auto *text = static_cast<const char *>(RTA_DATA(attribute));
+    const std::string_view name(text, strnlen(text, RTA_PAYLOAD(attribute)));
+    if (name.substr(0, tablePrefix.size()) == tablePrefix) tables.emplace(name);
+    return;
+  }
 }
 
-uint32_t drainRules(int descriptor) {
+uint32_t drainRules(int descriptor, std::set<std::string> &tables) {
   ignoreOwn(descriptor);
   uint32_t changed = 0;
-  // The kernel puts a transaction's messages together, up to 8 KiB. Of a longer one the rest is lost, and may be about anything.
+  // The kernel puts a transaction's messages together, up to 8 KiB. The rest of a longer one is lost, and may be about any table.
   alignas(NLMSG_ALIGNTO) char bytes[16384];
   for (;;) {
     const ssize_t length = recv(descriptor, bytes, sizeof bytes, 0);
     if (length < 0 && errno == EINTR) continue;
     if (length < 0 && errno == ENOBUFS) {
-      changed = rules | policy;
+      changed = rules | allTables;
       continue;
     }
-    if (length < 0) return errno == EAGAIN ? changed : rules | policy;
+    if (length < 0) return errno == EAGAIN ? changed : rules | allTables;
     int left = static_cast<int>(length);
     auto *one = reinterpret_cast<const nlmsghdr *>(bytes);
     // A datagram is all ours or all another program's. Ours may wait from before the filter.
     if (transactionsPort != 0 && one->nlmsg_pid == transactionsPort) continue;
-    for (; NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) changed |= isAboutPolicy(one) ? rules | policy : rules;
-    if (left > 0) changed |= rules | policy;
+    for (; NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) addTableOf(one, tables);
+    changed |= left > 0 ? rules | allTables : rules;
   }
 }
 
-// openWatch(): [descriptor for interfaces and routes, descriptor for rules], -1 where the kernel does not tell.
-napi_value openWatch(napi_env env, napi_callback_info) {
-  const int descriptors[] = {
-      listenTo(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_RULE}),
-      listenTo(NETLINK_NETFILTER, {NFNLGRP_NFTABLES})};
-  napi_value list = nullptr;
-  napi_create_array_with_length(env, 2, &list);
-  for (uint32_t i = 0; i < 2; i++) napi_set_element(env, list, i, integer(env, descriptors[i]));
-  return list;
+// One watch for the process.
+int routeSocket = -1;
+int ruleSocket = -1;
+int waiting = -1;
+
+// Wakes the thread once, at the next message.
+bool arm(int operation, int descriptor) {
+  epoll_event event = {EPOLLIN | EPOLLONESHOT, {}};
+  return epoll_ctl(waiting, operation, descriptor, &event) == 0;
 }
 
-// takeChanges(both descriptors of `openWatch`): what changed since it was last asked.
-napi_value takeChanges(napi_env env, napi_callback_info info) {
-  const int routeSocket = argument<0>(env, info);
-  const int ruleSocket = argument<1>(env, info);
-  return integer(env, (routeSocket < 0 ? anyOfRouteSocket : drainRoutes(routeSocket)) |
-                          (ruleSocket < 0 ? rules | policy : drainRules(ruleSocket)));
+// Node may free the callback while the process exits, so the thread calls it under this lock.
+std::mutex callbackLock;
+napi_threadsafe_function callback = nullptr;
+
+void forgetCallback(void *) {
+  const std::lock_guard<std::mutex> lock(callbackLock);
+  callback = nullptr;
+}
+
+void callOnMessages() {
+  for (epoll_event event = {}; epoll_wait(waiting, &event, 1, -1) >= 0 || errno == EINTR;) {
+    const std::lock_guard<std::mutex> lock(callbackLock);
+    if (callback == nullptr) return;
+    napi_call_threadsafe_function(callback, nullptr, napi_tsfn_nonblocking);
+  }
+}
+
+// openWatch(function): 0, or an errno. The function is called when `takeChanges` has something to report.
+napi_value openWatch(napi_env env, napi_callback_info info) {
+  size_t count = 1;
+  napi_value function = nullptr, name = nullptr;
+  napi_get_cb_info(env, info, &count, &function, nullptr, nullptr);
+  routeSocket =
+      listenTo(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_RULE});
+  if (routeSocket < 0) return integer(env, errno);
+  ruleSocket = listenTo(NETLINK_NETFILTER, {NFNLGRP_NFTABLES});
+  if (ruleSocket < 0) return integer(env, errno);
+  waiting = epoll_create1(EPOLL_CLOEXEC);
+  if (waiting < 0 || !arm(EPOLL_CTL_ADD, routeSocket) || !arm(EPOLL_CTL_ADD, ruleSocket)) return integer(env, errno);
+  napi_create_string_utf8(env, "weave kernel watch", NAPI_AUTO_LENGTH, &name);
+  napi_create_threadsafe_function(env, function, nullptr, name, 0, 1, nullptr, nullptr, nullptr, nullptr, &callback);
+  napi_unref_threadsafe_function(env, callback);
+  napi_add_env_cleanup_hook(env, forgetCallback, nullptr);
+  std::thread(callOnMessages).detach();
+  return integer(env, 0);
+}
+
+// takeChanges(): [bits, names of our tables...] of the changes since the last call.
+napi_value takeChanges(napi_env env, napi_callback_info) {
+  std::set<std::string> tables;
+  const uint32_t changed = drainRoutes(routeSocket) | drainRules(ruleSocket, tables);
+  arm(EPOLL_CTL_MOD, routeSocket);
+  arm(EPOLL_CTL_MOD, ruleSocket);
+  napi_value list = nullptr, name = nullptr;
+  napi_create_array(env, &list);
+  uint32_t length = 0;
+  napi_set_element(env, list, length++, integer(env, static_cast<int32_t>(changed)));
+  for (const std::string &table : tables) {
+    napi_create_string_latin1(env, table.data(), table.size(), &name);
+    napi_set_element(env, list, length++, name);
+  }
+  return list;
 }
 
 }  // namespace

@@ -96,6 +96,10 @@ export async function hasTable(table: Table, netns?: string): Promise<boolean> {
   return (await listed({ ...question, attributes: (to) => to.text(1, table.name) }, netns)) !== undefined;
 }
 
+export async function listTables(netns?: string): Promise<readonly Table[]> {
+  return ((await listed({ type: get.table, family: 0 }, netns)) ?? []).map(tableOf);
+}
+
 /** Of all tables. */
 export async function listChains(netns?: string): Promise<readonly ListedChain[]> {
   const all = await listed({ type: get.chain, family: 0 }, netns);

@@ -2,8 +2,10 @@
  * Both versions of nft that hosts run list what this module writes as they list what nft writes itself: rules are readable, keys and
  * data are right, and neither version fails on it.
  */
+
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { floodRules } from "../../datapath/flood-filter/flood-filter-rules.ts";
+import { writeTable } from "../kernel/tables.ts";
 import { run } from "../run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
 import { commit } from "./kernel.ts";
@@ -542,7 +544,7 @@ test("addresses at a place that has no name are compared with a set of addresses
 
 test("nft lists the flood filter, whose set of sessions has a type without a name", async () => {
   const known = { sessions: new Set([0xfedcba98]), peers: new Set(["10.0.0.1", "fd00::1"]) };
-  await commit(floodRules({ control: 6783, vxlan: 6784 }, known, true), ours!.path);
+  await writeTable(floodRules({ control: 6783, vxlan: 6784 }, known, true), undefined, ours!.path);
   for (const nft of versions)
     for (const words of [["list"], ["-j", "list"]]) {
       const { status, stdout } = await ours!.run(nft, ...words, "table", "inet", "weave_flood");

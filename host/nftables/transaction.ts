@@ -104,6 +104,8 @@ export class Transaction {
 
   addTable(): void {
     this.#message("table", "add", this.table.name, 1);
+    // NFTA_TABLE_FLAGS: wakes a table that another program made dormant.
+    this.#to.u32(2, 0);
     this.#needs(optionsOfTable(this.table.family));
   }
 
@@ -169,7 +171,7 @@ export class Transaction {
     this.#addSet({ ...set, id: 0, flags });
   }
 
-  deleteSet({ name }: NamedSet): void {
+  deleteSet({ name }: Pick<NamedSet, "name">): void {
     this.#message("set", "delete", name, 2);
   }
 

@@ -3,10 +3,12 @@
  * nor the others' ARP; a MAC that moves to another host is followed at once; one that two hosts claim in turn is damped and
  * told, and the others go on.
  */
+
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Ipv4, parseIpv4 } from "../../base/address.ts";
-import { allowPort, removeSpoofTable, restorePorts } from "../../host/spoof.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { allowPort, restorePorts } from "../../host/spoof.ts";
 import { type Host, joinAll, setFlood, sh, sleep, Testbed, until } from "./datapath-testbed.ts";
 
 const testbed = new Testbed("storm", 3);
@@ -93,7 +95,7 @@ describe("a container that floods as fast as it can", () => {
       expect(h1.messages.filter((one) => one.kind === "path" && !one.alive)).toEqual([]);
     } finally {
       for (const storm of storms) storm.kill("SIGKILL");
-      await removeSpoofTable(netns);
+      await kernelOf(netns).set("anti-spoofing", {});
       setFlood(h1, 1, [2, 3]);
     }
     expect(pings(h2, h3.overlay, 10)).toBe(10);

@@ -4,11 +4,13 @@
  * in a temporary namespace may load kernel modules. About 20 programs, 0.2 s; a second or two more if other hosts do
  * not answer.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
 import { hostPortsRules } from "../../datapath/kernel/fast-path-rules.ts";
+import { tableChanges } from "../../host/kernel/tables.ts";
 import { ipv4Addresses } from "../../host/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks } from "../../host/network-devices.ts";
 import { check } from "../../host/nftables/kernel.ts";
@@ -16,7 +18,7 @@ import { checkRequirements } from "../../host/preflight.ts";
 import { isProgram } from "../../host/program.ts";
 import { routesOverlapping } from "../../host/route.ts";
 import { run } from "../../host/run.ts";
-import { newPortTable, newSpoofTable } from "../../host/spoof-rules.ts";
+import { spoofTables } from "../../host/spoof-rules.ts";
 import { readSysctl } from "../../host/sysctl.ts";
 import { underlayDevices } from "../../host/underlay-devices.ts";
 import { cniFindings } from "./cni.ts";
@@ -133,7 +135,10 @@ async function kernelFacts(port: number): Promise<KernelFacts> {
 /** Tries the tables without which no router starts. */
 async function refusedRules(port: number): Promise<readonly string[]> {
   const reasons: string[] = [];
-  for (const table of [newSpoofTable(), newPortTable(), hostPortsRules(port, port ^ 1)])
+  for (const table of [
+    ...spoofTables(() => []).map((one) => tableChanges(undefined, one)),
+    hostPortsRules(port, port ^ 1),
+  ])
     await check(table).catch(({ message }: Error) => reasons.push(message));
   return reasons;
 }

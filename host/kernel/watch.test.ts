@@ -1,16 +1,16 @@
 /** In a network namespace of its own: what changes is told once, by kind, and nothing else is. */
 import { expect, test } from "vitest";
-import { attachContainer, detachContainer } from "./attach.ts";
-import { ensureBridge, overlayBridge } from "./bridge.ts";
-import type { KernelChanges } from "./kernel-watch.ts";
-import { scratchNamespace } from "./scratch-namespace.ts";
-import { scratchProgram } from "./scratch-program.ts";
+import { attachContainer, detachContainer } from "../attach.ts";
+import { ensureBridge, overlayBridge } from "../bridge.ts";
+import { scratchNamespace } from "../scratch-namespace.ts";
+import { scratchProgram } from "../scratch-program.ts";
 
 const setUp = `
-  import { watchKernel } from "${new URL("./kernel-watch.ts", import.meta.url).pathname}";
-  import { commit } from "${new URL("./nftables/kernel.ts", import.meta.url).pathname}";
-  import { Transaction } from "${new URL("./nftables/transaction.ts", import.meta.url).pathname}";
+  import { watchKernel } from "${new URL("./watch.ts", import.meta.url).pathname}";
+  import { commit } from "${new URL("../nftables/kernel.ts", import.meta.url).pathname}";
+  import { Transaction } from "${new URL("../nftables/transaction.ts", import.meta.url).pathname}";
   const watch = watchKernel();
+  const takeFrom = (one) => { const { table, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
   const addChains = (from, to) => {
     const transaction = new Transaction("inet", "weave_policy");
     for (let at = from; at < to; at++) transaction.addChain("ours" + at);
@@ -18,13 +18,11 @@ const setUp = `
   };
 `;
 const nothing = { interfaces: false, routes: false, rules: false, policy: false, ports: false, host: false };
-const everything = { interfaces: true, routes: true, rules: true, policy: true, ports: true, host: true };
 
-test("the first look says that everything changed, the next one tells apart", async () => {
+test("each change is reported once, by its kind", async () => {
   await using namespace = await scratchNamespace("watch");
   using watcher = scratchProgram(namespace, setUp);
-  const take = () => watcher.ask<KernelChanges>("watch.take()");
-  expect(await take()).toEqual(everything);
+  const take = () => watcher.ask<typeof nothing>("takeFrom(watch)");
   expect(await take()).toEqual(nothing);
   await namespace.run("ip", "link", "add", "bridge0", "type", "bridge");
   expect(await take()).toMatchObject({ interfaces: true, rules: false });
@@ -34,8 +32,6 @@ test("the first look says that everything changed, the next one tells apart", as
   expect(await take()).toEqual({ ...nothing, routes: true, host: true });
   await namespace.run("ip", "rule", "add", "to", "10.9.0.0/16", "table", "7");
   expect(await take()).toEqual({ ...nothing, routes: true, host: true });
-  // One check in six finds changes that the kernel does not report.
-  expect(await take()).toEqual({ ...nothing, interfaces: true, routes: true, rules: true });
   await namespace.run("ip", "link", "set", "bridge0", "mtu", "1300");
   expect(await take()).toMatchObject({ interfaces: true, rules: false });
   expect(await take()).toEqual(nothing);
@@ -74,7 +70,7 @@ test("a container that comes or goes changes ports only, and each watch reports 
   const localRoutes = async () => (await namespace.run("ip", "-6", "route", "show", "table", "local")).stdout;
   await expect.poll(localRoutes, { timeout: 30_000 }).toContain(`dev ${overlayBridge}`);
   using watcher = scratchProgram(namespace, `${setUp} const other = watchKernel();`);
-  const take = () => watcher.ask<KernelChanges[]>("[watch.take(), other.take()]");
+  const take = () => watcher.ask<(typeof nothing)[]>("[watch, other].map(takeFrom)");
   await take();
   const portsOnly = { ...nothing, interfaces: true, ports: true };
   // Anti-spoofing rules are written by this process, which is another one to the watcher.

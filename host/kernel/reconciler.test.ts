@@ -1,0 +1,123 @@
+/** The reconciler on a real kernel. test/lab/repair.test.ts damages the tables of a whole router. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { accept, counterNamed, drop, jump, match, set } from "../nftables/rules.ts";
+import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
+import { scratchProgram } from "../scratch-program.ts";
+import { kernelOf, Reconciler } from "./reconciler.ts";
+import { chainsFrom, setOf, type TableSpec } from "./state.ts";
+import { removeAllTables } from "./tables.ts";
+
+const input = { type: "filter", hook: "input", priority: 0 } as const;
+const table: TableSpec = {
+  family: "inet",
+  name: "weave_test",
+  counters: ["refused"],
+  sets: [setOf({ name: "allowed", key: "inet_service" }, [80, 443]), { name: "kept", key: "ipv4_addr" }],
+  chains: chainsFrom(
+    {
+      arriving: [[match("tcp dport", "==", set("allowed")), accept], [jump("refusing")]],
+      refusing: [[counterNamed("refused"), drop]],
+    },
+    { arriving: input },
+  ),
+};
+
+/** Sorted, because the order of chains and sets depends on the history. */
+async function listing(host: ScratchNamespace): Promise<string> {
+  const { stdout } = await host.run("nft", "-s", "list", "ruleset");
+  return (stdout.match(/^\t\w[^]*?^\t}$|^\tflags.*|^table.*/gm) ?? []).toSorted().join("\n");
+}
+
+const started = `
+  import { kernelOf } from "${new URL("./reconciler.ts", import.meta.url).pathname}";
+  import { missingProtections } from "${new URL("../protections.ts", import.meta.url).pathname}";
+  const kernel = kernelOf(), events = [];
+  kernel.start(({ name, facts }) => events.push(name + " " + facts.owner));
+  const declare = () => kernel.set("test", { protection: "the test's rules", tables: [${JSON.stringify(table)}] });
+`;
+
+test("each kind of foreign change is undone, and reported with the owner", async () => {
+  await using host = await scratchNamespace("h");
+  using router = scratchProgram(host, started);
+  await router.ask("declare()");
+  const intact = await listing(host);
+  const damages = [
+    "flush ruleset",
+    "insert rule inet weave_test arriving accept",
+    "flush chain inet weave_test refusing",
+    "add element inet weave_test allowed { 22 }",
+    "add chain inet weave_test arriving { policy drop; }",
+    "add table inet weave_test { flags dormant; }",
+    "add set inet weave_test other { type mark; }; add chain inet weave_test other { type filter hook output priority 0; }",
+    "delete table inet weave_test; add table inet weave_test; add set inet weave_test allowed { type mark; }",
+  ];
+  for (const damage of damages) {
+    expect((await host.run("nft", damage)).stderr).toBe("");
+    await expect.poll(() => listing(host), { message: damage, timeout: 30_000 }).toBe(intact);
+  }
+  await host.run("nft", "add table inet of_another_program");
+  await expect.poll(() => router.ask("events")).toEqual(damages.map(() => "kernel-restored test"));
+});
+
+test("state that the kernel refuses is a missing protection until a retry succeeds", async () => {
+  await using host = await scratchNamespace("h");
+  using router = scratchProgram(host, started);
+  const owning = `import { spawn } from "node:child_process";
+    const nft = spawn("nft", ["-i"], { stdio: ["pipe", "ignore", "inherit"] });
+    nft.stdin.write("add table inet weave_test { flags owner; }\\n");`;
+  using other = scratchProgram(host, owning);
+  await expect.poll(() => listing(host), { timeout: 30_000 }).toContain("owner");
+  expect(await router.ask("declare().catch(({ code }) => code)")).toBe("HOST_NFTABLES_REFUSED");
+  expect(await router.ask("missingProtections()")).toEqual([expect.stringContaining("the test's rules")]);
+  await other.ask("void nft.stdin.end()");
+  await expect.poll(() => router.ask("missingProtections()"), { timeout: 30_000 }).toEqual([]);
+  expect(await listing(host)).toContain("443");
+});
+
+test("a new process keeps what it has not named, and the sets that it does not fill", async () => {
+  await using host = await scratchNamespace("h");
+  await new Reconciler(host.path).set("test", { tables: [table, { ...table, name: "weave_later" }] });
+  await host.run("nft", "add element inet weave_test kept { 192.0.2.1 }; add table ip weaver");
+  const before = await listing(host);
+  const next = new Reconciler(host.path);
+  await next.set("test", { tables: [table] });
+  expect(await listing(host)).toBe(before);
+  await next.set("test", {});
+  expect(await listing(host)).not.toContain("weave_test");
+  await removeAllTables(host.path);
+  expect(await listing(host)).toBe("table ip weaver {");
+});
+
+test("any sequence of declarations leaves what the last one alone would leave", async () => {
+  await using walked = await scratchNamespace("walked");
+  await using direct = await scratchNamespace("direct");
+  const some = <T>(values: T[]) => fc.subarray(values);
+  const states = fc
+    .record({ ports: some([1, 2, 3]), networks: some(["10.0.0.0/24", "10.0.1.0/24"]), chains: some(["a", "b"]) })
+    .map(({ ports, networks, chains }): TableSpec => {
+      const hasPorts = ports.length > 0;
+      const rules = [
+        [match("ip saddr", "==", set("networks")), accept],
+        ...(hasPorts ? [[match("tcp dport", "==", set("ports")), drop]] : []),
+      ];
+      return {
+        family: "ip",
+        name: "weave_test",
+        sets: [
+          setOf({ name: "networks", key: "ipv4_addr", flags: ["interval"] }, networks),
+          ...(hasPorts ? [setOf({ name: "ports", key: "inet_service" }, ports)] : []),
+        ],
+        chains: chains.map((name) => ({ name, hook: input, rules })),
+      };
+    });
+  await fc.assert(
+    fc.asyncProperty(states, async (state) => {
+      await kernelOf(walked.path).set("test", { tables: [state] });
+      await removeAllTables(direct.path);
+      await new Reconciler(direct.path).set("test", { tables: [state] });
+      expect(await listing(walked)).toBe(await listing(direct));
+    }),
+    { numRuns: 40 },
+  );
+});

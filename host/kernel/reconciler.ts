@@ -1,0 +1,170 @@
+/**
+ * The one object that changes the kernel for the router's features (decision 0066). It writes what an owner declares, restores it
+ * when another program changes it, and retries what the kernel refuses.
+ *
+ * It never touches what no owner has named. So a router that starts adopts the state of the one before it, and no packet is lost.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import { recordProtection } from "../protections.ts";
+import { sharedTurns } from "../turns.ts";
+import type { Kernel, KernelState, TableSpec } from "./state.ts";
+import { tableId, writeTable } from "./tables.ts";
+import { announceUnknownChanges, everythingChanged, type KernelChanges, watchKernel } from "./watch.ts";
+
+/** Limits the cost of a program that undoes our changes again and again. */
+const defaultPauseMs: Millis = 500;
+const retryMs: Millis = 2_000;
+/** The only timer that polls the kernel. */
+const unannouncedEveryMs: Millis = 120_000;
+
+const reconcilers = new Map<string, Reconciler>();
+
+/** The reconciler of a network namespace; by default of this process's own. */
+export function kernelOf(netns?: string): Reconciler {
+  const reconciler = reconcilers.get(netns ?? "") ?? new Reconciler(netns);
+  reconcilers.set(netns ?? "", reconciler);
+  return reconciler;
+}
+
+export class Reconciler implements Kernel {
+  readonly #netns: string | undefined;
+  readonly #owners = new Map<string, Owner>();
+  #report: (event: EventOutput) => void = () => {};
+  /** Restores the state that other programs changed. Undefined: not started. */
+  #restore: (() => Promise<void>) | undefined;
+  #isClosed = false;
+
+  constructor(netns: string | undefined) {
+    this.#netns = netns;
+  }
+
+  /** From now on it restores and retries. Only in the process's own namespace. @throws HOST_REQUIREMENT_MISSING */
+  start(report: (event: EventOutput) => void): void {
+    this.#report = report;
+    const watch = watchKernel();
+    this.#restore = sharedTurns(() => this.restore(watch.take()));
+    this.watch(() => {});
+    setInterval(announceUnknownChanges, unannouncedEveryMs).unref();
+  }
+
+  /** Stops restoring. The kernel keeps its state. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async set(name: string, wanted: KernelState): Promise<void> {
+    const owner = this.#owners.get(name) ?? new Owner(this.#netns);
+    this.#owners.set(name, owner);
+    owner.want(wanted);
+    await this.#reconcile(name, owner);
+  }
+
+  watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs = defaultPauseMs): void {
+    let [isBusy, isDue, hasFailed] = [false, false, false];
+    const run = async () => {
+      while (isDue && !this.#isClosed) {
+        const changed = watch.take();
+        isDue = false;
+        try {
+          await this.#restore?.();
+          if (!this.#isClosed) await reconcile(hasFailed ? everythingChanged : changed);
+          hasFailed = false;
+        } catch (error) {
+          if (!hasFailed) this.#report(event("warn", "kernel-not-restored", { reason: (error as Error).message }));
+          isDue = hasFailed = true;
+        }
+        await sleep(hasFailed ? Math.max(pauseMs, retryMs) : pauseMs, undefined, { ref: false });
+      }
+      isBusy = false;
+    };
+    const watch = watchKernel(() => {
+      isDue = true;
+      if (!isBusy) queueMicrotask(() => void run());
+      isBusy = true;
+    });
+  }
+
+  /** Writes the declared state that `changed` may have damaged. Never throws: a failure is reported, and retried. */
+  async restore(changed: KernelChanges): Promise<void> {
+    for (const [name, owner] of this.#owners) {
+      if (this.#isClosed || !owner.doubt(changed)) continue;
+      const restored = () => this.#report(event("warn", "kernel-restored", { owner: name }));
+      await this.#reconcile(name, owner).then(restored, () => {});
+    }
+  }
+
+  async #reconcile(name: string, owner: Owner): Promise<void> {
+    try {
+      await owner.reconcile();
+      owner.failure = undefined;
+    } catch (error) {
+      const reason = (error as Error).message;
+      if (reason !== owner.failure) this.#report(event("warn", "kernel-refused", { owner: name, reason }));
+      owner.failure = reason;
+      if (this.#restore !== undefined) owner.retry ??= setTimeout(() => this.#retry(name, owner), retryMs).unref();
+      throw error;
+    }
+  }
+
+  #retry(name: string, owner: Owner): void {
+    owner.retry = undefined;
+    if (!this.#isClosed && owner.failure !== undefined) this.#reconcile(name, owner).catch(() => {});
+  }
+}
+
+/** The state of one owner. Its changes are written one after the other, and those that wait are written as one. */
+class Owner {
+  failure: string | undefined;
+  retry: NodeJS.Timeout | undefined;
+  readonly reconcile = sharedTurns(() => this.#write());
+  readonly #netns: string | undefined;
+  #protection: string | undefined;
+  #isProtecting = false;
+  /** By `tableId`. A table that the owner has dropped stays here without chains. */
+  readonly #wanted = new Map<string, TableSpec>();
+  /** The tables whose contents in the kernel are known. */
+  readonly #written = new Map<string, TableSpec>();
+  readonly #doubted = new Set<string>();
+
+  constructor(netns: string | undefined) {
+    this.#netns = netns;
+  }
+
+  want({ protection, tables = [] }: KernelState): void {
+    this.#protection = protection ?? this.#protection;
+    this.#isProtecting = protection !== undefined;
+    for (const [id, { family, name }] of this.#wanted) this.#wanted.set(id, { family, name, chains: [] });
+    for (const table of tables) this.#wanted.set(tableId(table), table);
+  }
+
+  /** True if the owner's state must be written again. */
+  doubt(changed: KernelChanges): boolean {
+    for (const [id, { name, chains }] of this.#wanted)
+      if (chains.length > 0 && changed.table(name)) this.#doubted.add(id);
+    return this.#doubted.size > 0;
+  }
+
+  async #write(): Promise<void> {
+    for (const id of this.#doubted) this.#written.delete(id);
+    this.#doubted.clear();
+    let failure: Error | undefined;
+    // New rules come before old ones go.
+    for (const [id, table] of [...this.#wanted].toSorted(
+      ([, a], [, b]) => Number(!a.chains[0]) - Number(!b.chains[0]),
+    )) {
+      const known = this.#written.get(id);
+      this.#written.delete(id);
+      try {
+        await writeTable(table, known, this.#netns);
+        this.#written.set(id, table);
+      } catch (error) {
+        failure ??= error as Error;
+      }
+    }
+    if (this.#protection !== undefined)
+      recordProtection(this.#protection, this.#isProtecting ? failure?.message : undefined);
+    if (failure !== undefined) throw failure;
+  }
+}
