@@ -2,7 +2,7 @@
  * A container's MAC follows from its IPv4 address, as its IPv6 address does (decision 0065): two bytes that belong to the mesh,
  * then the four bytes of the address. datapath/native/frame_addresses.h reads it.
  */
-import { type Cidr, cidrContains, type Ipv4 } from "./address.ts";
+import { type Cidr, cidrContains, type Ipv4, ipv4Bytes } from "./address.ts";
 
 /** Unicast and locally administered. The other bits are random ones of the mesh's IPv6 prefix. */
 export function macPrefixOf(ipv6Prefix: Uint8Array): Uint8Array {
@@ -11,7 +11,7 @@ export function macPrefixOf(ipv6Prefix: Uint8Array): Uint8Array {
 
 /** @example derivedMac(prefix, 0x0a200005) // "6e:1f:0a:20:00:05" */
 export function derivedMac(ipv6Prefix: Uint8Array, address: Ipv4): string {
-  const bytes = [...macPrefixOf(ipv6Prefix), ...[24, 16, 8, 0].map((shift) => (address >>> shift) & 0xff)];
+  const bytes = [...macPrefixOf(ipv6Prefix), ...ipv4Bytes(address)];
   return bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(":");
 }
 

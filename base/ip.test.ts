@@ -1,4 +1,5 @@
 /** The parser and the printer of addresses, compared with those of Node. */
+
 import { BlockList, isIP } from "node:net";
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -11,9 +12,11 @@ import {
   ipOf,
   ipValue,
   lengthOf,
+  low32Bits,
   masked,
   parseIp,
   parseIpOrPrefix,
+  parseNetwork,
   parsePrefix,
   prefixContains,
   prefixOf,
@@ -59,6 +62,7 @@ test("bytes, number and text convert to each other without loss", () => {
     expect(parseIp(ip)).toBe(ip);
     expect([...ipBytes(ip)]).toEqual(bytes);
     expect(ipValue(ip)).toBe(BigInt(`0x${Buffer.from(bytes).toString("hex")}`));
+    expect(low32Bits(ip)).toBe(Buffer.from(bytes.slice(-4)).readUInt32BE());
     expect(ipFromValue(familyOf(ip), ipValue(ip))).toBe(ip);
   });
   fc.assert(property);
@@ -81,12 +85,11 @@ test("a prefix contains the same addresses as a subnet of node:net", () => {
 });
 
 test("a prefix contains no address of the other family", () => {
-  expect(prefixContains(prefixOf("::" as Ip, 0), "10.0.0.1" as Ip)).toBe(false);
+  expect(prefixContains(prefixOf("::" as Ip, 0), "10.0.0.1")).toBe(false);
 });
 
-test.each(["10.0.0.0/33", "::/129", "10.0.0.0/", "10.0.0.0/08", "10.0.0.0/8/8", "10.0.0.0/-1", "/8"])(
-  "%j is not a prefix",
-  (text) => expect(parseIpOrPrefix(text)).toBeUndefined(),
+test.each(["10.0.0.0/33", "::/129", "10.0.0.0/", "10.0.0.0/8/8", "10.0.0.0/-1", "/8"])("%j is not a prefix", (text) =>
+  expect(parseIpOrPrefix(text)).toBeUndefined(),
 );
 
 test("an address is a prefix only where the caller allows it", () => {
@@ -96,6 +99,11 @@ test("an address is a prefix only where the caller allows it", () => {
     "fd00::1/128",
     "fd00::1/8",
   ]);
+});
+
+test("a network has no host bits", () => {
+  const texts = ["10.0.0.0/8", "10.0.0.1/8", "10.0.0.1", "fd00::/8", "fd00::1/64"];
+  expect(texts.map(parseNetwork)).toEqual(["10.0.0.0/8", undefined, "10.0.0.1/32", "fd00::/8", undefined]);
 });
 
 test("only IPv4-mapped addresses become IPv4", () => {

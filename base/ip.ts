@@ -34,9 +34,14 @@ export function parseIp(text: string): Ip | undefined {
   return bytes && ipFromBytes(bytes);
 }
 
+/** Reports whether the text is an address, in any spelling. */
+export function isIp(text: string): boolean {
+  return parseIp(text) !== undefined;
+}
+
 /** Parses `ADDRESS/LENGTH` and keeps the host bits. */
 export function parsePrefix(text: string): Prefix | undefined {
-  const [, address = "", length] = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text) ?? [];
+  const [, address = "", length] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
   const ip = parseIp(address);
   return ip === undefined || Number(length) > bitsOf[familyOf(ip)] ? undefined : prefixOf(ip, Number(length));
 }
@@ -45,6 +50,12 @@ export function parsePrefix(text: string): Prefix | undefined {
 export function parseIpOrPrefix(text: string): Prefix | undefined {
   const ip = parseIp(text);
   return ip === undefined ? parsePrefix(text) : prefixOf(ip);
+}
+
+/** Like `parseIpOrPrefix`, but refuses host bits. */
+export function parseNetwork(text: string): Prefix | undefined {
+  const prefix = parseIpOrPrefix(text);
+  return prefix && masked(prefix) === prefix ? prefix : undefined;
 }
 
 /** Returns the family of a valid address or prefix. A host name counts as IPv4. */
@@ -71,7 +82,7 @@ export function lengthOf(prefix: Prefix): number {
 
 /** Returns 4 or 16 bytes in network order. */
 export function ipBytes(ip: Ip): Uint8Array {
-  return ipv6Bytes(ip) ?? Uint8Array.from(ip.split("."), Number);
+  return ipv6Bytes(ip) ?? new Uint8Array(ip.split(".").map(Number));
 }
 
 /** Takes 4 or 16 bytes in network order. */
@@ -92,7 +103,14 @@ export function ipFromBytes(bytes: ArrayLike<number>): Ip {
 
 /** Returns the address as a number, for arithmetic. */
 export function ipValue(ip: Ip): bigint {
+  if (familyOf(ip) === "IPv4") return BigInt(low32Bits(ip));
   return ipBytes(ip).reduce((value, byte) => (value << 8n) | BigInt(byte), 0n);
+}
+
+/** Returns an IPv4 address, or the end of an IPv6 address, as an unsigned number. */
+export function low32Bits(ip: Ip): number {
+  const bytes = ipv6Bytes(ip)?.slice(12) ?? ip.split(".");
+  return ((Number(bytes[0]) * 256 + Number(bytes[1])) * 256 + Number(bytes[2])) * 256 + Number(bytes[3]);
 }
 
 /** The inverse of `ipValue`. */
@@ -109,17 +127,19 @@ export function rangeOf(prefix: Prefix): IpRange {
   return { family, first: value & ~hostMask, last: value | hostMask };
 }
 
-/** Clears the host bits. A prefix is a network if this does not change it. */
+/** Clears the host bits. */
 export function masked(prefix: Prefix): Prefix {
   const { family, first } = rangeOf(prefix);
   return prefixOf(ipFromValue(family, first), lengthOf(prefix));
 }
 
-/** Reports whether the address is in the prefix's network. An address of the other family is not. */
-export function prefixContains(prefix: Prefix, ip: Ip): boolean {
-  const { family, first, last } = rangeOf(prefix);
-  const value = ipValue(ip);
-  return family === familyOf(ip) && first <= value && value <= last;
+/** Reports whether the text is an address in the prefix's network. An address of the other family is not. */
+export function prefixContains(prefix: Prefix, text: string): boolean {
+  if (familyOf(text) !== familyOf(prefix)) return false;
+  const bytes = dottedQuad.test(text) ? ipBytes(text as Ip) : ipv6Bytes(text);
+  const [network, length] = [ipBytes(ipOf(prefix)), lengthOf(prefix)];
+  const maskAt = (at: number) => 0xff00 >> Math.min(8, Math.max(0, length - 8 * at));
+  return bytes?.every((byte, at) => ((byte ^ (network[at] as number)) & maskAt(at)) === 0) ?? false;
 }
 
 /** Turns `::ffff:a.b.c.d`, which is how a socket of both families shows an IPv4 peer, into `a.b.c.d`. */

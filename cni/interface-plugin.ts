@@ -1,8 +1,10 @@
 /** `weave-net`: gives a container an interface on the mesh. The key of all that it makes is (container id, interface). */
+
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
 import { type Cidr, formatCidr, formatIpv4, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
+import { familyOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
 import type { DualAddress } from "../features/containers/overlay.ts";
 import { type AddressOwner, machineInterface } from "../features/containers/owners.ts";
@@ -135,7 +137,7 @@ function delegatedSource({ ips, routes, dns }: CniResult): Source {
   const ipv4 = ips.flatMap(({ address }) => parseAddressWithPrefix(address) ?? []);
   return {
     addressRequests: ipv4.map((address) => ({ kind: "exact", address })),
-    ipv6: ips.map(({ address }) => address).filter((address) => address.includes(":")),
+    ipv6: ips.map(({ address }) => address).filter((address) => familyOf(address) === "IPv6"),
     gateways: ips.flatMap(({ address, gateway }) =>
       gateway === undefined ? [] : [`${gateway}/${address.split("/")[1]}`],
     ),
@@ -240,8 +242,8 @@ interface Gateways {
 async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay): Promise<Gateways> {
   const given = (isMeant: (text: string) => boolean) => source.gateways.find(isMeant)?.split("/")[0];
   const known = {
-    ipv4: network.gateway ?? given((text) => !text.includes(":")),
-    ipv6: given((text) => text.includes(":")),
+    ipv4: network.gateway ?? given((text) => familyOf(text) === "IPv4"),
+    ipv6: given((text) => familyOf(text) === "IPv6"),
   };
   const isOwn = source.ipv6 === undefined;
   if (isOwn && network.gateway === undefined) {
@@ -255,7 +257,7 @@ async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay
       ),
     );
   }
-  const address = parseAddressWithPrefix(source.gateways.find((text) => !text.includes(":")) ?? "");
+  const address = parseAddressWithPrefix(source.gateways.find((text) => familyOf(text) === "IPv4") ?? "");
   if (!isOwn && (network.isGateway || network.ipMasq) && address !== undefined)
     await overlay.gateway({ kind: "exact", address }, network.ipMasq, network.name);
   return known;
@@ -288,7 +290,7 @@ function routesBy(gateways: Gateways, network: Network, source: Source): readonl
   if (network.isDefaultGateway && everywhere.length === 0)
     throw cniError("CNI_CONFIG_INVALID", "isDefaultGateway is set, and the IPAM plugin named no gateway");
   const named = [...network.routes, ...source.routes].map((route) => {
-    const gw = route.gw ?? (route.dst.includes(":") ? gateways.ipv6 : gateways.ipv4);
+    const gw = route.gw ?? (familyOf(route.dst) === "IPv6" ? gateways.ipv6 : gateways.ipv4);
     if (gw === undefined)
       throw cniError("CNI_CONFIG_INVALID", `the route to ${route.dst} has no gateway`, { key: "routes" });
     return { ...route, gw };

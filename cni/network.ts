@@ -5,9 +5,9 @@
 
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { Labels } from "../api/policy-types.ts";
-import { type Cidr, isAddress, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
+import { type Cidr, parseAddressWithPrefix, parseCidr, parseIpv4 } from "../base/address.ts";
 import { type Fields, fieldsAt, flagAt, isFields, listAt, numberAt, textAt, wrong } from "../base/fields.ts";
-import type { IpFamily } from "../base/ip.ts";
+import { type IpFamily, isIp, parsePrefix } from "../base/ip.ts";
 import { isNetworkName } from "../features/networks/network.ts";
 import { parseAllowedAddress, unicastMac } from "../host/allowed-address.ts";
 import { overlayBridge } from "../host/bridge.ts";
@@ -162,10 +162,8 @@ function routesAt(fields: Fields, key: string): readonly CniRoute[] {
     if (!isFields(route)) throw wrong(key, route, 'a list of { "dst", "gw" }');
     const dst = textAt(route, "dst") ?? "";
     const gw = textAt(route, "gw");
-    const [address = "", length = ""] = dst.split("/");
-    if (!isAddress(address) || !/^\d{1,3}$/.test(length))
-      throw wrong(`${key}.dst`, dst, "a network such as 10.0.0.0/8");
-    if (gw !== undefined && !isAddress(gw)) throw wrong(`${key}.gw`, gw, "an address");
+    if (parsePrefix(dst) === undefined) throw wrong(`${key}.dst`, dst, "a network such as 10.0.0.0/8");
+    if (gw !== undefined && !isIp(gw)) throw wrong(`${key}.gw`, gw, "an address");
     const mtu = numberAt(route, "mtu", 68, 65_535);
     return { dst, ...(gw !== undefined && { gw }), ...(mtu !== undefined && { mtu }) };
   });

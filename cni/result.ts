@@ -2,6 +2,7 @@
  * CNI results in the newest form; `renderResult` converts them for older versions. Before version 1.0.0 an address has
  * a field for its family; version 1.1.0 added the MTU of interfaces and routes.
  */
+import { familyOf } from "../base/ip.ts";
 import { type CniVersion, isAtLeast } from "./version.ts";
 
 export interface CniInterface {
@@ -54,7 +55,7 @@ export function renderResult({ interfaces, ips, routes, dns }: CniResult, cniVer
   return {
     cniVersion,
     ...(interfaces.length > 0 && { interfaces: hasMtu ? interfaces : interfaces.map(withoutMtu) }),
-    ips: saysFamily ? ips.map((ip) => ({ version: ip.address.includes(":") ? "6" : "4", ...ip })) : ips,
+    ips: saysFamily ? ips.map((ip) => ({ version: familyOf(ip.address) === "IPv6" ? "6" : "4", ...ip })) : ips,
     ...(routes.length > 0 && { routes: hasMtu ? routes : routes.map(withoutMtu) }),
     dns: dns ?? {},
   };

@@ -7,7 +7,7 @@
  *                       those of its VXLAN and IPIP tunnels (4 each; 0: it has no such tunnel), big-endian
  */
 
-import type { Ipv4 } from "../base/address.ts";
+import { type Ipv4, ipv4Bytes } from "../base/address.ts";
 import type { TunnelAddresses } from "./fast-path-types.ts";
 
 export interface FastPathOffer {
@@ -38,7 +38,7 @@ export function encodeFastPathOffer({ consents, vni, port, hostAddress, tunnelAd
     vni & 255,
     (port >>> 8) & 255,
     port & 255,
-    ...addresses.flatMap((address) => [24, 16, 8, 0].map((shift) => (address >>> shift) & 255)),
+    ...addresses.flatMap(ipv4Bytes),
   );
 }
 

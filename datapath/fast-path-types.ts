@@ -1,6 +1,7 @@
 /** Inputs, outputs and options of the fast path's state machine. */
-import type { Cidr, Endpoint, Ipv4 } from "../base/address.ts";
-import type { Ipv6Network } from "../base/ipv6.ts";
+
+import type { Endpoint, Ipv4 } from "../base/address.ts";
+import type { Prefix } from "../base/ip.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { FastPathDevicesEntry, PeerCounters, ToProcess } from "./process-messages.ts";
@@ -10,7 +11,7 @@ export type FastPathPolicy =
   /** `why`: one sentence, without a full stop. */
   | { readonly kind: "never"; readonly why: string }
   | { readonly kind: "all" }
-  | { readonly kind: "trusted"; readonly networks: readonly Cidr[]; readonly networks6: readonly Ipv6Network[] };
+  | { readonly kind: "trusted"; readonly networks: readonly Prefix[] };
 
 export interface FastPathOptions {
   readonly policy: FastPathPolicy;

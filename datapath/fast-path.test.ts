@@ -1,5 +1,7 @@
 /** Who gets a fast path and why not, and what kernel and process are told; in virtual time. */
+
 import { describe, expect, it } from "vitest";
+import type { Prefix } from "../base/ip.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { OverlayPeer } from "./datapath-types.ts";
 import { FastPath } from "./fast-path.ts";
@@ -16,8 +18,7 @@ const trusting: FastPathOptions = {
   encrypted: true,
   policy: {
     kind: "trusted",
-    networks: [{ address: 0x0a000000, prefixLength: 24 }],
-    networks6: [{ groups: [0xfd00, 0x99, 0, 0, 0, 0, 0, 0], prefixLength: 31 }],
+    networks: ["10.0.0.0/24", "fd00:98::/31"] as Prefix[],
   },
 };
 const devices = { vxlan: 7, vxlan6: 8, tap: 6, mtu: 1376, mac: "02:00:00:00:00:01" };

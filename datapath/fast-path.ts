@@ -9,12 +9,11 @@
  * `settleMs`. Limits: those of fast-path-macs.ts; one change of the kernel's entries in `spacingMs`. Cost: O(1) for
  * each MAC, O(MACs of agreed peers) for a change of the kernel's entries.
  */
-import { ipv6Groups } from "../base/ipv6.ts";
+import { familyOf, isIp, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
 import { event, type Machine } from "../base/machine.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { FastPathProbes } from "./datapath-types.ts";
-import { addressOf, isTrusted } from "./fast-path-address.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
 import { decodeFastPathOffer, encodeFastPathOffer, type FastPathOffer } from "./fast-path-offer.ts";
 import { type FastPathReason, notRoutedYet, reasonOfProbes } from "./fast-path-reason.ts";
@@ -294,15 +293,15 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     if (peer.networks) return never("the peer is confined to some networks, and the kernel checks no sender");
     if (!peer.hops.includes(peer.key)) return notYet("the peer's underlay address is unknown");
     if (address === undefined) return notYet("no underlay address of the peer is known");
-    const isIpv6 = address.includes(":");
-    if (isIpv6 && ((ipv6Groups(address)?.[0] ?? 0xfe80) & 0xffc0) === 0xfe80) {
+    const isIpv6 = familyOf(address) === "IPv6";
+    if (isIpv6 && (!isIp(address) || prefixContains(linkLocalIpv6, address))) {
       return never(`the peer's underlay address ${address} is of this link only, and VXLAN is not sent to such`);
     }
     if (isIpv6 && this.#kernel.isRouted) return never("the peer's underlay address is IPv6, and routes are IPv4's");
     if (isIpv6 && this.#kernel.devices.vxlan6 === 0) {
       return never("the peer's underlay address is IPv6, and this host's kernel has no VXLAN device for that");
     }
-    if (policy.kind === "trusted" && !isTrusted(policy, address)) {
+    if (policy.kind === "trusted" && !policy.networks.some((network) => prefixContains(network, address))) {
       return never(`this host does not trust the underlay of ${address} (--fast-path trusted=)`);
     }
     if ((this.#addresses.get(address) ?? 0) > 1) return never(`another peer has the underlay address ${address}, too`);
@@ -322,7 +321,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
         if (busy) this.#busyChangesAt = Math.min(this.#busyChangesAt, peer.busyUntil);
         if (!peer.told) this.#isDirty = true;
         if (peer.told?.busy === busy) continue;
-        peer.told = { peer: shortId, mac, busy, ipv6: peer.address?.includes(":") ?? false };
+        peer.told = { peer: shortId, mac, busy, ipv6: familyOf(peer.address ?? "") === "IPv6" };
         set.push(peer.told);
       } else if (peer.told || (!verdict.agreed && verdict.final && peer.counters !== undefined)) {
         this.#isDirty = true;
@@ -377,4 +376,10 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     }
     return { refused, ejected: this.#ejected, endpoints };
   }
+}
+
+/** Formats the address as `ip` and `bridge` print it, to compare it with their output. */
+function addressOf({ underlay }: FastPathPeer): string | undefined {
+  const ip = underlay && parseIp(underlay.host);
+  return ip === undefined ? underlay?.host : unmapped(ip);
 }

@@ -5,7 +5,9 @@
  *
  * In order of preference: the kernel's own path, the sleeve directly, relays in the order of the routes.
  */
+
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
+import { familyOf } from "../base/ip.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
@@ -132,7 +134,7 @@ function familyFound(told: Endpoint, counters: PeerCounters | undefined): string
   return `, by ${works} alone: over ${fails} UDP does not pass (${formatEndpoint(told)} does not answer)`;
 }
 
-const isIpv6 = ({ host }: Endpoint) => host.includes(":");
+const isIpv6 = ({ host }: Endpoint) => familyOf(host) === "IPv6";
 
 /** As the packet thread decides: heard, and not known to be dead. */
 export function answersDirectly({ counters, liveness }: Pick<ControlPeer, "counters" | "liveness">): boolean {

@@ -1,4 +1,5 @@
 /** What may be allowed, against Node's own idea of networks. */
+
 import { BlockList } from "node:net";
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -11,7 +12,7 @@ test("a network is its first and last address, and no text breaks it", () => {
       const first = formatIpv4(networkOf({ address, prefixLength }));
       const parsed = parseAllowedAddress(`${first}/${prefixLength}`);
       const range = new BlockList();
-      if (parsed?.kind !== "ipv4") throw new Error("not parsed");
+      if (parsed?.kind !== "IPv4") throw new Error("not parsed");
       range.addRange(parsed.from, parsed.to);
       for (const one of [address, other].map(formatIpv4))
         expect(range.check(one)).toBe(isAllowed([`${first}/${prefixLength}`], one));
@@ -27,9 +28,9 @@ test("all IPv6 addresses are no IPv4 address, and the other way round", () => {
 });
 
 test.each([
-  ["10.32.0.5", { kind: "ipv4", from: "10.32.0.5", to: "10.32.0.5" }],
-  ["fd00::/120", { kind: "ipv6", from: "fd00::", to: "fd00::ff" }],
-  ["::/0", { kind: "ipv6", from: "::", to: Array(8).fill("ffff").join(":") }],
+  ["10.32.0.5", { kind: "IPv4", from: "10.32.0.5", to: "10.32.0.5" }],
+  ["fd00::/120", { kind: "IPv6", from: "fd00::", to: "fd00::ff" }],
+  ["::/0", { kind: "IPv6", from: "::", to: Array(8).fill("ffff").join(":") }],
   ["00:00:5E:00:01:33", { kind: "mac", mac: "00:00:5e:00:01:33" }],
   ["10.32.0.5/12", undefined],
   ["fd00::1/64", undefined],

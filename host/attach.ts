@@ -8,9 +8,10 @@
  * anti-spoofing rules exist before the interface. The multicast route comes last: a program that waits for it finds
  * everything else in place.
  */
+
 import { randomBytes } from "node:crypto";
 import { type Cidr, formatCidr } from "../base/address.ts";
-import { ipv6Groups } from "../base/ipv6.ts";
+import { familyOf, ipOf, parsePrefix } from "../base/ip.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 import { carryOutAttach } from "./attach-program.ts";
 import { type Attachment, decodeAlias, encodeAlias, findAttachments, hostInterfaceName } from "./attachment.ts";
@@ -275,7 +276,7 @@ async function prepareExisting(
   const wanted = [...attachment.addresses.map(formatCidr), ...attachment.ipv6];
   const present = await globalAddresses(name, netns);
   // The container itself adds those that it is allowed, and takes them away.
-  const isItsOwn = (address: string) => isAllowed(attachment.allowed ?? [], address.split("/")[0] as string);
+  const isItsOwn = (address: string) => isAllowed(attachment.allowed ?? [], ipOf(address));
   const stale = present.filter((one) => !isItsOwn(one) && !wanted.some((text) => sameAddress(text, one)));
   const routes = request.routes === undefined ? [] : flushedRoutes(name);
   await ipBatch([...stale.map((address) => `address del ${address} dev ${name}`), ...routes], netns);
@@ -386,8 +387,6 @@ function check(request: AttachRequest): void {
   if (!/^\/[^\s'"\\#]+$/.test(request.netns)) throw invalid(request.netns);
   if (request.mac !== undefined && !/^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(request.mac)) throw invalid(request.mac);
   for (const text of request.allowed ?? []) if (parseAllowedAddress(text) === undefined) throw invalid(text);
-  for (const text of request.ipv6) {
-    const [address = "", length = ""] = text.split("/");
-    if (ipv6Groups(address) === undefined || !/^\d{1,3}$/.test(length)) throw invalid(text);
-  }
+  for (const text of request.ipv6)
+    if (familyOf(text) !== "IPv6" || parsePrefix(text) === undefined) throw invalid(text);
 }

@@ -5,10 +5,12 @@
  *
  * Names of host-side veths: `vethwepl` and 7 characters of a hash of (container, interface): stable, 15 characters.
  */
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { type Cidr, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
-import { formatIpv6Groups, ipv6Groups } from "../base/ipv6.ts";
+import { familyOf, ipBytes, ipOf, parseIp } from "../base/ip.ts";
+import { ipv6Of } from "../base/ipv6.ts";
 import { hostError } from "./error.ts";
 import { type LinkRecord, showLink, showLinks } from "./link.ts";
 import { bridgeOf, defaultNetwork, networkOfBridge } from "./network-devices.ts";
@@ -157,19 +159,15 @@ function recordText(record: {
 
 /** The 12 bytes that all IPv6 addresses begin with, when the IPv4 addresses tell the rest: one record holds more so. */
 function commonPrefix({ addresses, ipv6 }: Pick<Attachment, "addresses" | "ipv6">): string | undefined {
-  const groups = ipv6Groups(ipv6[0]?.split("/")[0] ?? "")?.slice(0, 6);
-  if (groups === undefined) return undefined;
-  const prefix = groups.map((group) => group.toString(16).padStart(4, "0")).join("");
+  const first = parseIp(ipOf(ipv6[0] ?? ""));
+  if (first === undefined) return undefined;
+  const prefix = Buffer.from(ipBytes(first)).toString("hex", 0, 12);
   const derived = derivedIpv6(prefix, addresses);
   return derived.length === ipv6.length && derived.every((text, at) => text === ipv6[at]) ? prefix : undefined;
 }
 
 function derivedIpv6(prefix: string, addresses: readonly Cidr[]): readonly string[] {
-  const groups = (prefix.match(/.{4}/g) ?? []).map((digits) => Number.parseInt(digits, 16));
-  return addresses.map(
-    ({ address, prefixLength }) =>
-      `${formatIpv6Groups([...groups, address >>> 16, address & 0xffff])}/${96 + prefixLength}`,
-  );
+  return addresses.map((address) => ipv6Of(Buffer.from(prefix, "hex"), address));
 }
 
 function tooManyAddresses(containerId: string, interfaceName: string, bytes: number): Error {
@@ -199,7 +197,7 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       network,
       mac: record.m,
       addresses,
-      ipv6: hasPrefix ? derivedIpv6(record.p as string, addresses) : texts.filter((text) => text.includes(":")),
+      ipv6: hasPrefix ? derivedIpv6(record.p as string, addresses) : texts.filter((text) => familyOf(text) === "IPv6"),
       ...(Array.isArray(record.s) && { allowed: textsIn(record.s) }),
       ...(typeof record.n === "string" && { tag: record.n }),
       ...(typeof record.k === "string" && { pod: record.k }),

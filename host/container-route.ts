@@ -3,8 +3,7 @@
  * that an attach that is repeated replaces them and touches no other. A default route never displaces one that the
  * container has through another interface: in IPv4 it stands behind it (`append`), in IPv6 its metric is higher.
  */
-import { parseIpv4 } from "../base/address.ts";
-import { ipv6Groups } from "../base/ipv6.ts";
+import { familyOf, parseIpOrPrefix } from "../base/ip.ts";
 import { hostError } from "./error.ts";
 
 export interface ContainerRoute {
@@ -28,13 +27,9 @@ export function flushedRoutes(interfaceName: string): readonly string[] {
 /** For `native/attach.cc`. @throws HOST_INVALID_ARGUMENT */
 export function routeLine({ destination, gateway, mtu = 0 }: ContainerRoute): string {
   for (const text of [destination, ...(gateway === undefined ? [] : [gateway])]) {
-    if (!isAddress(text)) throw hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(text)} is no address`, { text });
+    if (parseIpOrPrefix(text) === undefined)
+      throw hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(text)} is no address`, { text });
   }
-  const metric = destination.includes(":") ? ipv6Metric : 0;
+  const metric = familyOf(destination) === "IPv6" ? ipv6Metric : 0;
   return `route ${destination} ${gateway ?? "-"} ${protocol} ${metric} ${mtu}`;
-}
-
-function isAddress(text: string): boolean {
-  const [address = "", length = "0"] = text.split("/");
-  return /^\d{1,3}$/.test(length) && (parseIpv4(address) !== undefined || ipv6Groups(address) !== undefined);
 }

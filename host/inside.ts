@@ -1,5 +1,5 @@
 /** Reads a container's network configuration in its namespace, to check that it is as it was created. */
-import { ipv6Groups } from "../base/ipv6.ts";
+import { parseIpOrPrefix } from "../base/ip.ts";
 import { globalAddresses, showLink } from "./link.ts";
 import { run } from "./run.ts";
 
@@ -32,9 +32,5 @@ export async function lookInside(netns: string, name: string): Promise<Interface
 
 /** Whether two texts mean the same address or network; a single address may go without its prefix length. */
 export function sameAddress(a: string, b: string): boolean {
-  const canonical = (text: string) => {
-    const [address = "", length = address.includes(":") ? "128" : "32"] = text.split("/");
-    return `${ipv6Groups(address)?.join(":") ?? address}/${length}`;
-  };
-  return canonical(a) === canonical(b);
+  return (parseIpOrPrefix(a) ?? a) === (parseIpOrPrefix(b) ?? b);
 }

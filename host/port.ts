@@ -1,4 +1,5 @@
 /** How the bridge and the anti-spoofing rules treat the port of an attachment. */
+import { ipOf } from "../base/ip.ts";
 import { parseAllowedAddress } from "./allowed-address.ts";
 import type { Attachment } from "./attachment.ts";
 import type { ForwardingEntry } from "./bridge.ts";
@@ -8,7 +9,7 @@ export function portIdentityOf(attachment: Attachment): PortIdentity {
   return {
     mac: attachment.mac,
     addresses: attachment.addresses.map((cidr) => cidr.address),
-    ipv6: attachment.ipv6.map((text) => text.split("/")[0] as string),
+    ipv6: attachment.ipv6.map((text) => ipOf(text)),
     allowed: attachment.allowed ?? [],
   };
 }

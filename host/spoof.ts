@@ -15,8 +15,10 @@
  * (IEEE 802.1Q, 8.6.3), some before any hook of the family `bridge`, and everything once the bridge is gone. The table `inet
  * weave` drops those packets. Bridged ones come there as the bridge's.
  */
+
 import { formatIpv4, type Ipv4 } from "../base/address.ts";
-import { formatIpv6Groups, ipv6Groups, linkLocalOfMac } from "../base/ipv6.ts";
+import { type IpFamily, parseIp } from "../base/ip.ts";
+import { linkLocalOfMac } from "../base/ipv6.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { listCounters, listElements } from "./nftables/listing.ts";
@@ -81,22 +83,19 @@ function elementsOf(port: string, { mac, addresses, ipv6, allowed }: PortIdentit
   const valid = [mac, ...allowed].filter((text) => parseAllowedAddress(text) !== undefined);
   const given = withoutNested(valid).flatMap((text) => parseAllowedAddress(text) ?? []);
   const macs = given.flatMap((one) => (one.kind === "mac" ? one.mac : []));
-  const networks = (kind: "ipv4" | "ipv6") =>
+  const networks = (kind: IpFamily) =>
     given.flatMap((one) => (one.kind === kind ? { from: one.from, to: one.to } : []));
   // In one spelling, so that no address is named twice.
-  const addresses6 = [...macs.map(linkLocalOfMac), ...ipv6].flatMap((text) => {
-    const groups = ipv6Groups(text);
-    return groups === undefined ? [] : formatIpv6Groups(groups);
-  });
+  const addresses6 = [...macs.map(linkLocalOfMac), ...ipv6].flatMap((text) => parseIp(text) ?? []);
   const ofPort = (values: readonly Value[]) => values.map((value) => ({ key: [port, value] }));
   return {
     macs: ofPort(macs),
     addresses4: ofPort(addresses.map(formatIpv4)),
     addresses6: ofPort(addresses6),
-    networks4: ofPort(networks("ipv4")),
-    networks6: ofPort(networks("ipv6")),
+    networks4: ofPort(networks("IPv4")),
+    networks6: ofPort(networks("IPv6")),
     // Other containers could not use the addresses that a router offers.
-    routers6: ofPort(networks("ipv6").length > 0 ? [linkLocal6] : []),
+    routers6: ofPort(networks("IPv6").length > 0 ? [linkLocal6] : []),
   };
 }
 

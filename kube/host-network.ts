@@ -9,7 +9,7 @@
 
 import { existsSync } from "node:fs";
 import { whyNotReady } from "../api/readiness.ts";
-import type { IpFamily } from "../base/ip.ts";
+import { type IpFamily, ipOf } from "../base/ip.ts";
 import { hasAttachments } from "../host/attachment.ts";
 import {
   type CniFolders,
@@ -105,7 +105,7 @@ export class HostNetwork {
     if (this.#works === undefined || known === undefined) return;
     const status = this.#works ? "False" : "True";
     const reason = this.#works ? "WeaveWorks" : "WeaveDown";
-    const own = this.#addresses?.map((address) => address.split("/")[0] ?? "");
+    const own = this.#addresses?.map((address) => ipOf(address));
     const mesh = own?.slice(0, meshAddressesMax) ?? known.mesh;
     const isSaid = known.network?.status === status && known.network.reason === reason;
     if (isSaid && known.mesh.join() === mesh.join()) return;

@@ -3,8 +3,9 @@
  * policy names the node by the address that `kubectl get nodes -o wide` shows. So where a block matches a node, the
  * node's addresses on the mesh are added to the rule; where `except` matches it, they are excepted, too. Pure.
  */
+
 import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
-import { networkHas, networkOfOne } from "../base/address.ts";
+import { parseIpOrPrefix, parsePrefix, prefixContains } from "../base/ip.ts";
 import type { Listener } from "./collection.ts";
 import type { NodeAddresses } from "./nodes.ts";
 import type { Named } from "./policy-objects.ts";
@@ -74,8 +75,8 @@ function peersFor(peer: PeerObject, nodes: readonly NodeAddresses[]): readonly P
   const { ipBlock } = peer;
   if (ipBlock === undefined) return [peer];
   const { cidr, except = [] } = ipBlock;
-  const isNamed = (address: string) => networkHas(cidr, address);
-  const isExcepted = (address: string) => except.some((one) => networkHas(one, address));
+  const isNamed = (address: string) => blockHas(cidr, address);
+  const isExcepted = (address: string) => except.some((one) => blockHas(one, address));
   const added: string[] = [];
   const removed: string[] = [];
   for (const { underlay, mesh } of nodes) {
@@ -83,6 +84,15 @@ function peersFor(peer: PeerObject, nodes: readonly NodeAddresses[]): readonly P
       removed.push(...mesh.filter((address) => isNamed(address) && !isExcepted(address)));
     else if (underlay.some(isNamed)) added.push(...mesh.filter((address) => !isNamed(address)));
   }
-  const same = removed.length === 0 ? peer : { ipBlock: { cidr, except: [...except, ...removed.map(networkOfOne)] } };
-  return [same, ...added.map((address) => ({ ipBlock: { cidr: networkOfOne(address) } }))];
+  const same = removed.length === 0 ? peer : { ipBlock: { cidr, except: [...except, ...removed.map(blockOf)] } };
+  return [same, ...added.map((address) => ({ ipBlock: { cidr: blockOf(address) } }))];
+}
+
+function blockHas(block: string, address: string): boolean {
+  const prefix = parsePrefix(block);
+  return prefix !== undefined && prefixContains(prefix, address);
+}
+
+function blockOf(address: string): string {
+  return parseIpOrPrefix(address) ?? address;
 }

@@ -1,6 +1,7 @@
 /** The cluster's nodes as the agent and the controller need them, kept by a watch. */
+
 import type { Labels } from "../api/policy-types.ts";
-import { isAddress } from "../base/address.ts";
+import { isIp } from "../base/ip.ts";
 import { type PeerKey, parsePeerKey } from "../base/peer-name.ts";
 import type { Listener } from "./collection.ts";
 import type { Condition, Node } from "./objects.ts";
@@ -85,9 +86,7 @@ function textOf({ underlay, mesh, labels }: NodeFacts): string {
 export function factsOf({ metadata, status }: Node): NodeFacts {
   // Not those of the type InternalDNS: in a cluster across sites they are on the mesh, and a former one may be a pod's now.
   const addressesOf = (...kinds: string[]) =>
-    (status?.addresses ?? []).flatMap(({ type, address }) =>
-      kinds.includes(type) && isAddress(address) ? [address] : [],
-    );
+    (status?.addresses ?? []).flatMap(({ type, address }) => (kinds.includes(type) && isIp(address) ? [address] : []));
   const condition = (kind: string) => status?.conditions?.find(({ type }) => type === kind);
   return {
     name: metadata.name,
@@ -97,7 +96,7 @@ export function factsOf({ metadata, status }: Node): NodeFacts {
     internal: addressesOf("InternalIP").slice(0, addressesMax),
     external: addressesOf("ExternalIP").slice(0, addressesMax),
     underlay: addressesOf("InternalIP", "ExternalIP"),
-    mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isAddress),
+    mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isIp),
     isReady: condition("Ready")?.status === "True",
     network: condition("NetworkUnavailable"),
   };

@@ -1,6 +1,7 @@
 /** A pod's access to its API server: the address from the environment, the rest from files that kubelet keeps fresh. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { familyOf } from "../base/ip.ts";
 import type { Access } from "./api-server.ts";
 import { kubeError } from "./error.ts";
 
@@ -9,7 +10,7 @@ const folder = "/var/run/secrets/kubernetes.io/serviceaccount";
 /** `url` instead of the pod's own. A token is sent over HTTPS only. @throws KUBE_CONFIG_INVALID */
 export function accessOfPod(environment: Readonly<Record<string, string | undefined>>, url?: string): Access {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = "443" } = environment;
-  const server = url ?? (host && `https://${host.includes(":") ? `[${host}]` : host}:${port}`);
+  const server = url ?? (host && `https://${familyOf(host) === "IPv6" ? `[${host}]` : host}:${port}`);
   if (!server || !URL.canParse(server))
     throw kubeError(
       "KUBE_CONFIG_INVALID",

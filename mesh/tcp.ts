@@ -9,11 +9,13 @@
  * When an address is removed from this host, TCP notices only after seconds of silence that connections from it are
  * dead. So the host's addresses are checked every `checkAddressesEachMs`, and such connections are closed at once.
  */
+
 import { lookup } from "node:dns/promises";
-import { createServer, isIPv6, type Server, Socket } from "node:net";
+import { createServer, type Server, Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type Endpoint, parseHostPort } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
+import { parseIp, unmapped } from "../base/ip.ts";
 import type { ConnectionId, MeshInput, MeshOutput } from "./mesh-types.ts";
 
 export type TransportInput = Extract<
@@ -260,17 +262,17 @@ export class TcpTransport {
 }
 
 function endpointOf(host: string | undefined, port: number | undefined): Endpoint | undefined {
-  return host === undefined || port === undefined ? undefined : { host: unmapped(host), port };
+  return host === undefined || port === undefined ? undefined : { host: hostOf(host), port };
 }
 
-/** IPv4 addresses on an IPv6 socket are shown as IPv4. */
-function unmapped(host: string): string {
-  const mapped = isIPv6(host) ? /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(host) : null;
-  return mapped?.[1] ?? host;
+/** IPv4 addresses on an IPv6 socket are shown as IPv4. An address with a zone stays as it is. */
+function hostOf(text: string): string {
+  const ip = parseIp(text);
+  return ip === undefined ? text : unmapped(ip);
 }
 
 function withoutZone(host: string | undefined): string | undefined {
-  return host === undefined ? undefined : unmapped(host).split("%", 1)[0];
+  return host === undefined ? undefined : hostOf(host).split("%", 1)[0];
 }
 
 function ownAddresses(): ReadonlySet<string> {

@@ -10,9 +10,10 @@
  * Strings that are shown to people (nickname, reasons, addresses) have no control characters and a length limit, so that a peer
  * cannot forge log lines.
  */
-import { isAddress } from "../base/address.ts";
+
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { isIp } from "../base/ip.ts";
 import { isPrintable } from "../base/printable.ts";
 import type { SignedPayload } from "../crypto/handshake.ts";
 import { mesh } from "./wire.pb.js";
@@ -208,7 +209,7 @@ export function decodeControl(bytes: Uint8Array): Result<Control> {
   // An unknown level is of a newer version.
   if (need) return ok({ kind: "need", need: needs[need.level ?? 0] ?? "wanted" });
   if (addresses)
-    return ok({ kind: "addresses", addresses: (addresses.addresses ?? []).filter(isAddress).slice(0, addressesMax) });
+    return ok({ kind: "addresses", addresses: (addresses.addresses ?? []).filter(isIp).slice(0, addressesMax) });
   if (records) {
     const fits = records.length >= recordsBytesMin && records.length <= recordsBytesMax;
     return fits ? ok({ kind: "records", bytes: records }) : failed("records");

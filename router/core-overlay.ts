@@ -4,7 +4,9 @@
  * fewer than peers in a sparse mesh, and frames go directly all the same. What is flooded follows the links, so that no
  * host copies it more often than it has connections. Pure derivations; O(peers) hops and one broadcast tree a source.
  */
-import { type Endpoint, isAddress, parseHostPort } from "../base/address.ts";
+
+import { type Endpoint, parseHostPort } from "../base/address.ts";
+import { isIp } from "../base/ip.ts";
 import { areSameItems } from "../base/lists.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
@@ -75,7 +77,7 @@ export function controlEndpoints(view: TopologyView): readonly Endpoint[] {
   return (view.peers.get(view.self)?.connections ?? []).flatMap(({ peer, remote }) => {
     const port = view.peers.get(peer)?.underlay?.port;
     const endpoint = port === undefined ? undefined : parseHostPort(remote, port);
-    return endpoint && isAddress(endpoint.host) ? [endpoint] : [];
+    return endpoint && isIp(endpoint.host) ? [endpoint] : [];
   });
 }
 

@@ -1,7 +1,9 @@
 /** `weave attach [ADDRESS...] CONTAINER` and `weave detach CONTAINER`. */
+
 import { looksLikeAddress, parseAddressRequest } from "../api/address-notation.ts";
 import { WeaveClient } from "../api/client.ts";
 import { WeaveError } from "../base/error.ts";
+import { ipOf } from "../base/ip.ts";
 import { linkLocalAddress } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, print } from "./output.ts";
@@ -39,7 +41,7 @@ export async function attach(words: readonly string[], options: AttachOptions): 
   });
   const json = options.json ?? false;
   const attached = await explainingWait(attaching, json);
-  print({ json }, attached, (view) => view.addresses.map((address) => address.split("/")[0]).join("\n"));
+  print({ json }, attached, (view) => view.addresses.map((address) => ipOf(address)).join("\n"));
   if (json) return;
   for (const warning of attached.warnings) note(`weave: warning: ${warning}`);
   // Scripts read only the addresses.
@@ -96,7 +98,5 @@ export async function detach(
     network: options.network,
     interface: options.interface,
   });
-  print({ json: options.json ?? false }, detached, (view) =>
-    view.released.map((address) => address.split("/")[0]).join("\n"),
-  );
+  print({ json: options.json ?? false }, detached, (view) => view.released.map((address) => ipOf(address)).join("\n"));
 }

@@ -1,9 +1,10 @@
 /** `weave dns-add`, `dns-remove`, `dns-approve`, `dns-revoke`, `dns-lookup` and `weave status dns`: names of containers. */
+
 import { Resolver } from "node:dns/promises";
 import { WeaveClient } from "../api/client.ts";
 import type { NameRequest, NamesView } from "../api/names.ts";
-import { isAddress } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
+import { ipOf, isIp } from "../base/ip.ts";
 import { cliError } from "./error.ts";
 import { print } from "./output.ts";
 import { table } from "./render.ts";
@@ -106,7 +107,7 @@ export function namesText({ domain, listening, failures, upstream, names, approv
 
 /** Addresses first, a container last; either may be missing. */
 function requestOf(words: readonly string[], name: string | undefined): NameRequest {
-  const isOne = (word: string) => isAddress(word.split("/")[0] ?? "");
+  const isOne = (word: string) => isIp(ipOf(word));
   const [addresses, others] = [words.filter(isOne), words.filter((word) => !isOne(word))];
   if (others.length > 1)
     throw new WeaveError(

@@ -2,6 +2,7 @@
 
 import { WeaveClient } from "../api/client.ts";
 import type { ExposedView } from "../api/containers.ts";
+import { ipOf } from "../base/ip.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, print } from "./output.ts";
 
@@ -32,5 +33,5 @@ export async function hide(addresses: readonly string[], { json = false, network
 }
 
 function addressesText({ addresses }: ExposedView): string {
-  return addresses.map((address) => address.split("/")[0]).join("\n");
+  return addresses.map((address) => ipOf(address)).join("\n");
 }

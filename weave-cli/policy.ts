@@ -1,9 +1,10 @@
 /** `weave policy list`, `show` and `explain`. */
+
 import { WeaveClient } from "../api/client.ts";
 import type { PolicyView } from "../api/policy.ts";
 import { type Protocol, policyIdOf } from "../api/policy-types.ts";
-import { isAddress } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
+import { isIp } from "../base/ip.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { print } from "./output.ts";
@@ -65,7 +66,7 @@ export function policyNamed(policies: readonly PolicyView[], text: string): Poli
  * @throws API_REQUEST_INVALID
  */
 export function parseTarget(text: string): { readonly to: string; readonly port: number | undefined } {
-  if (isAddress(text)) return { to: text, port: undefined };
+  if (isIp(text)) return { to: text, port: undefined };
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
   const to = bracketed ?? plain;
   if (to !== undefined) return { to, port: port === undefined ? undefined : Number(port) };

@@ -1,10 +1,11 @@
 /** `weave trace [FROM] TO[:PORT]`: the path of packets, and whether policies allow them. Exit status 0: they arrive; 1: they do not. */
+
 import { WeaveClient } from "../api/client.ts";
 import type { TraceEndView, TraceView } from "../api/diagnosis.ts";
 import type { PolicyOpeningsView, PolicyVerdictView } from "../api/policy.ts";
 import type { Protocol } from "../api/policy-types.ts";
-import { isAddress } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
+import { isIp } from "../base/ip.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { print } from "./output.ts";
 import { parseTarget } from "./policy.ts";
@@ -93,7 +94,7 @@ async function verdictBetween(
 
 /** The address of a container of this host, by id or name, or of a DNS name. Undefined: neither. */
 async function addressOf(client: WeaveClient, end: string): Promise<string | undefined> {
-  if (isAddress(end)) return end;
+  if (isIp(end)) return end;
   const [here] = attachedAs(end, await client.call("GET /v1/containers"));
   if (here !== undefined) return here.addresses[0]?.split("/")[0];
   const { names, domain } = await client.call("GET /v1/names");

@@ -1,8 +1,9 @@
 /** Reads the JSON that podman and netavark give a plugin. Refuses the options that weave does not support, by podman's flags. */
+
 import { type Cidr, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, fieldsAt, flagAt, isFields, listAt, shown, textAt, wrong } from "../../base/fields.ts";
-import { formatIpv6Groups, ipv6Groups } from "../../base/ipv6.ts";
+import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import type { AddressOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { unicastMac } from "../../host/allowed-address.ts";
@@ -131,8 +132,8 @@ function textsOf(flag: string, values: readonly unknown[]): readonly string[] {
   });
 }
 
-function normalIpv6(text: string): string {
-  const groups = ipv6Groups(text);
-  if (groups === undefined) throw wrong("--ip", text, "an IP address");
-  return formatIpv6Groups(groups);
+function normalIpv6(text: string): Ip {
+  const ip = parseIp(text);
+  if (ip === undefined || familyOf(ip) !== "IPv6") throw wrong("--ip", text, "an IP address");
+  return ip;
 }

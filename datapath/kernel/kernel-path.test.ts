@@ -1,6 +1,7 @@
 /** For how long, and under which word, hosts of a mesh that routes stay agreed on plain packets. */
+
 import { expect, test } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
+import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import { routedSettingsOf } from "./kernel-path.ts";
 import { fastPathOf } from "./vxlan-path.ts";
 
@@ -9,7 +10,9 @@ const range = parseCidr("10.32.0.0/12") as Cidr;
 function settingsFor(trusted: readonly string[], open: boolean) {
   const networks = trusted.map((text) => parseCidr(text) as Cidr);
   const fastPath =
-    networks.length === 0 ? ({ kind: "auto" } as const) : ({ kind: "trusted", networks, networks6: [] } as const);
+    networks.length === 0
+      ? ({ kind: "auto" } as const)
+      : ({ kind: "trusted", networks: networks.map(formatCidr) } as const);
   const config = { range, open, restartWindowMs: 90_000, fastPath, port: 6_783 };
   return routedSettingsOf(config, fastPathOf(config, 1_376), "02:00:00:00:00:01");
 }

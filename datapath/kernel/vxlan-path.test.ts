@@ -1,6 +1,7 @@
 /** What the choice at launch means, and what the kernel is given beside what an earlier router left. */
+
 import { expect, test } from "vitest";
-import { parseCidr } from "../../base/address.ts";
+import { formatCidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { FastPathEntries } from "./fast-path-entries.ts";
 import { entriesOf, fastPathOf } from "./vxlan-path.ts";
@@ -16,8 +17,14 @@ const modeOf = (config: Parameters<typeof fastPathOf>[0]) => {
 test("plaintext leaves an encrypted mesh's host only for networks that its user named", () => {
   expect(modeOf(base)).toEqual(["plain", "all"]);
   expect(modeOf(sealed)).toEqual(["guarded", "never"]);
-  expect(modeOf({ ...base, fastPath: { kind: "trusted", networks, networks6: [] } })).toEqual(["plain", "trusted"]);
-  expect(modeOf({ ...sealed, fastPath: { kind: "trusted", networks, networks6: [] } })).toEqual(["trusted", "trusted"]);
+  expect(modeOf({ ...base, fastPath: { kind: "trusted", networks: networks.map(formatCidr) } })).toEqual([
+    "plain",
+    "trusted",
+  ]);
+  expect(modeOf({ ...sealed, fastPath: { kind: "trusted", networks: networks.map(formatCidr) } })).toEqual([
+    "trusted",
+    "trusted",
+  ]);
   expect(modeOf({ ...sealed, fastPath: { kind: "off" } })).toEqual(["off", "never"]);
   expect(fastPathOf(base, 1_376).settings.port).toBe(6_784);
   expect(fastPathOf({ ...base, port: 65_535 }, 1_376).settings.port).toBe(65_534);

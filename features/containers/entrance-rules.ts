@@ -5,9 +5,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { parseCidr, parseIpv4 } from "../../base/address.ts";
-import { familyOf } from "../../base/ip.ts";
-import { parseAllowedAddress } from "../../host/allowed-address.ts";
+import { familyOf, parseNetwork } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge, sleeveMark } from "../../host/bridge.ts";
 import { interfaceNamePattern } from "../../host/link.ts";
 import { anyBridge } from "../../host/network-devices.ts";
@@ -47,7 +45,7 @@ export function isOrigin(text: string): boolean {
 }
 
 function isNetwork(text: string): boolean {
-  return (parseIpv4(text) ?? parseCidr(text)) !== undefined || parseAllowedAddress(text)?.kind === "ipv6";
+  return parseNetwork(text) !== undefined;
 }
 
 const fromMesh = match("iifname", "==", anyBridge);

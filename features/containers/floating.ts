@@ -5,8 +5,8 @@
  */
 
 import { apiError } from "../../api/error.ts";
-import { formatIpv4, type Ipv4, networkHas, parseIpv4 } from "../../base/address.ts";
-import { formatIpv6Prefix, ipv6Groups } from "../../base/ipv6.ts";
+import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { parseAsIpv4 } from "../../base/ipv6.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { Attachment } from "../../host/attachment.ts";
@@ -147,11 +147,7 @@ function allowedRanges(
   { allowed = [] }: Pick<Container, "allowed">,
   { range, ipv6Prefix }: IpamStatus,
 ): readonly Range[] {
-  const ipv4Of = (text: string) => {
-    const [high = 0, low = 0] = ipv6Groups(text)?.slice(6) ?? [];
-    const isOfMesh = ipv6Prefix !== undefined && networkHas(formatIpv6Prefix(ipv6Prefix), text);
-    return isOfMesh ? high * 65_536 + low : parseIpv4(text);
-  };
+  const ipv4Of = (text: string) => parseAsIpv4(ipv6Prefix, text);
   return allowed.flatMap((text) => {
     const network = parseAllowedAddress(text);
     const [start, last] = network && network.kind !== "mac" ? [ipv4Of(network.from), ipv4Of(network.to)] : [];

@@ -2,11 +2,12 @@
  * Virtual machines that move between the nodes of a cluster (decision 0049). All pods of a machine get the same address and
  * MAC. The kernel and the datapath move the traffic; this file moves the address after it, as `machine-plan.ts` decides.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type { PodObject } from "../../api/policy-types.ts";
-import { type Cidr, cidrContains, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
-import { ipv6Groups } from "../../base/ipv6.ts";
+import { type Cidr, cidrContains, formatCidr, type Ipv4 } from "../../base/address.ts";
+import { low32Bits, parseIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { parsePeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -196,8 +197,8 @@ export class Machines {
 
 /** A cluster without IPv4 reports only the IPv6 address, which ends with the IPv4 address. */
 function ipv4Of(text: string): Ipv4 {
-  const [high = 0, low = 0] = ipv6Groups(text)?.slice(6) ?? [];
-  return parseIpv4(text) ?? high * 65_536 + low;
+  const ip = parseIp(text);
+  return ip === undefined ? 0 : low32Bits(ip);
 }
 
 /** The namespace is part of the machine's name, because the author of a pod chooses its owner. */

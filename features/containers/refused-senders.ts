@@ -2,7 +2,9 @@
  * Containers that send from a MAC or an address that they were not given, which anti-spoofing drops (host/spoof.ts): a
  * floating address, another MAC, or an attack. The kernel is asked when status is, and every `lookMs` for the log.
  */
+
 import { formatCidr } from "../../base/address.ts";
+import { familyOf, ipOf } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -52,14 +54,12 @@ function textOf(
     return `sends from MAC ${mac} instead of ${attachment.mac}, so this host drops all its packets${remedy(attachment, mac)}`;
   if (!isOwn(attachment, address))
     return `sends from ${address}, which is not assigned to it, so this host drops these packets${remedy(attachment, address)}`;
-  const everything = address.includes(":") ? "::/0" : "0.0.0.0/0";
+  const everything = familyOf(address) === "IPv6" ? "::/0" : "0.0.0.0/0";
   return `sends packets that only a router or a DHCP server may send, and this host drops them${remedy(attachment, everything)}`;
 }
 
 function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
-  return [linkLocalOfMac(mac), ...addresses.map(formatCidr), ...ipv6].some((own) =>
-    sameAddress(own.split("/")[0] as string, address),
-  );
+  return [linkLocalOfMac(mac), ...addresses.map(formatCidr), ...ipv6].some((own) => sameAddress(ipOf(own), address));
 }
 
 function remedy({ containerId, interface: name, tag, network }: Attachment, allowed: string): string {

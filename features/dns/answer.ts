@@ -3,9 +3,9 @@
  * its domain and for addresses that have a name here. Other servers are asked for everything else, and for a name without a dot
  * that the mesh does not have.
  */
+
 import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
-import { parseIpv4 } from "../../base/address.ts";
-import { formatIpv6Groups } from "../../base/ipv6.ts";
+import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { type Holding, type Names, recordsMax } from "./directory.ts";
 
@@ -85,19 +85,15 @@ function addressRecords(name: string, holdings: readonly Holding[], { ttl }: Zon
     if (addresses.size >= recordsMax) break;
     for (const address of holding.addresses) addresses.add(address);
   }
-  return [...addresses].map((data) => ({ type: data.includes(":") ? "AAAA" : "A", name, ttl, data }));
+  return [...addresses].map((data) => ({ type: familyOf(data) === "IPv6" ? "AAAA" : "A", name, ttl, data }));
 }
 
 /** `1.0.32.10.in-addr.arpa` is 10.32.0.1; and the same of `ip6.arpa`, which has digits. */
-export function reversedAddress(name: string): string | undefined {
+export function reversedAddress(name: string): Ip | undefined {
   const labels = name.split(".").toReversed();
   if (labels[0] !== "arpa") return undefined;
   const parts = labels.slice(2);
-  if (labels[1] === "in-addr") {
-    const text = parts.join(".");
-    return parseIpv4(text) === undefined ? undefined : text;
-  }
+  if (labels[1] === "in-addr") return familyOf(name) === "IPv4" ? parseIp(parts.join(".")) : undefined;
   if (labels[1] !== "ip6" || parts.length !== 32 || !parts.every((digit) => /^[0-9a-f]$/.test(digit))) return undefined;
-  const groups = Array.from({ length: 8 }, (_, at) => Number.parseInt(parts.slice(4 * at, 4 * at + 4).join(""), 16));
-  return formatIpv6Groups(groups);
+  return parseIp(parts.join("").replace(/.{4}(?!$)/g, "$&:"));
 }

@@ -2,7 +2,9 @@
  * Which networks' names a client of the DNS server may see. The server knows a client by its source address, which the
  * anti-spoofing rules bind to its container, and features/networks/network-isolation.ts to its network.
  */
-import { formatIpv4, networkHas } from "../../base/address.ts";
+
+import { formatIpv4 } from "../../base/address.ts";
+import { type Prefix, prefixContains } from "../../base/ip.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { checkedAddress } from "./user-input.ts";
@@ -10,7 +12,7 @@ import { checkedAddress } from "./user-input.ts";
 /** Of a separate network, in one family: `10.44.0.0/24`. */
 export interface Subnet {
   readonly network: number;
-  readonly range: string;
+  readonly range: Prefix;
 }
 
 export interface Clients {
@@ -37,7 +39,7 @@ export function clientsOf(attached: readonly Attachment[], subnets: readonly Sub
 export function networksOf({ containers, subnets }: Clients, address: string): readonly number[] {
   const known = containers.get(address);
   if (known !== undefined) return known;
-  const subnet = subnets.find(({ range }) => networkHas(range, address));
+  const subnet = subnets.find(({ range }) => prefixContains(range, address));
   return subnet === undefined ? defaultNetworkOnly : [subnet.network];
 }
 

@@ -4,7 +4,9 @@
  * An answer to an address that does not answer ARP waits in the kernel for three seconds, and counts against the socket's send buffer.
  * A few hundred of them fill it. A new socket has an empty buffer, so a full socket is replaced, and no answer ever waits here.
  */
+
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
+import { familyOf } from "../../base/ip.ts";
 
 export interface DatagramHandlers {
   message(datagram: Buffer, from: RemoteInfo): void;
@@ -46,7 +48,7 @@ export class DatagramSocket {
   }
 
   #bind(): Socket {
-    const family = this.#address.includes(":") ? 6 : 4;
+    const family = familyOf(this.#address) === "IPv6" ? 6 : 4;
     // All addresses are numeric. With a synchronous `lookup`, `bind` and `send` are synchronous too.
     const socket = createSocket({ type: `udp${family}`, lookup: (address, _, found) => found(null, address, family) });
     let failure: Error | undefined;

@@ -3,9 +3,8 @@
  * host, so all of this may be hostile: what is read becomes new objects with known fields and limits.
  */
 
-import { parseIpv4 } from "../../base/address.ts";
 import { hashOf } from "../../base/bytes.ts";
-import { formatIpv6Groups, ipv6Groups } from "../../base/ipv6.ts";
+import { parseIp } from "../../base/ip.ts";
 
 export interface Registration {
   /** A container's id; or `weave:extern` and `weave:expose`, for what is not a container. */
@@ -61,13 +60,6 @@ export function nameFor(container: string, domain: string): string {
   return `${kept === "" ? "" : `${kept}-`}${hash}.${domain}`;
 }
 
-/** As `Registration.addresses` has it, in the one spelling that compares. */
-export function addressOf(text: string): string | undefined {
-  if (parseIpv4(text) !== undefined) return text;
-  const groups = ipv6Groups(text);
-  return groups && formatIpv6Groups(groups);
-}
-
 export function isService(text: string): boolean {
   return service.test(text);
 }
@@ -102,7 +94,7 @@ function readRegistration(value: unknown): Registration | undefined {
 }
 
 function isNormalAddress(value: unknown): value is string {
-  return typeof value === "string" && addressOf(value) === value;
+  return typeof value === "string" && parseIp(value) === value;
 }
 
 function isServiceWithPort([name, port]: readonly [string, unknown]): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { Worker } from "node:worker_threads";
+import type { Prefix } from "../../base/ip.ts";
 import { programPath } from "../../host/program.ts";
 import { type Clients, noClients } from "./clients.ts";
 import type { Registration } from "./registration.ts";
@@ -70,7 +71,7 @@ export class NameService {
    * Returns when `state` has what came of it. To be repeated now and then: it tries again where it failed. `ranges`: of the mesh,
    * `10.32.0.0/12`; the names of other addresses are not told.
    */
-  async listen(addresses: readonly string[], ranges: readonly string[]): Promise<void> {
+  async listen(addresses: readonly string[], ranges: readonly Prefix[]): Promise<void> {
     if (addresses.length === 0) {
       this.end();
       return;

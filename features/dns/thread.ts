@@ -2,9 +2,10 @@
  * The thread that answers questions, so that neither a flood of them nor a slow answer keeps the router from its work, nor the
  * router them.
  */
+
 import { randomBytes } from "node:crypto";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { networkHas } from "../../base/address.ts";
+import { type Prefix, prefixContains } from "../../base/ip.ts";
 import type { Random } from "../../base/random.ts";
 import type { Zone } from "./answer.ts";
 import type { Clients } from "./clients.ts";
@@ -29,7 +30,7 @@ export type ToThread =
       readonly isAway: boolean;
     }
   | { readonly kind: "clients"; readonly clients: Clients }
-  | { readonly kind: "listen"; readonly addresses: readonly string[]; readonly ranges: readonly string[] };
+  | { readonly kind: "listen"; readonly addresses: readonly string[]; readonly ranges: readonly Prefix[] };
 
 export interface FromThread extends Listening {
   readonly counts: QuestionCounts;
@@ -49,8 +50,8 @@ function systemOrder(): Random {
 }
 
 function serve(router: MessagePort, { zone, port, resolvConf }: ThreadSettings): void {
-  let ranges: readonly string[] = [];
-  const isOfMesh = (address: string) => ranges.some((range) => networkHas(range, address));
+  let ranges: readonly Prefix[] = [];
+  const isOfMesh = (address: string) => ranges.some((range) => prefixContains(range, address));
   const directory = new Directory(isOfMesh);
   const upstream = new Upstream(resolvConf, (address) => server.isAt(address));
   const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream, isOfMesh);

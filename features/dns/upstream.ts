@@ -3,9 +3,11 @@
  * however many clients wait for it: so a server that asks us back what we ask it waits with the rest, and nothing runs in
  * circles.
  */
+
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { connect } from "node:net";
+import { familyOf } from "../../base/ip.ts";
 import { serversIn } from "../../host/resolv-conf.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./question.ts";
@@ -91,7 +93,7 @@ export function isRefusal(answer: Buffer): boolean {
 /** From a port and with a number of its own, so that an attacker cannot guess what an answer must look like. */
 function askByUdp(server: string, query: Buffer): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
-    const socket = createSocket(server.includes(":") ? "udp6" : "udp4");
+    const socket = createSocket(familyOf(server) === "IPv6" ? "udp6" : "udp4");
     const asked = Buffer.from(query);
     asked.writeUInt16BE(randomInt(65_536));
     let isOver = false;

@@ -1,6 +1,8 @@
 /** Checks the names, addresses and services that users give, and returns them as a `Registration` has them. */
+
 import { apiError } from "../../api/error.ts";
-import { addressOf, isService, nameOf } from "./registration.ts";
+import { ipOf, parseIp } from "../../base/ip.ts";
+import { isService, nameOf } from "./registration.ts";
 
 /** `db` becomes `db.weave.local`. @throws NAME_INVALID */
 export function checkedName(text: string, domain: string): string {
@@ -22,7 +24,7 @@ export function checkedService(name: string, port: number): readonly [string, nu
 
 /** @throws NAME_INVALID */
 export function checkedAddress(text: string): string {
-  const address = addressOf(text.split("/")[0] ?? "");
+  const address = parseIp(ipOf(text));
   if (address !== undefined) return address;
   throw apiError("NAME_INVALID", `${JSON.stringify(text)} is not a valid address`, { name: text });
 }

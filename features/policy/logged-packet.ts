@@ -3,8 +3,7 @@
  * the ports behind it. It skips the extension headers that the kernel skips when a rule asks for the protocol. The
  * bytes are not trusted and may end anywhere: fields beyond their end are undefined, and no error is thrown.
  */
-import { formatIpv4 } from "../../base/address.ts";
-import { formatIpv6Groups } from "../../base/ipv6.ts";
+import { ipFromBytes } from "../../base/ip.ts";
 
 export interface LoggedPacket {
   /** What the rule that logged it calls itself. */
@@ -28,18 +27,14 @@ export function decodeLoggedPacket(prefix: string, bytes: Uint8Array): LoggedPac
   const packet = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const version = packet.byteLength > 0 ? packet.getUint8(0) >> 4 : 0;
   if (version === 4 && packet.byteLength >= ipv4HeaderBytes) {
-    const [from, to] = [formatIpv4(packet.getUint32(12)), formatIpv4(packet.getUint32(16))];
+    const [from, to] = [ipFromBytes(bytes.subarray(12, 16)), ipFromBytes(bytes.subarray(16, 20))];
     return { prefix, from, to, ...described(packet, ipv4Transport(packet)) };
   }
   if (version === 6 && packet.byteLength >= ipv6HeaderBytes) {
-    const [from, to] = [ipv6At(packet, 8), ipv6At(packet, 24)];
+    const [from, to] = [ipFromBytes(bytes.subarray(8, 24)), ipFromBytes(bytes.subarray(24, 40))];
     return { prefix, from, to, ...described(packet, ipv6Transport(packet)) };
   }
   return undefined;
-}
-
-function ipv6At(packet: DataView, start: number): string {
-  return formatIpv6Groups(Array.from({ length: 8 }, (_, group) => packet.getUint16(start + 2 * group)));
 }
 
 /** Options lie between the header's fixed part and the length that it gives. */

@@ -1,5 +1,7 @@
 /** A container's interface on this host's bridge, as policies see it. */
+
 import { formatIpv4 } from "../../base/address.ts";
+import { ipOf } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import type { Attachment } from "../../host/attachment.ts";
 
@@ -21,7 +23,7 @@ export function placed(one: PodInterface): PlacedInterface {
 function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {
   return [
     ...addresses.map(({ address }) => formatIpv4(address)),
-    ...ipv6.map((text) => text.split("/")[0] ?? ""),
+    ...ipv6.map((text) => ipOf(text)),
     // The whole mesh reaches it by this one, too. It does not identify the container as a peer (`Pod.peerAddresses`).
     linkLocalOfMac(mac),
   ];

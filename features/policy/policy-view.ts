@@ -16,7 +16,7 @@ import { counterOf } from "./compiler/classes.ts";
 import { byPrecedence, namespaceOf, policiesOn } from "./compiler/subjects.ts";
 import type { LoggedPacket } from "./logged-packet.ts";
 import type { Cluster } from "./objects/cluster.ts";
-import { type IpWithText, readIp } from "./objects/ip.ts";
+import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
 import { type Direction, directions, type Policy, type Rule, selectsPod } from "./objects/policy.ts";
 import { requiredLabels } from "./objects/selector.ts";
@@ -127,7 +127,7 @@ export function policyOpeningsView(
 
 function relationView(ends: EndsMeant, { exempt, from, to, egress, ingress }: Relation, rules: Verdict["applied"]) {
   const end = (
-    { text }: IpWithText,
+    { text }: NumberedIp,
     pod: Pod | undefined,
     { isolatedBy }: DirectionRelation,
     those: readonly Rule[],
@@ -195,7 +195,7 @@ const nameless = {
   mesh: "no container with labels has this name. Use its address, or label it with weave attach --label KEY=VALUE",
 };
 
-function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof nameless): readonly IpWithText[] {
+function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof nameless): readonly NumberedIp[] {
   const address = readIp(text);
   if (address !== undefined) return [address];
   const named = [...pods.values()].filter(({ id }) => id === text || id.endsWith(`/${text}`));

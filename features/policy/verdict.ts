@@ -5,13 +5,13 @@ import { decidedPorts, spansOf } from "./compiler/ports.ts";
 import { isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
 import { appliedOf, byDefault, decidingWithoutPort } from "./compiler/tiers.ts";
 import type { Cluster } from "./objects/cluster.ts";
-import { type IpWithText, readIp } from "./objects/ip.ts";
+import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Pod } from "./objects/pod.ts";
 import { type Direction, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
 
 export interface Ends {
-  readonly from: IpWithText;
-  readonly to: IpWithText;
+  readonly from: NumberedIp;
+  readonly to: NumberedIp;
 }
 
 export interface Service {
@@ -66,7 +66,7 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
     return { isolatedBy: selecting.filter(isolates).map(({ id }) => id), rules };
   };
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
-  const isOwn = ({ text }: IpWithText) => own.some((address) => readIp(address)?.text === text);
+  const isOwn = ({ text }: NumberedIp) => own.some((address) => readIp(address)?.text === text);
   if (from === to && identifies(ends.from, from)) return { ...relation, exempt: "itself" };
   if (isOwn(ends.from) && to?.isHere) return { ...relation, exempt: "own-host" };
   if (!(isOwn(ends.to) && from?.isHere)) return relation;
@@ -76,7 +76,7 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
   return { ...relation, egress: { isolatedBy: [], rules: [...rules, byDefault] } };
 }
 
-function identifies(address: IpWithText, pod: Pod | undefined): boolean {
+function identifies(address: NumberedIp, pod: Pod | undefined): boolean {
   return pod?.peerAddresses.some(({ text }) => text === address.text) ?? false;
 }
 
@@ -142,7 +142,7 @@ export function podAt({ pods }: Cluster, address: string): Pod | undefined {
   return [...pods.values()].find(({ addresses }) => addresses.some((ip) => ip.text === text));
 }
 
-function matchesPeer({ namespaces }: Cluster, rule: Rule, pod: Pod | undefined, address: IpWithText): boolean {
+function matchesPeer({ namespaces }: Cluster, rule: Rule, pod: Pod | undefined, address: NumberedIp): boolean {
   const { peers } = rule;
   const hasBlocks = pod === undefined || rule.blocksAreUnknownPods === undefined;
   const names = (peer: Peer) =>

@@ -1,6 +1,8 @@
 /** The networks that a route may lead to, and the addresses that `default` stands for. */
+
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, parseAddressWithPrefix, parseCidr, subnetOf } from "../../base/address.ts";
+import { familyOf } from "../../base/ip.ts";
 import { joined, overlaps, type Range, rangeOf, without } from "../../ipam-crdt/range.ts";
 
 export const everywhere: Cidr = { address: 0, prefixLength: 0 };
@@ -33,7 +35,7 @@ export function parseDestination(text: string): Cidr {
 }
 
 function whyNotNetwork(text: string): string {
-  if (text.includes(":")) return "routes support only IPv4";
+  if (familyOf(text) === "IPv6") return "routes support only IPv4";
   const address = parseAddressWithPrefix(text);
   if (address !== undefined) return `the host bits are not zero. Use ${formatCidr(subnetOf(address))}`;
   return "not a valid network. Use a form such as 192.168.5.0/24, 192.168.5.7/32 or default";

@@ -2,8 +2,7 @@
  * Types of what packets hold and sets list, by nft's names (nft(8), "data types"), with nft's numbers for them: `nft list` needs
  * them to print a set. Values are given and returned as text or numbers.
  */
-import { formatIpv4, parseIpv4 } from "../../base/address.ts";
-import { formatIpv6Groups, ipv6Groups } from "../../base/ipv6.ts";
+import { ipBytes, ipFromBytes, parseIp } from "../../base/ip.ts";
 import { hostError } from "../error.ts";
 
 /** An address as text, an interface's name, a port or another number, or a name that the type has for a number (`tcp`). */
@@ -117,13 +116,9 @@ export function bytesOf(type: TypeName, value: Scalar): Uint8Array {
 }
 
 function parse(type: TypeName, text: string): Uint8Array | undefined {
-  if (type === "ipv4_addr") {
-    const address = parseIpv4(text);
-    return address === undefined ? undefined : Uint8Array.of(address >>> 24, address >>> 16, address >>> 8, address);
-  }
-  if (type === "ipv6_addr") {
-    const groups = ipv6Groups(text);
-    return groups && Uint8Array.from({ length: 16 }, (_, at) => (groups[at >> 1] as number) >> (at & 1 ? 0 : 8));
+  if (type === "ipv4_addr" || type === "ipv6_addr") {
+    const ip = parseIp(text);
+    return ip && ipBytes(ip);
   }
   if (type === "ether_addr")
     return /^([0-9a-f]{2}(:|$)){6}$/i.test(text) ? Buffer.from(text.replaceAll(":", ""), "hex") : undefined;
@@ -135,8 +130,7 @@ function parse(type: TypeName, text: string): Uint8Array | undefined {
 
 /** The inverse; numbers where `bytesOf` takes numbers or their names. */
 export function scalarOf(type: TypeName, bytes: Buffer): Scalar {
-  if (type === "ipv4_addr") return formatIpv4(bytes.readUInt32BE());
-  if (type === "ipv6_addr") return formatIpv6Groups(Array.from({ length: 8 }, (_, at) => bytes.readUInt16BE(2 * at)));
+  if (type === "ipv4_addr" || type === "ipv6_addr") return ipFromBytes(bytes);
   if (type === "ether_addr") return (bytes.toString("hex").match(/../g) ?? []).join(":");
   if (type === "ifname") return bytes.toString("utf8").replace(/\0.*/s, "");
   const { bytes: length, order } = types[type];

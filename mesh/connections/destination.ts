@@ -2,7 +2,9 @@
  * Destinations of the connection maker, and their back-off after a failure. A destination is a target of the user, a
  * peer from the topology, or an address that a full peer referred us to.
  */
+
 import type { Endpoint } from "../../base/address.ts";
+import { familyOf, isIp } from "../../base/ip.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionEnd } from "./connection.ts";
@@ -63,7 +65,7 @@ export function destination(
 
 /** An address that needs no resolver. */
 export function isLiteral(host: string): boolean {
-  return host.includes(":") || /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
+  return familyOf(host) === "IPv6" || isIp(host);
 }
 
 const userActionCodes: ReadonlySet<string> = new Set([

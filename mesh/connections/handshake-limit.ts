@@ -4,6 +4,7 @@
  * both for each source and in all. A connection beyond them is closed at once, unread. An IPv6 source is its /64. Memory:
  * `sourcesMax` numbers.
  */
+import { familyOf, masked, parseIp, prefixOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 
 export interface HandshakeLimits {
@@ -95,14 +96,6 @@ function conform(now: Millis, emptyAt: Millis | undefined, burst: number, perSec
 }
 
 function sourceOf(host: string): string {
-  if (!host.includes(":")) return host;
-  const [head = ""] = host.split("%");
-  const [before = "", after] = head.split("::");
-  const groups = before.split(":").filter((group) => group !== "");
-  if (after !== undefined) {
-    const tail = after.split(":").filter((group) => group !== "");
-    while (groups.length + tail.length < 8) groups.push("0");
-    groups.push(...tail);
-  }
-  return `${groups.slice(0, 4).join(":")}::/64`;
+  const ip = parseIp(host.replace(/%.*/, ""));
+  return ip !== undefined && familyOf(ip) === "IPv6" ? masked(prefixOf(ip, 64)) : host;
 }

@@ -10,7 +10,7 @@ import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Set
 import { defaultMtu, defaultPort, defaultRange, defaultStateDirectory } from "../../api/defaults.ts";
 import { configFile } from "../../api/launch-options.ts";
 import { type Cidr, cidrContains, formatCidr, parseCidr, parseHostPort } from "../../base/address.ts";
-import { type Ipv6Network, parseIpv6Network } from "../../base/ipv6.ts";
+import { type Prefix, parseNetwork } from "../../base/ip.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import { isOrigin } from "../../features/containers/entrance-rules.ts";
 import type { NamesOptions } from "../../features/dns/host-names.ts";
@@ -86,7 +86,7 @@ export interface RouterConfig extends ServerOptions {
 /** `auto`, the default: wherever nothing is given away by it, so not in an encrypted mesh. */
 export type FastPathChoice =
   | { readonly kind: "off" | "auto" }
-  | { readonly kind: "trusted"; readonly networks: readonly Cidr[]; readonly networks6: readonly Ipv6Network[] };
+  | { readonly kind: "trusted"; readonly networks: readonly Prefix[] };
 
 /** Defaults, with unit, bounds and reason; those that the command must know too are in `api/defaults.ts`. */
 export const defaults = {
@@ -322,15 +322,12 @@ function checkFastPath(setting: Setting | undefined): FastPathChoice {
     throw invalidSetting(source, `${value} is not valid. Use off, auto or trusted=CIDR,…`);
   if (names.length > trustedNetworksMax)
     throw invalidSetting(source, `${names.length} networks are too many; the maximum is ${trustedNetworksMax}`);
-  const networks: Cidr[] = [];
-  const networks6: Ipv6Network[] = [];
-  for (const name of names) {
-    const [network, network6] = [parseCidr(name), parseIpv6Network(name)];
-    if (network !== undefined) networks.push(network);
-    else if (network6 !== undefined) networks6.push(network6);
-    else throw invalidSetting(source, `${JSON.stringify(name)} is not a network such as 10.0.0.0/16 or fd00::/64`);
-  }
-  return { kind, networks, networks6 };
+  const networks = names.map((name) => {
+    const network = name.includes("/") ? parseNetwork(name) : undefined;
+    if (network !== undefined) return network;
+    throw invalidSetting(source, `${JSON.stringify(name)} is not a network such as 10.0.0.0/16 or fd00::/64`);
+  });
+  return { kind, networks };
 }
 
 const rateKbits: Readonly<Record<string, number>> = { kbit: 1, mbit: 1_000, gbit: 1_000_000 };

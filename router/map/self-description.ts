@@ -3,6 +3,7 @@
 import type { ContainerView } from "../../api/containers.ts";
 import type { EventView, MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
+import { ipOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Exchanged } from "../../features/flows/exchanged.ts";
 import {
@@ -139,7 +140,7 @@ function containersOf(containers: readonly ContainerView[]): readonly DescribedC
   return [...Map.groupBy(here, ({ id }) => id)].map(([id, interfaces]) => ({
     id,
     name: interfaces.find(({ name }) => name !== undefined)?.name ?? null,
-    addresses: interfaces.flatMap((one) => [...one.addresses, ...one.ipv6]).map((text) => text.split("/")[0] ?? ""),
+    addresses: interfaces.flatMap((one) => [...one.addresses, ...one.ipv6]).map((text) => ipOf(text)),
   }));
 }
 

@@ -2,9 +2,11 @@
  * The answer of `weave ipam ADDRESS|PEER`: the ring's explanation (ipam-crdt/ipam-types.ts) with names of peers, a
  * sentence for each step and finding, and remedies. Pure, O(answer).
  */
+
 import type { ClaimView, ExplainView, PeerExplainView } from "../../api/diagnosis.ts";
 import { formatCidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import { ipOf } from "../../base/ip.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { AddressExplanation, ClaimExplanation, Origin, PeerExplanation } from "../../ipam-crdt/ipam-types.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
@@ -16,7 +18,7 @@ type Shown = (key: PeerKey) => string;
 
 /** What `about` means: an IPv4 address, with or without a prefix length, or a peer. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
 export function explainView(status: RouterStatus, about: string): ExplainView {
-  const address = parseIpv4(about.split("/")[0] ?? "");
+  const address = parseIpv4(ipOf(about));
   return address === undefined
     ? peerAnswer(status, about, peerKeyOf(status, about))
     : addressAnswer(status, about, address);

@@ -4,6 +4,7 @@ import type { ContainerView } from "../../api/containers.ts";
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { NamesView } from "../../api/names.ts";
 import { parseIpv4 } from "../../base/address.ts";
+import { ipOf } from "../../base/ip.ts";
 import type { RouterStatus } from "./router-status.ts";
 import { namesIn } from "./status-view.ts";
 
@@ -16,7 +17,7 @@ export function endsKnown(
   const self = status.mesh.name;
   const known = new Map<string, Omit<FlowEndView, "address">>();
   for (const { id, name, addresses, ipv6 } of containers)
-    for (const text of [...addresses, ...ipv6]) known.set(text.split("/")[0] ?? "", { name: name ?? id, host: self });
+    for (const text of [...addresses, ...ipv6]) known.set(ipOf(text), { name: name ?? id, host: self });
   for (const { name, addresses, host } of names)
     for (const address of addresses) known.set(address, { name, host: host.name || null });
   const named = namesIn(status);

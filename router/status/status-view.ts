@@ -21,6 +21,7 @@ import type {
 import { version } from "../../api/version.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import { familyOf } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../datapath/datapath-types.ts";
@@ -385,7 +386,7 @@ function fastTrafficOf(
     probes,
     probesLost,
     // Ethernet, VXLAN and UDP headers, and the underlay's IP header.
-    mtu: mtu + 30 + (address.includes(":") ? 40 : 20),
+    mtu: mtu + 30 + (familyOf(address) === "IPv6" ? 40 : 20),
     rttMicros: rttMicros ?? null,
   };
 }

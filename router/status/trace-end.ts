@@ -3,12 +3,14 @@
  * (IPv4 or IPv6; at the host that owns it, unless a container of this host has it), or a container that is attached here,
  * by id or by its name in a runtime. Containers of other hosts are known by their addresses only.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ContainerView } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import { cidrContains, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
-import { ipv6Groups } from "../../base/ipv6.ts";
+import { ipOf } from "../../base/ip.ts";
+import { parseAsIpv4 } from "../../base/ipv6.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
@@ -60,16 +62,7 @@ export async function traceEndOf(text: string, sources: TraceEndSources): Promis
 
 /** An IPv6 address of the mesh ends in the IPv4 address. */
 function addressIn(text: string, { ipam }: RouterStatus): Ipv4 | undefined {
-  const bare = text.split("/", 1)[0] as string;
-  const groups = ipv6Groups(bare);
-  if (groups === undefined) return parseIpv4(bare);
-  const prefix = ipam.ipv6Prefix;
-  const isOurs = prefix !== undefined && groups.slice(0, 6).every((group, at) => group === prefixGroup(prefix, at));
-  return isOurs ? (groups[6] as number) * 0x1_0000 + (groups[7] as number) : undefined;
-}
-
-function prefixGroup(prefix: Uint8Array, at: number): number {
-  return ((prefix[2 * at] ?? 0) << 8) | (prefix[2 * at + 1] ?? 0);
+  return parseAsIpv4(ipam.ipv6Prefix, ipOf(text));
 }
 
 function networksOf({ id }: ContainerView, all: readonly ContainerView[]): readonly string[] {
@@ -79,9 +72,7 @@ function networksOf({ id }: ContainerView, all: readonly ContainerView[]): reado
 async function addressEnd(text: string, address: Ipv4, sources: TraceEndSources): Promise<TraceEnd> {
   const { mesh, ipam } = sources.status();
   const containers = await sources.containers();
-  const holder = containers.find((one) =>
-    one.addresses.some((cidr) => parseIpv4(cidr.split("/")[0] ?? "") === address),
-  );
+  const holder = containers.find((one) => one.addresses.some((cidr) => parseIpv4(ipOf(cidr)) === address));
   if (holder !== undefined) {
     const attached = holder.hostInterface !== null;
     return {

@@ -1,6 +1,7 @@
 /** Blocks of addresses from a seed, around those that are there, so that they part neighbours; and what lies at their ends. */
+
 import type { PeerObject } from "../../api/policy-types.ts";
-import { formatIpv6Groups } from "../../base/ipv6.ts";
+import { ipFromValue } from "../../base/ip.ts";
 import type { Random } from "../../base/random.ts";
 import { between, chance, pick } from "../simulation/draw.ts";
 import { blockHas, digitsOf } from "./digits.ts";
@@ -49,9 +50,5 @@ export function endsOf(cidr: string): readonly string[] {
 
 /** In the usual notation. */
 export function addressOf(digits: string): string {
-  const numbers = (width: number) =>
-    Array.from({ length: digits.length / width }, (_, at) =>
-      Number.parseInt(digits.slice(at * width, (at + 1) * width), 2),
-    );
-  return digits.length === 32 ? numbers(8).join(".") : formatIpv6Groups(numbers(16));
+  return ipFromValue(digits.length === 32 ? "IPv4" : "IPv6", BigInt(`0b${digits}`));
 }

@@ -90,7 +90,7 @@ function find({ elements, flags }: Table, selectors: readonly string[], probe: P
     const [, end, header] = /^ct (original|reply) (ip6?) saddr$/.exec(selector) ?? [];
     if (end === undefined) throw new Error(`what is ${selector}?`);
     const ip = readIp(end === "original" ? probe.from : probe.to);
-    return ip?.family === (header === "ip6" ? 6 : 4) ? ip : undefined;
+    return ip?.family === (header === "ip6" ? "IPv6" : "IPv4") ? ip : undefined;
   });
   const [ip] = ips;
   if (ip === undefined || ips.includes(undefined)) return undefined;

@@ -1,5 +1,6 @@
 /** Lists the labs and their contents, from their files and from the routers that answer. */
 import { stat } from "node:fs/promises";
+import { ipOf } from "../../base/ip.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { clientOf } from "./host-process.ts";
 import type { NatKind } from "./nat.ts";
@@ -68,7 +69,7 @@ async function describeHost(host: LabHost): Promise<LabHostView> {
         () => true,
         () => false,
       );
-      const texts = (list: readonly string[]) => list.map((text) => text.split("/")[0] as string);
+      const texts = (list: readonly string[]) => list.map((text) => ipOf(text));
       return {
         name: container.name,
         netns: container.netns,

@@ -2,10 +2,11 @@
  * Overlapping blocks, with what they leave out, as intervals that do not overlap: one look-up tells which rules name an address.
  * Policies may have tens of thousands of them, so each is looked at once, on a way through all addresses.
  */
-import { type Block, contains, type Family, type Ip } from "../objects/ip.ts";
+import type { IpFamily, IpRange } from "../../../base/ip.ts";
+import { contains, type NumberedIp } from "../objects/ip.ts";
 import type { BlockPeer, Rule } from "../objects/policy.ts";
 
-export interface Interval extends Block {
+export interface Interval extends IpRange {
   /** Those that name all of it, at least one. */
   readonly rules: readonly Rule[];
 }
@@ -18,7 +19,7 @@ interface Edge {
 }
 
 /** In order. `naming`: the rules that name a peer. */
-export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, family: Family): readonly Interval[] {
+export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, family: IpFamily): readonly Interval[] {
   const edges = [...naming]
     .filter(([{ block }]) => block.family === family)
     .flatMap(([peer, rules]) => partsOf(peer).flatMap((part) => rules.flatMap((rule) => edgesOf(part, rule))))
@@ -43,7 +44,7 @@ export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, fam
   return intervals;
 }
 
-function edgesOf({ first, last }: Block, rule: Rule): readonly Edge[] {
+function edgesOf({ first, last }: IpRange, rule: Rule): readonly Edge[] {
   return [
     { at: first, rule, by: 1 },
     { at: last + 1n, rule, by: -1 },
@@ -51,8 +52,8 @@ function edgesOf({ first, last }: Block, rule: Rule): readonly Edge[] {
 }
 
 /** What is left of a block. */
-function partsOf({ block, except }: BlockPeer): readonly Block[] {
-  const parts: Block[] = [];
+function partsOf({ block, except }: BlockPeer): readonly IpRange[] {
+  const parts: IpRange[] = [];
   let { first } = block;
   for (const left of except.filter(({ family }) => family === block.family).sort(byFirst)) {
     if (left.first > block.last) break;
@@ -63,23 +64,23 @@ function partsOf({ block, except }: BlockPeer): readonly Block[] {
   return parts;
 }
 
-function byFirst(a: Block, b: Block): number {
+function byFirst(a: IpRange, b: IpRange): number {
   return a.first < b.first ? -1 : Number(a.first > b.first);
 }
 
-export function intervalAt(intervals: readonly Interval[], ip: Ip): Interval | undefined {
+export function intervalAt(intervals: readonly Interval[], ip: NumberedIp): Interval | undefined {
   const found = intervals[placeOf(intervals, ip)];
   return found !== undefined && found.first <= ip.value ? found : undefined;
 }
 
 /** Whether all addresses from one to another are in the same interval, or in none. */
-export function areTogether(intervals: readonly Interval[], least: Ip, most: Ip): boolean {
+export function areTogether(intervals: readonly Interval[], least: NumberedIp, most: NumberedIp): boolean {
   const place = placeOf(intervals, least);
   return place === placeOf(intervals, most) && intervalAt(intervals, least) === intervalAt(intervals, most);
 }
 
 /** The first that does not end before an address. By bisection. */
-function placeOf(intervals: readonly Interval[], { value }: Ip): number {
+function placeOf(intervals: readonly Interval[], { value }: NumberedIp): number {
   let [low, high] = [0, intervals.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -89,6 +90,6 @@ function placeOf(intervals: readonly Interval[], { value }: Ip): number {
   return low;
 }
 
-export function isOf({ block, except }: BlockPeer, ip: Ip): boolean {
+export function isOf({ block, except }: BlockPeer, ip: NumberedIp): boolean {
   return contains(block, ip) && !except.some((one) => contains(one, ip));
 }

@@ -2,9 +2,11 @@
  * Classes of peers for one direction. Peers that the same rules match, and that have the same named ports, form a class: every subject
  * of this host treats them alike. In nftables a class leads to its subjects, and each subject to the ports.
  */
+
 import type { NamedPort } from "../../../api/policy-types.ts";
+import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { counterNamed, decide, goto, match, set } from "../../../host/nftables/rules.ts";
-import { addressOf, addressType, type Family, families } from "../objects/ip.ts";
+import { addressOf, addressType, version } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import { unmatched } from "./frame.ts";
 import { nameOf } from "./names.ts";
@@ -26,7 +28,7 @@ export interface PeerIdentity {
   /** The peer's named ports. */
   readonly ports: readonly NamedPort[];
   /** Address families of the peer; absent: both. */
-  readonly families?: readonly Family[];
+  readonly families?: readonly IpFamily[];
 }
 
 /** Matches only rules that allow all peers. */
@@ -54,7 +56,7 @@ export type RuleGroups = readonly (readonly [name: string, RuleGroup])[];
 interface Member {
   readonly ports: PortVerdict;
   /** The subjects' addresses, which lead there. */
-  readonly elements: Readonly<Record<Family, ReadonlyMap<string, string>>>;
+  readonly elements: Readonly<Record<IpFamily, ReadonlyMap<string, string>>>;
 }
 
 /** The decision by port, for known subject and peer. Many classes share one. */
@@ -101,7 +103,7 @@ export class Classes {
   }
 
   #make(peer: PeerIdentity): PeerClass {
-    const { key, isNamedBy, ports: named, families: spoken = families } = peer;
+    const { key, isNamedBy, ports: named, families: spoken = ipFamilies } = peer;
     const broader = peer === anyone ? undefined : this.of(peer.broader ?? anyone);
     const before = this.#before.get(key);
     const come = (before === undefined ? [...this.#subjectGroups] : this.#come).flatMap((group) => {
@@ -126,7 +128,7 @@ export class Classes {
   #leadingTo(
     members: PeerClass["members"],
     key: string,
-    spoken: readonly Family[],
+    spoken: readonly IpFamily[],
     otherwise: string,
   ): Pick<PeerClass, "verdict" | "ruleGroups"> {
     const direction = this.#direction;
@@ -135,7 +137,7 @@ export class Classes {
     const rules = spoken.flatMap((family) => {
       const elements = [...members.values()].map((member) => member.elements[family]);
       if (elements.every(({ size }) => size === 0)) return [];
-      const table = `${name}_${family}`;
+      const table = `${name}_${version[family]}`;
       tables.push([table, { key: addressType[family], data: "verdict", elements }]);
       return [[decide(addressOf(direction === "ingress" ? "server" : "client", family), set(table))]];
     });
@@ -185,7 +187,7 @@ function portsOf(of: PeerClass | undefined, group: SubjectGroup): PortVerdict | 
 }
 
 function elementsOf({ addresses }: SubjectGroup, verdict: string): Member["elements"] {
-  const of = (family: Family) =>
+  const of = (family: IpFamily) =>
     new Map(addresses.filter((ip) => ip.family === family).map(({ text }) => [text, verdict]));
-  return { 4: of(4), 6: of(6) };
+  return { IPv4: of("IPv4"), IPv6: of("IPv6") };
 }

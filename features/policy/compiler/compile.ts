@@ -6,8 +6,9 @@
  * peer in (a hash for pods, a tree for IP blocks); what does the subject allow this class, or a broader one; on which ports. Later
  * packets of a connection cost none.
  */
+import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { addressType, type Family, families } from "../objects/ip.ts";
+import { addressType, version } from "../objects/ip.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
 import { type Established, frameOf, toHost, toHostOf } from "./frame.ts";
@@ -81,32 +82,34 @@ function isolatedOf(subjects: Subjects, established: Established): Isolated {
   const denies = ({ rules }: Subject) => rules.some(({ action }) => action === "Deny");
   const closed = subjects.ingress.filter((subject) => denies(subject) || !subject.rules.includes(byDefault));
   const senders = subjects.egress.filter(denies);
-  const sendersOf = (family: Family) => setOf(addressType[family], addressesOf(senders, family));
+  const sendersOf = (family: IpFamily) => setOf(addressType[family], addressesOf(senders, family));
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
   return {
     subjects,
     ruleGroup: { tables: subjectTables(subjects) },
     hostRules: senders.length === 0 ? undefined : toHostOf(established, sendersOf),
-    closed: new Set(families.flatMap((family) => addressesOf(closed, family))),
+    closed: new Set(ipFamilies.flatMap((family) => addressesOf(closed, family))),
     cut: [...new Set(cut.map(({ pod }) => pod.id))],
   };
 }
 
 function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[] {
-  return families.flatMap((family) => {
+  return ipFamilies.flatMap((family) => {
     const type = addressType[family];
     const textsOf = (direction: Direction) => addressesOf(subjects[direction], family);
     const selves = directions
       .flatMap((direction) => subjects[direction].flatMap(({ pod }) => pod.peerAddresses))
       .flatMap((ip) => (ip.family === family ? `${ip.text} ${ip.text}` : []));
     return [
-      ...directions.map((direction) => [`${direction}_subjects${family}`, setOf(type, textsOf(direction))] as const),
-      [`selves${family}`, setOf([type, type], selves)] as const,
+      ...directions.map(
+        (direction) => [`${direction}_subjects${version[family]}`, setOf(type, textsOf(direction))] as const,
+      ),
+      [`selves${version[family]}`, setOf([type, type], selves)] as const,
     ];
   });
 }
 
-function addressesOf(subjects: readonly Subject[], family: Family): readonly string[] {
+function addressesOf(subjects: readonly Subject[], family: IpFamily): readonly string[] {
   return subjects.flatMap(({ pod }) => pod.addresses.filter((ip) => ip.family === family)).map(({ text }) => text);
 }
 

@@ -2,10 +2,11 @@
  * The rules of one direction, egress or ingress: they lead from the address of a subject's peer to the peer's class. Policies,
  * namespaces and this host's pods are compiled once; after that, each pod of another host that comes or goes is looked up once.
  */
+import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { decide, goto, set } from "../../../host/nftables/rules.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { addressOf, addressType, blockKey, type Family, families } from "../objects/ip.ts";
+import { addressOf, addressType, blockKey, version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import type { PodGroup } from "../objects/pod-group.ts";
 import type { PodGroups } from "../objects/pod-groups.ts";
@@ -30,7 +31,7 @@ interface Judged {
   readonly shared: PodGroups["shared"];
   /** Undefined when no rule matches the pods. */
   readonly peer: PeerIdentity | undefined;
-  readonly by: Readonly<Record<Family, JudgedAddresses>>;
+  readonly by: Readonly<Record<IpFamily, JudgedAddresses>>;
 }
 
 interface JudgedAddresses {
@@ -51,7 +52,7 @@ export class DirectionRules {
   readonly #subjectGroups: SubjectGroups;
   readonly #identities: PeerIdentities;
   readonly #classes: Classes;
-  readonly #intervals: Readonly<Record<Family, readonly Interval[]>>;
+  readonly #intervals: Readonly<Record<IpFamily, readonly Interval[]>>;
   readonly #areIntervalsAsBefore: boolean;
   readonly #anyone: PeerClass;
   /** The identity and class of an address in an interval that is not a pod's. */
@@ -100,19 +101,19 @@ export class DirectionRules {
     this.#intervals =
       before !== undefined && this.#areIntervalsAsBefore
         ? before.#intervals
-        : { 4: intervalsOf(blocks, 4), 6: intervalsOf(blocks, 6) };
-    for (const family of families)
+        : { IPv4: intervalsOf(blocks, "IPv4"), IPv6: intervalsOf(blocks, "IPv6") };
+    for (const family of ipFamilies)
       for (const [interval, { first }] of representativesOf(this.#intervals[family].map((one) => [one, one.rules]))) {
         const those = new Set(interval.rules);
         const isNamedBy = (rule: Rule) => those.has(rule);
         const peer = { key: `${family} ${first}`, isNamedBy, ports: [], families: [family] };
         this.#placed.set(interval, { peer, of: this.#classes.of(peer) });
       }
-    const tables = { 4: this.#blocksOf(4), 6: this.#blocksOf(6) };
-    this.#blocks = [...tables[4], ...tables[6]];
+    const tables = { IPv4: this.#blocksOf("IPv4"), IPv6: this.#blocksOf("IPv6") };
+    this.#blocks = [...tables.IPv4, ...tables.IPv6];
     this.#lookUps = [
-      ...families.flatMap((family) =>
-        [`${direction}_pods${family}`, ...tables[family].map(([name]) => name)].map((name) => [
+      ...ipFamilies.flatMap((family) =>
+        [`${direction}_pods${version[family]}`, ...tables[family].map(([name]) => name)].map((name) => [
           decide(addressOf(direction === "ingress" ? "client" : "server", family), set(name)),
         ]),
       ),
@@ -134,11 +135,11 @@ export class DirectionRules {
     };
     use(this.#anyone);
     for (const { of } of this.#placed.values()) use(of);
-    const parts: Record<Family, Part[]> = { 4: [], 6: [] };
+    const parts: Record<IpFamily, Part[]> = { IPv4: [], IPv6: [] };
     this.#judgeAll(podGroups);
     for (const { peer, by } of this.#judged) {
       if (peer === undefined) continue;
-      for (const family of families) {
+      for (const family of ipFamilies) {
         const { places, part } = by[family];
         for (const place of places) use(this.#classOf(peer, place));
         if (part !== undefined) parts[family].push(part);
@@ -146,7 +147,7 @@ export class DirectionRules {
     }
     if (podGroups.shared.size > 0) {
       const shared = this.#judgeShared(pods.values(), podGroups.shared, use);
-      for (const family of families) parts[family].push(shared[family]);
+      for (const family of ipFamilies) parts[family].push(shared[family]);
     }
     if (used.size !== this.#used.classes.size || ![...used].every((one) => this.#used.classes.has(one)))
       this.#used = { classes: used, ruleGroups: ruleGroupsOf(used) };
@@ -154,15 +155,15 @@ export class DirectionRules {
     for (const [name, ruleGroup] of this.#used.ruleGroups) to.set(name, ruleGroup);
   }
 
-  #peers(parts: Readonly<Record<Family, readonly Part[]>>): RuleGroup {
-    const pods = families.map((family): readonly [string, Table] => [
-      `${this.#direction}_pods${family}`,
+  #peers(parts: Readonly<Record<IpFamily, readonly Part[]>>): RuleGroup {
+    const pods = ipFamilies.map((family): readonly [string, Table] => [
+      `${this.#direction}_pods${version[family]}`,
       { key: addressType[family], data: "verdict", elements: parts[family] },
     ]);
     return { tables: [...pods, ...this.#blocks], chains: [[`${this.#direction}_peers`, this.#lookUps]] };
   }
 
-  #blocksOf(family: Family): readonly (readonly [string, Table])[] {
+  #blocksOf(family: IpFamily): readonly (readonly [string, Table])[] {
     const elements = new Map(
       this.#intervals[family]
         .map((interval): [string, string] => [blockKey(interval), this.#classAt(interval).verdict])
@@ -170,7 +171,7 @@ export class DirectionRules {
     );
     if (elements.size === 0) return [];
     // Under a new name whenever it changes: intervals cannot be replaced one by one where the old and the new overlap.
-    const name = nameOf(`${this.#direction}_blocks${family}`, JSON.stringify([...elements]));
+    const name = nameOf(`${this.#direction}_blocks${version[family]}`, JSON.stringify([...elements]));
     return [[name, { key: addressType[family], data: "verdict", flags: ["interval"], elements: [elements] }]];
   }
 
@@ -189,7 +190,7 @@ export class DirectionRules {
   /** Whether the new rules decide the same for these pods. */
   #isStillSo({ group, peer, by }: Judged): boolean {
     if (!this.#identities.isAsBefore(group.any)) return false;
-    const isStill = (family: Family) => {
+    const isStill = (family: IpFamily) => {
       const { places, verdict, part } = by[family];
       if (places.length === 0) return true;
       const hasOne = verdict !== undefined || part === undefined;
@@ -197,21 +198,21 @@ export class DirectionRules {
       const isThere = this.#areIntervalsAsBefore || place === this.#placeOf(family, group);
       return hasOne && isThere && this.#verdictOf(peer, place) === verdict;
     };
-    return isStill(4) && isStill(6);
+    return isStill("IPv4") && isStill("IPv6");
   }
 
   #judge(group: PodGroup, shared: PodGroups["shared"]): Judged {
     const peer = this.#identities.of(group.any);
-    if (peer === undefined) return { group, shared, peer, by: { 4: unjudged, 6: unjudged } };
+    if (peer === undefined) return { group, shared, peer, by: { IPv4: unjudged, IPv6: unjudged } };
     return {
       group,
       shared,
       peer,
-      by: { 4: this.#judgeIn(4, peer, group, shared), 6: this.#judgeIn(6, peer, group, shared) },
+      by: { IPv4: this.#judgeIn("IPv4", peer, group, shared), IPv6: this.#judgeIn("IPv6", peer, group, shared) },
     };
   }
 
-  #judgeIn(family: Family, peer: PeerIdentity, group: PodGroup, shared: PodGroups["shared"]): JudgedAddresses {
+  #judgeIn(family: IpFamily, peer: PeerIdentity, group: PodGroup, shared: PodGroups["shared"]): JudgedAddresses {
     const place = this.#placeOf(family, group);
     if (place === "none") return unjudged;
     if (place !== "several") {
@@ -230,7 +231,7 @@ export class DirectionRules {
   }
 
   /** The place of the group's addresses of a family, if they have one in common. */
-  #placeOf(family: Family, group: PodGroup): Place | "none" | "several" {
+  #placeOf(family: IpFamily, group: PodGroup): Place | "none" | "several" {
     const span = group.span(family);
     if (span === null) return "none";
     const intervals = this.#intervals[family];
@@ -242,8 +243,8 @@ export class DirectionRules {
     pods: Iterable<Pod>,
     shared: PodGroups["shared"],
     use: (one: PeerClass) => void,
-  ): Readonly<Record<Family, Part>> {
-    const parts = { 4: new Map<string, string>(), 6: new Map<string, string>() };
+  ): Readonly<Record<IpFamily, Part>> {
+    const parts = { IPv4: new Map<string, string>(), IPv6: new Map<string, string>() };
     for (const pod of pods)
       for (const ip of pod.peerAddresses.filter(({ text }) => shared.has(text))) {
         const [peer, place] = [this.#identities.of(pod), intervalAt(this.#intervals[ip.family], ip)];

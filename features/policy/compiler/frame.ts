@@ -7,6 +7,7 @@
  * behind translations (`ct original saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is
  * judged by the pod behind it.
  */
+import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { anyBridge } from "../../../host/network-devices.ts";
 import {
   accept,
@@ -20,7 +21,7 @@ import {
   set,
 } from "../../../host/nftables/rules.ts";
 import type { Hook } from "../../../host/nftables/transaction.ts";
-import { addressOf, type Family, families } from "../objects/ip.ts";
+import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 
@@ -70,8 +71,8 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
   };
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
-    families.map((family) => [
-      match(addressOf(subject, family), "==", set(`${direction}_subjects${family}`)),
+    ipFamilies.map((family) => [
+      match(addressOf(subject, family), "==", set(`${direction}_subjects${version[family]}`)),
       goto(`${direction}_peers`),
     ]),
   ];
@@ -83,8 +84,8 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
         [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         // A pod may always reach itself, also by a Service.
-        ...families.map((family) => [
-          match([addressOf("client", family), addressOf("server", family)], "==", set(`selves${family}`)),
+        ...ipFamilies.map((family) => [
+          match([addressOf("client", family), addressOf("server", family)], "==", set(`selves${version[family]}`)),
           accept,
         ]),
         [jump("egress")],
@@ -122,13 +123,13 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
 }
 
 /** Judges connections to the host itself. `senders`: the addresses of pods that have a Deny rule for egress. */
-export function toHostOf(established: Established, senders: (family: Family) => Table): RuleGroup {
-  const judged = families.map((family) => [
-    match(addressOf("client", family), "==", set(`${toHost}${family}`)),
+export function toHostOf(established: Established, senders: (family: IpFamily) => Table): RuleGroup {
+  const judged = ipFamilies.map((family) => [
+    match(addressOf("client", family), "==", set(`${toHost}${version[family]}`)),
     goto("egress_peers"),
   ]);
   return {
-    tables: families.map((family) => [`${toHost}${family}`, senders(family)] as const),
+    tables: ipFamilies.map((family) => [`${toHost}${version[family]}`, senders(family)] as const),
     chains: [[toHost, [...alwaysAccepted(established), ...judged]]],
   };
 }

@@ -4,7 +4,7 @@
  */
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
-import type { IpWithText } from "../objects/ip.ts";
+import type { NumberedIp } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import type { Subject } from "./subjects.ts";
 
@@ -12,7 +12,7 @@ export interface SubjectGroup {
   readonly rules: readonly Rule[];
   /** The subject's named ports, for ingress. */
   readonly named: readonly NamedPort[];
-  readonly addresses: readonly IpWithText[];
+  readonly addresses: readonly NumberedIp[];
 }
 
 /** By the ids of their rules and their named ports. */
@@ -23,7 +23,7 @@ export function subjectGroupsOf(
   subjects: readonly Subject[],
   before: SubjectGroups,
 ): SubjectGroups {
-  const found = new Map<string, SubjectGroup & { readonly addresses: IpWithText[] }>();
+  const found = new Map<string, SubjectGroup & { readonly addresses: NumberedIp[] }>();
   const taken = new Set<string>();
   for (const { pod, rules } of subjects) {
     const names = new Set(rules.flatMap(({ ports = [] }) => ports.map(({ port }) => port)));

@@ -14,7 +14,7 @@ import type {
 } from "../../../api/policy-types.ts";
 import { recordTag } from "../../../host/attachment.ts";
 import type { Cluster } from "./cluster.ts";
-import { contains, type IpWithText, linkLocalBlock, parseBlock, readIp } from "./ip.ts";
+import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
@@ -253,7 +253,7 @@ export class Objects implements Cluster {
     const { namespace, labels, ports } = object;
     const addresses = (here ?? object.addresses).flatMap((text) => readIp(text) ?? []);
     // In a mesh the object has only the addresses that its host owns (mesh-objects.ts).
-    const isProven = (ip: IpWithText) =>
+    const isProven = (ip: NumberedIp) =>
       !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || object.addresses.includes(ip.text));
     const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
     return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere: here !== undefined };

@@ -1,5 +1,6 @@
 /** Pods that all policies treat alike. The object stays the same until one of its pods changes; it also caches compiled parts. */
-import type { Family, Ip } from "./ip.ts";
+import type { IpFamily } from "../../../base/ip.ts";
+import type { NumberedIp } from "./ip.ts";
 import type { Pod } from "./pod.ts";
 import type { Direction } from "./policy.ts";
 
@@ -15,8 +16,8 @@ interface Made {
 export class PodGroup {
   /** At least one. */
   readonly pods: readonly Pod[];
-  readonly #spans: Partial<Record<Family, readonly [Ip, Ip] | null>> = {};
-  readonly #made: Readonly<Record<Direction, Partial<Record<Family, Made>>>> = { egress: {}, ingress: {} };
+  readonly #spans: Partial<Record<IpFamily, readonly [NumberedIp, NumberedIp] | null>> = {};
+  readonly #made: Readonly<Record<Direction, Partial<Record<IpFamily, Made>>>> = { egress: {}, ingress: {} };
 
   constructor(pods: readonly Pod[]) {
     this.pods = pods;
@@ -28,14 +29,14 @@ export class PodGroup {
   }
 
   /** The addresses that identify the pods as peers. */
-  addresses(family: Family, without: ReadonlySet<string>): Pod["addresses"] {
+  addresses(family: IpFamily, without: ReadonlySet<string>): Pod["addresses"] {
     return this.pods.flatMap(({ peerAddresses }) =>
       peerAddresses.filter((ip) => ip.family === family && !without.has(ip.text)),
     );
   }
 
   /** The lowest and the highest address of a family; null when the group has none. */
-  span(family: Family): readonly [Ip, Ip] | null {
+  span(family: IpFamily): readonly [NumberedIp, NumberedIp] | null {
     let span = this.#spans[family];
     if (span !== undefined) return span;
     const sorted = this.addresses(family, none).toSorted((a, b) => (a.value < b.value ? -1 : 1));
@@ -46,7 +47,7 @@ export class PodGroup {
   }
 
   /** All addresses of a family, except those in `without`, with this verdict. */
-  part(direction: Direction, family: Family, verdict: string, without: ReadonlySet<string>): Part {
+  part(direction: Direction, family: IpFamily, verdict: string, without: ReadonlySet<string>): Part {
     const made = this.#made[direction][family];
     if (made?.verdict === verdict && made.without === without) return made.part;
     const part = new Map(this.addresses(family, without).map(({ text }) => [text, verdict]));

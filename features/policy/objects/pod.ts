@@ -1,6 +1,6 @@
 /** What policies know of a pod. */
 import type { Labels, NamedPort } from "../../../api/policy-types.ts";
-import type { IpWithText } from "./ip.ts";
+import type { NumberedIp } from "./ip.ts";
 
 /** Another object after every change. */
 export interface Pod {
@@ -10,12 +10,12 @@ export interface Pod {
   readonly labels: Labels;
   readonly ports: readonly NamedPort[];
   /** The policies that select the pod apply at all of these. */
-  readonly addresses: readonly IpWithText[];
+  readonly addresses: readonly NumberedIp[];
   /**
    * Those that identify it as the peer of a connection. LAN devices and other hosts can use the others too: link-local addresses, and
    * without Kubernetes all addresses that its host does not own.
    */
-  readonly peerAddresses: readonly IpWithText[];
+  readonly peerAddresses: readonly NumberedIp[];
   /** On this host, which judges what it sends and gets. */
   readonly isHere: boolean;
 }

@@ -1,6 +1,7 @@
 /** What a policy says, with its defaults filled in. Made by `read.ts` and `read-cluster-policy.ts`. */
+
 import type { Labels, Protocol } from "../../../api/policy-types.ts";
-import type { Block } from "./ip.ts";
+import type { IpRange } from "../../../base/ip.ts";
 import type { Pod } from "./pod.ts";
 import { type Selector, selects } from "./selector.ts";
 
@@ -57,8 +58,8 @@ export interface PodPeer {
 export interface BlockPeer {
   readonly kind: "block";
   readonly text: string;
-  readonly block: Block;
-  readonly except: readonly Block[];
+  readonly block: IpRange;
+  readonly except: readonly IpRange[];
 }
 
 export interface Port {
@@ -79,7 +80,7 @@ export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): Po
   return { kind: "pods", text: `pods ${of} (${pods.text})`, namespaces, pods };
 }
 
-export function blockPeerOf(block: Block, except: readonly Block[] = []): BlockPeer {
+export function blockPeerOf(block: IpRange, except: readonly IpRange[] = []): BlockPeer {
   const text = [block, ...except].map(({ family, first, last }) => `${family} ${first}-${last}`).join(" but ");
   return { kind: "block", text, block, except };
 }

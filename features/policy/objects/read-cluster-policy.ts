@@ -3,11 +3,13 @@
  * Without `tolerate` any error refuses the whole policy. With it a rule that cannot be read fails closed, as the API requires: an
  * Accept rule matches nothing, and any other rule denies everything.
  */
+
 import type { ClusterPolicyObject, NodeObject } from "../../../api/policy-types.ts";
 import { isFields } from "../../../base/fields.ts";
+import type { IpRange } from "../../../base/ip.ts";
 import { printable } from "../../../base/printable.ts";
 import { dnsSubdomainOf, FieldError, fieldsOf, listOf, oneOf, wrong } from "./fields.ts";
-import { type Block, contains, linkLocalBlock, readIp } from "./ip.ts";
+import { contains, linkLocalBlock, readIp } from "./ip.ts";
 import {
   type BlockPeer,
   blockPeerOf,
@@ -35,7 +37,7 @@ const unreadable = Symbol("unreadable");
 interface PodNetwork {
   readonly nodes: readonly NodeObject[];
   /** Where pods get their addresses from. */
-  readonly ranges: readonly Block[];
+  readonly ranges: readonly IpRange[];
 }
 
 /** Undefined: without Kubernetes. */
@@ -162,7 +164,7 @@ function peersAt(addresses: readonly string[]): readonly Peer[] {
   return blocksAt(addresses).map((block) => blockPeerOf(block));
 }
 
-function blocksAt(addresses: readonly string[]): readonly Block[] {
+function blocksAt(addresses: readonly string[]): readonly IpRange[] {
   return addresses
     .flatMap((text) => readIp(text) ?? [])
     .map(({ family, value }) => ({ family, first: value, last: value }));

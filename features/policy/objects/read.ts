@@ -3,7 +3,9 @@
  * Errors name the field. What cannot be read never allows anything: without `tolerate` the whole policy is refused; with it
  * the rule, peer or port allows nothing, and the others hold.
  */
+
 import type { PolicyObject } from "../../../api/policy-types.ts";
+import type { IpRange } from "../../../base/ip.ts";
 import {
   dnsLabelOf,
   dnsSubdomainOf,
@@ -16,7 +18,7 @@ import {
   oneOf,
   wrong,
 } from "./fields.ts";
-import { type Block, parseBlock } from "./ip.ts";
+import { parseBlock } from "./ip.ts";
 import {
   blockPeerOf,
   type Direction,
@@ -143,11 +145,11 @@ function readBlock(value: unknown, where: string): Peer {
   return blockPeerOf(block, except);
 }
 
-function isPart(part: Block, { family, first, last }: Block): boolean {
+function isPart(part: IpRange, { family, first, last }: IpRange): boolean {
   return part.family === family && part.first >= first && part.last <= last && part.last - part.first < last - first;
 }
 
-export function cidrOf(value: unknown, where: string): Block {
+export function cidrOf(value: unknown, where: string): IpRange {
   const block = typeof value === "string" ? parseBlock(value) : undefined;
   if (block === undefined) throw wrong(where, value, "a block of addresses, such as 10.0.0.0/8");
   return block;
