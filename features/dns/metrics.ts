@@ -1,12 +1,12 @@
-/** The metrics of names. */
+/** The metrics of DNS. */
 import type { NamesView } from "../../api/names.ts";
 import { counter, gauge, type Metric } from "../../base/metric.ts";
 
 export const namesMetrics: readonly Metric<{ readonly names: NamesView }>[] = [
-  gauge("names", "Names of containers that this host knows, of all hosts.", [], ({ names }) => [[names.names.length]]),
+  gauge("names", "Container names of the whole mesh known to this host.", [], ({ names }) => [[names.names.length]]),
   gauge(
     "names_addresses",
-    "Addresses of this host at which names are answered (ok), and those at which they cannot be (failed).",
+    "Addresses on which the DNS server listens (ok) or cannot listen (failed).",
     ["state"],
     ({ names }) => [
       [names.listening.length, { state: "ok" }],
@@ -15,7 +15,7 @@ export const namesMetrics: readonly Metric<{ readonly names: NamesView }>[] = [
   ),
   counter(
     "names_questions_total",
-    "Questions for names by outcome: the mesh answered (answered) or has no such name (unknown), other servers answered (forwarded), or none did (failed).",
+    "DNS queries by result: name found in the mesh (answered) or not (unknown), answered by an upstream server (forwarded) or not (failed).",
     ["result"],
     ({ names: { questions } }) => Object.entries(questions).map(([result, count]) => [count, { result }]),
   ),

@@ -1,6 +1,6 @@
 /**
- * The metrics of NetworkPolicy. Rules have series where their policy selects a pod of this host: the `rulesMax` that allowed most,
- * and one says how many more there are.
+ * The metrics of NetworkPolicy. A rule has a series if its policy selects a pod of this host. Only the `rulesMax` rules
+ * that allowed the most connections are exported, and one gauge counts the rest.
  */
 import type { PolicyStatusView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
@@ -15,13 +15,13 @@ interface PolicyReading {
 export const policyMetrics: readonly Metric<PolicyReading>[] = [
   gauge(
     "policy_in_force",
-    "1 when NetworkPolicy is in force, 0 when the last change is not; absent on hosts without policies.",
+    "1 if the latest policies are enforced, 0 if not. Absent on hosts without policies.",
     [],
     used(({ state }) => [[Number(state === "in-force")]]),
   ),
   counter(
     "policy_dropped_connections_total",
-    "Attempts to connect that policies refused, by pods of this host (egress) and to them (ingress).",
+    "Connection attempts denied by policy, from this host's pods (egress) and to them (ingress).",
     ["side"],
     used(({ dropped }) => [
       [dropped.egress, { side: "egress" }],
@@ -30,7 +30,7 @@ export const policyMetrics: readonly Metric<PolicyReading>[] = [
   ),
   counter(
     "policy_allowed_connections_total",
-    "Connections of this host's pods that a rule allowed; the 1,000 rules that allowed most have series.",
+    "Connections of this host's pods allowed by each rule, for the 1,000 rules with the most connections.",
     ["policy", "rule"],
     used((policy) =>
       rulesOf(policy)
@@ -40,7 +40,7 @@ export const policyMetrics: readonly Metric<PolicyReading>[] = [
   ),
   gauge(
     "policy_rules_omitted",
-    "Rules without series of their own, since there are too many.",
+    "Rules left out of weave_policy_allowed_connections_total because there are too many.",
     [],
     used((policy) => [[Math.max(0, rulesOf(policy).length - rulesMax)]]),
   ),

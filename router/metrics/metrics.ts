@@ -27,40 +27,40 @@ export const metrics: readonly Metric<Reading>[] = [
   ]),
   gauge(
     "ready",
-    "1 when packets pass, as weave status --ready.",
+    "1 if the host is ready, as in weave status --ready.",
     [],
     whole(({ ready }) => Number(ready.ready)),
   ),
-  gauge("ready_check", "1 for each check of readiness that holds.", ["check"], ({ ready }) =>
+  gauge("ready_check", "1 if the readiness check passes, 0 if it fails.", ["check"], ({ ready }) =>
     ready.checks.map(({ name, ok }) => [Number(ok), { check: name }]),
   ),
   gauge(
     "uptime_seconds",
-    "Since the router started.",
+    "Time since the router started.",
     [],
     whole(({ status }) => status.router.uptimeMs / 1_000),
   ),
   gauge(
     "router_longest_stall_seconds",
-    "The longest time of the last ten minutes that the router was held up.",
+    "Longest stall of the router's event loop in the last ten minutes.",
     [],
     whole(({ status }) => seconds(status.router.longestStallMs)),
   ),
   gauge(
     "fenced",
-    "1 when another host runs under the same identity.",
+    "1 if another host uses this host's identity.",
     [],
     whole(({ status }) => Number(status.router.fenced !== null)),
   ),
   gauge(
     "warnings",
-    "Warnings that weave status shows.",
+    "Number of warnings in weave status.",
     [],
     whole(({ status }) => status.router.warnings.length),
   ),
   gauge(
     "encryption_enabled",
-    "1 when the mesh is encrypted.",
+    "1 if the mesh is encrypted.",
     [],
     whole(({ status }) => Number(status.router.encryption)),
   ),
@@ -72,7 +72,7 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   counter(
     "router_cpu_seconds_total",
-    "Processor time of the router, user and system.",
+    "User and system CPU time of the router.",
     [],
     whole(({ cpuSeconds }) => cpuSeconds),
   ),
@@ -81,7 +81,7 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   gauge(
     "targets",
-    "Hosts that this one was told to connect to.",
+    "Addresses that this host is configured to connect to.",
     [],
     whole(({ status }) => status.targets.length),
   ),
@@ -90,28 +90,28 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   gauge(
     "peers",
-    "Hosts of the mesh that this one knows, itself included.",
+    "Known hosts of the mesh, including this one.",
     [],
     whole(({ status }) => status.peers.length),
   ),
   gauge(
     "peers_unreachable",
-    "Known hosts to which no established connections lead.",
+    "Known hosts that cannot be reached over any chain of control connections.",
     [],
     whole(({ status }) => status.peers.filter((one) => !one.reachable).length),
   ),
-  gauge("ipam_state", "1 for the state that address management is in.", ["state"], ({ status }) =>
+  gauge("ipam_state", "1 for the current state of address management.", ["state"], ({ status }) =>
     ipamStates.map((state) => [Number(status.ipam.state === state), { state }]),
   ),
   gauge(
     "ipam_owned_addresses",
-    "Addresses that this host may give out.",
+    "Addresses in this host's share of the range, allocated or free.",
     [],
     whole(({ status }) => status.ipam.owners.find((owner) => owner.self)?.addresses ?? 0),
   ),
   gauge(
     "ipam_allocated_addresses",
-    "Addresses that this host gave out.",
+    "Addresses allocated by this host.",
     [],
     whole(({ status }) => status.ipam.allocated),
   ),
@@ -121,15 +121,15 @@ export const metrics: readonly Metric<Reading>[] = [
     [],
     whole(({ status }) => status.ipam.disputed.length),
   ),
-  gauge("gossip_quarantined_records", "Records kept apart since they are nonsense.", ["channel"], ({ status }) =>
+  gauge("gossip_quarantined_records", "Invalid records that the router ignores.", ["channel"], ({ status }) =>
     status.gossip.channels.map(({ channel, quarantined }) => [quarantined, { channel }]),
   ),
-  counter("gossip_refused_records_total", "Records that found no room.", ["channel"], ({ status }) =>
+  counter("gossip_refused_records_total", "Records refused because of a limit.", ["channel"], ({ status }) =>
     status.gossip.channels.map(({ channel, refused }) => [refused, { channel }]),
   ),
   gauge(
     "gossip_queue_bytes",
-    "Gossip that waits for neighbours.",
+    "Bytes of gossip queued for sending to neighbours.",
     [],
     whole(({ status }) => sum(status.gossip.neighbours, (one) => one.queueBytes)),
   ),
@@ -139,18 +139,18 @@ export const metrics: readonly Metric<Reading>[] = [
     [],
     whole(({ status }) => status.gossip.neighbours.filter((one) => one.slow).length),
   ),
-  counter("gossip_events_total", "What gossip counted, by name.", ["event"], ({ status }) =>
+  counter("gossip_events_total", "Gossip events by name.", ["event"], ({ status }) =>
     Object.entries(status.gossip.counters).map(([name, count]) => [count, { event: snake(name) }]),
   ),
   gauge(
     "datapath_up",
-    "1 when the datapath process runs.",
+    "1 if the datapath process is running.",
     [],
     whole(({ status }) => Number(status.datapath.running)),
   ),
   gauge(
     "datapath_answer_age_seconds",
-    "Since the packet thread last answered; every second when it is well.",
+    "Time since the packet thread last reported. Normally it reports every second.",
     [],
     whole(({ status }) => seconds(status.datapath.answeredMs)),
   ),
@@ -162,31 +162,31 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   gauge(
     "datapath_macs",
-    "Entries of the MAC table.",
+    "Entries in the MAC table.",
     [],
     whole(({ status }) => status.datapath.macs),
   ),
   counter(
     "datapath_spoofed_frames_total",
-    "Frames of containers dropped since they bore addresses of others.",
+    "Frames from containers dropped because of a forged source address.",
     [],
     whole(({ status }) => status.datapath.spoofed),
   ),
   counter(
     "datapath_stormed_frames_total",
-    "Broadcast and multicast frames dropped on ports of containers that sent too many.",
+    "Broadcast and multicast frames from containers dropped by the rate limit.",
     [],
     whole(({ status }) => status.datapath.stormed),
   ),
   counter(
     "flood_filter_dropped_packets_total",
-    "Strangers' packets to weave's ports that the flood filter dropped.",
+    "Packets from unknown senders to weave's ports dropped by the flood filter.",
     [],
     whole(({ status }) => status.datapath.floodFilter.dropped),
   ),
   counter(
     "fast_path_dropped_datagrams_total",
-    "VXLAN datagrams that the guard dropped: from strangers, and to hosts with which no fast path is agreed.",
+    "VXLAN datagrams dropped because no fast path is agreed with the sender (stranger) or receiver (unconsented).",
     ["reason"],
     ({ status: { datapath } }) => [
       [datapath.fastPath?.strangers ?? null, { reason: "stranger" }],
@@ -195,11 +195,11 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   counter(
     "datapath_frames_total",
-    "Ethernet frames from containers (out) and to them (in); one may hold 64 KiB.",
+    "Ethernet frames from containers (out) and to them (in). A frame can be up to 64 KiB.",
     ["direction"],
     ({ status: { datapath } }) => bothWays(datapath.totals["framesToTap"], datapath.totals["framesFromTap"]),
   ),
-  counter("datapath_bytes_total", "Bytes of those frames.", ["direction"], ({ status: { datapath } }) =>
+  counter("datapath_bytes_total", "Bytes from containers (out), to them (in).", ["direction"], ({ status: { datapath } }) =>
     bothWays(datapath.totals["bytesToTap"], datapath.totals["bytesFromTap"]),
   ),
   counter(
@@ -210,14 +210,14 @@ export const metrics: readonly Metric<Reading>[] = [
   ),
   counter(
     "datapath_datagram_bytes_total",
-    "Bytes of those datagrams, without IP and UDP headers.",
+    "Bytes of UDP payload from other hosts (in) and to them (out).",
     ["direction"],
     ({ status: { datapath } }) => bothWays(datapath.totals["bytesIn"], datapath.totals["bytesOut"]),
   ),
   counter("datapath_dropped_packets_total", "Packets dropped, by reason.", ["reason"], ({ status }) =>
     drops(status.datapath.totals),
   ),
-  counter("datapath_events_total", "What else the packet thread counted, by name.", ["event"], ({ status }) =>
+  counter("datapath_events_total", "Other events of the packet thread, by name.", ["event"], ({ status }) =>
     Object.entries(status.datapath.totals)
       .filter(([name]) => !dropPrefix.test(name) && !namedTotals.has(name))
       .map(([name, count]) => [count, { event: snake(name) }]),

@@ -1,5 +1,5 @@
 /**
- * The metrics of each peer. Series exist for the `peersMax` peers with most traffic; one says how many more there are.
+ * The metrics of each peer. Series exist for the `peersMax` peers with the most traffic; one gauge counts the rest.
  */
 import type { DatapathPeerView, StatusView } from "../../api/status.ts";
 import { bothWays, counter, drops, gauge, type Metric, type Sample, seconds, whole } from "../../base/metric.ts";
@@ -19,19 +19,19 @@ export const peerMetrics: readonly Metric<Reading>[] = [
   ),
   gauge(
     "peer_session_info",
-    "Always 1 while there is a session; how frames are sealed is in the label.",
+    "1 while there is a session with the peer. The label names the cipher suite.",
     [...perPeerLabels, "suite"],
     perPeer((peer) => (peer.suite === null ? [] : [[1, { suite: peer.suite }]])),
   ),
   gauge(
     "peer_session_refused",
-    "Always 1 while no session can be agreed with the peer; the reason is in the label.",
+    "1 while no session can be agreed with the peer. The label gives the reason.",
     [...perPeerLabels, "reason"],
     perPeer((peer) => (peer.refusal === null ? [] : [[1, { reason: peer.refusal }]])),
   ),
   gauge(
     "peer_rtt_seconds",
-    "Round trip of the last probe of the direct path.",
+    "Round-trip time of the last probe of the direct path.",
     perPeerLabels,
     perPeer((peer) => [[peer.rttMicros === null ? null : peer.rttMicros / 1e6]]),
   ),
@@ -43,19 +43,19 @@ export const peerMetrics: readonly Metric<Reading>[] = [
   ),
   gauge(
     "peer_answer_age_seconds",
-    "Since the peer answered a probe of the direct path; up to 30 s without traffic.",
+    "Time since the peer answered a probe of the direct path. Up to 30 s is normal without traffic.",
     perPeerLabels,
     perPeer((peer) => [[seconds(peer.echoMs)]]),
   ),
   counter(
     "peer_probes_total",
-    "Probes of the direct path.",
+    "Probes sent on the direct path.",
     perPeerLabels,
     perPeer((peer) => [[peer.probes]]),
   ),
   counter(
     "peer_probes_lost_total",
-    "Probes that nothing had answered when the next one was due.",
+    "Probes of the direct path that were unanswered when the next one was due.",
     perPeerLabels,
     perPeer((peer) => [[peer.probesLost]]),
   ),
@@ -67,61 +67,61 @@ export const peerMetrics: readonly Metric<Reading>[] = [
   ),
   counter(
     "peer_bytes_total",
-    "Bytes of those frames.",
+    "Bytes of frames from the peer's containers (in) and to them (out), by sleeve or relay.",
     [...perPeerLabels, "direction"],
     perPeer((peer) => bothWays(peer.bytesIn, peer.bytesOut)),
   ),
   counter(
     "peer_fast_path_datagrams_total",
-    "VXLAN datagrams from the peer (in) and to it (out), probes among them; a super-frame counts once.",
+    "VXLAN datagrams from the peer (in) and to it (out), including probes. An offloaded batch counts once.",
     [...perPeerLabels, "direction"],
     perPeer(({ fast }) => bothWays(fast?.packetsIn ?? undefined, fast?.packetsOut ?? undefined)),
   ),
   counter(
     "peer_fast_path_bytes_total",
-    "Bytes of those datagrams, with their headers.",
+    "Bytes of VXLAN datagrams from the peer (in) and to it (out), including headers.",
     [...perPeerLabels, "direction"],
     perPeer(({ fast }) => bothWays(fast?.bytesIn ?? undefined, fast?.bytesOut ?? undefined)),
   ),
   counter(
     "peer_fast_path_probes_total",
-    "Full-size probes of the fast path.",
+    "Full-size probes sent on the fast path.",
     perPeerLabels,
     perPeer(({ fast }) => [[fast?.probes ?? null]]),
   ),
   counter(
     "peer_fast_path_probes_lost_total",
-    "Those that were not answered in time.",
+    "Full-size probes of the fast path that were not answered in time.",
     perPeerLabels,
     perPeer(({ fast }) => [[fast?.probesLost ?? null]]),
   ),
   gauge(
     "peer_fast_path_rtt_seconds",
-    "Round trip of the last full-size probe of the fast path.",
+    "Round-trip time of the last full-size probe of the fast path.",
     perPeerLabels,
     perPeer(({ fast }) => [[typeof fast?.rttMicros === "number" ? fast.rttMicros / 1e6 : null]]),
   ),
   counter(
     "peer_relayed_datagrams_total",
-    "Datagrams of other hosts passed on to the peer.",
+    "Datagrams relayed from other hosts to the peer.",
     perPeerLabels,
     perPeer((peer) => [[peer.relayed]]),
   ),
   counter(
     "peer_relayed_bytes_total",
-    "Bytes of those datagrams.",
+    "Bytes relayed from other hosts to the peer.",
     perPeerLabels,
     perPeer((peer) => [[peer.relayedBytes ?? null]]),
   ),
   counter(
     "peer_relayed_for_bytes_total",
-    "Bytes that this host passed on for the peer, to others.",
+    "Bytes relayed from the peer to other hosts.",
     perPeerLabels,
     perPeer((peer) => [[peer.relayedForBytes]]),
   ),
   gauge(
     "peer_relay_rtt_seconds",
-    "Round trip to the peer from end to end over the relay in use, which is in the label.",
+    "Round-trip time to the peer through the relay in use, which the label names.",
     [...perPeerLabels, "relay"],
     perPeer(({ candidates }) => {
       const relay = candidates.find(({ path, state }) => path === "relay" && state === "in-use");
@@ -130,13 +130,13 @@ export const peerMetrics: readonly Metric<Reading>[] = [
   ),
   counter(
     "peer_dropped_packets_total",
-    "Packets from the peer or for it that were dropped, by reason.",
+    "Dropped packets from or to the peer, by reason.",
     [...perPeerLabels, "reason"],
     perPeer((peer) => drops(peer.drops)),
   ),
   gauge(
     "peers_omitted",
-    "Peers without series of their own, since there are too many.",
+    "Peers left out of the weave_peer_* metrics because there are too many.",
     [],
     whole(({ status }) => Math.max(0, status.datapath.peers.length - peersMax)),
   ),

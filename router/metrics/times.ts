@@ -1,4 +1,4 @@
-/** What a router times for its metrics: answers for addresses, and round trips. Gossip times itself. */
+/** Histograms of address allocations and round trips. Gossip measures its own lag. */
 
 import { type Distribution, Histogram } from "../../base/histogram.ts";
 import { histogram, type Metric } from "../../base/metric.ts";
@@ -14,7 +14,7 @@ export interface TimesRead {
   readonly allocations: Distribution;
 }
 
-/** Seconds: from a disk's sync to other hosts that were waited for. */
+/** Seconds: from one disk sync to a wait for other hosts. */
 const allocationBounds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 export class Times {
@@ -45,7 +45,7 @@ export class Times {
 export const timeMetrics: readonly Metric<{ readonly times: TimesRead }>[] = [
   histogram(
     "path_rtt_seconds",
-    "Round trips to all peers by the direct path (sleeve) and the kernel's (fast), one a second and peer at most.",
+    "Round-trip times of the direct path (sleeve) and the fast path (fast). At most one sample per peer and second.",
     ["path"],
     ({ times: { roundTrips } }) => [
       [roundTrips.sleeve, { path: "sleeve" }],
@@ -54,13 +54,13 @@ export const timeMetrics: readonly Metric<{ readonly times: TimesRead }>[] = [
   ),
   histogram(
     "gossip_lag_seconds",
-    "How long a neighbour's records were seen to differ from this host's, until they were the same again.",
+    "Time from noticing that a neighbour's records differ from this host's until they are equal again.",
     ["channel"],
     ({ times: { gossipLag } }) => Object.entries(gossipLag).map(([channel, lag]) => [lag, { channel }]),
   ),
   histogram(
     "ipam_allocation_seconds",
-    "From the question for an address until it was given and durable, waits for other hosts included.",
+    "Time to allocate an address and store it on disk, including waits for other hosts.",
     [],
     ({ times: { allocations } }) => [[allocations]],
   ),
@@ -91,7 +91,7 @@ export class RoundTrips {
 
 class ProbedPaths {
   readonly times = new Histogram(bounds);
-  /** Probes that were answered, by peer, when the process told last. */
+  /** Probes that were answered, by peer, at the process's last report. */
   #answered: ReadonlyMap<number, number> = new Map();
 
   take(paths: readonly (readonly [peer: number, probes: Probes])[]): void {
