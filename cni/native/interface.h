@@ -1,6 +1,6 @@
 /**
- * A container's interface without the router: found by the record that its host's end bears (host/attachment.ts), and
- * removed. The container's end, wherever it is, goes with it.
+ * Removes a container's interface without the router. It is found by the record on its host end (host/attachment.ts). The kernel
+ * removes the container's end with it.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/** The little JSON that the executable speaks itself: it writes texts, and finds a value in what a runtime wrote. */
+/** Minimal JSON for the executable: quotes strings, and finds a value in a runtime's input. */
 #pragma once
 
 #include <cstdio>
@@ -18,7 +18,7 @@ inline std::string quoted(const std::string &text) {
   return json + "\"";
 }
 
-/** The value of an object's key as it stands there, quotes included; empty when it has no such key itself. */
+/** The raw text of a top-level key's value, quotes included; empty if the key is missing. */
 inline std::string valueOf(const std::string &object, const std::string &key) {
   constexpr const char *kBlanks = " \t\r\n";
   constexpr size_t kNone = std::string::npos;

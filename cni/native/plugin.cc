@@ -1,11 +1,11 @@
 /**
- * The executable of the CNI plugins `weave-net` and `weave-ipam`, and of podman's plugin `weave` (netavark.h); its name
- * selects one. It decides nothing: it hands the request to the router's socket, as HTTP, and prints what comes back; so a
- * new router brings a new plugin with it. Linked statically, since it runs in whatever mount namespace the runtime has.
+ * The executable of the CNI plugins `weave-net` and `weave-ipam`, and of podman's plugin `weave` (netavark.h); its name selects
+ * one. It decides nothing: it hands the request to the router's socket, as HTTP, and prints the answer. So a new router brings a
+ * new plugin with it. Linked statically, because it runs in whatever mount namespace the runtime has.
  *
- * Two things it does where the runtime is and the router may not be: it keeps the container's namespace open, which the
- * router then enters through /proc, and it runs the IPAM plugins that the network names (`weave-run` in the answer), whose
- * output it hands back with the next request. A third when no router answers: it takes interfaces away.
+ * It does two things that need the runtime's environment: it keeps the container's namespace open, which the router enters
+ * through /proc, and it runs the network's IPAM plugins (`weave-run` in the answer) and returns their output with the next
+ * request. If no router answers, it also removes interfaces by itself.
  *
  * Exit status 0: done; 1: refused or failed, with the specification's error object on standard output.
  */
@@ -32,13 +32,13 @@ namespace {
 /** The specification's numbers of errors that need no router. */
 enum : int { kInvalidEnvironment = 4, kIoFailure = 5, kTryLater = 11, kNotAvailable = 50 };
 
-/** What `cni/version.ts` speaks; a test compares. */
+/** The versions of `cni/version.ts`; a test compares them. */
 constexpr const char *kVersions = R"(["0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"])";
 
 /** An answer may ask to run a program, and its output is an answer again: GC takes one for each container that was forgotten. */
 constexpr int kRoundsMax = 1000;
 
-/** The configuration's `cniVersion` as it stands there, quotes included; the oldest that we speak when there is none. */
+/** The raw `cniVersion` of the configuration, quotes included. Defaults to the oldest supported version. */
 std::string versionIn(const std::string &config) {
   const std::string version = valueOf(config, "cniVersion");
   if (version.size() <= 2 || version[0] != '"') return "\"0.3.0\"";
@@ -93,8 +93,8 @@ int runPlugin(const std::string &name, Variables changed, const std::string &inp
 }
 
 /**
- * DEL while no router answers, so that containers can end whatever became of it. The interface goes; the mesh's own addresses
- * come back when a router misses their interface (features/containers/attach.ts), those of another IPAM plugin by its DEL.
+ * DEL without a router, so that containers can always stop. Removes the interface. The router frees the mesh's addresses when it
+ * finds the interface missing (features/containers/attach.ts); another IPAM plugin gets a DEL.
  */
 int removeAlone(const std::string &config) {
   const int error = removeInterface(environment("CNI_CONTAINERID"), environment("CNI_IFNAME"));
@@ -113,7 +113,7 @@ int removeAlone(const std::string &config) {
   return 1;
 }
 
-/** The request but for what the last round brought. */
+/** The request's fields that are the same in every round. */
 std::string requestOf(const std::string &program, const std::string &config) {
   std::string request = "{\"plugin\":" + quoted(program);
   const char *const names[][2] = {{"command", "CNI_COMMAND"},  {"containerId", "CNI_CONTAINERID"}, {"netns", "CNI_NETNS"},

@@ -1,4 +1,4 @@
-/** What all plugins do: read the runtime's call, send it to the router's API, and print the answer. */
+/** Common to all plugins: read the runtime's call, send it to the router's API, and print the answer. */
 #pragma once
 
 #include <fcntl.h>
@@ -36,7 +36,7 @@ inline bool writeAll(int file, const std::string &text) {
 /** Ignores write errors: the runtime may have closed the pipe. */
 inline void print(const std::string &text) { static_cast<void>(writeAll(STDOUT_FILENO, text)); }
 
-/** Reads to the end, for `seconds` at most (0: as long as it takes). False with errno when it did not come to that. */
+/** Reads to the end of the file, for at most `seconds` (0: no limit). Returns false with errno on failure. */
 inline bool readAll(int file, std::string &text, size_t bytesMax, int seconds) {
   char chunk[65536];
   const time_t deadline = time(nullptr) + seconds;
@@ -75,7 +75,7 @@ inline std::string socketPath() {
   return (folder.empty() ? "/run/weave" : folder) + "/weave.sock";
 }
 
-/** False with errno when there was no whole answer. */
+/** Returns false with errno unless a complete answer arrived. */
 inline bool ask(const std::string &route, const std::string &body, Answer &answer) {
   const std::string path = socketPath();
   sockaddr_un address{};

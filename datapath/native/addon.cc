@@ -53,7 +53,7 @@ bool emitEvent(Json &&event) {
   return true;
 }
 
-// start(options as JSON, onEvent): "" or what failed.
+// start(options as JSON, onEvent): returns an error message, or "".
 napi_value start(napi_env env, const Values &values) {
   const DatapathOptions options = parseOptions(textOf(env, values.at(0)));
   if (sodium_init() < 0) return toText(env, "libsodium does not initialize");
@@ -89,7 +89,7 @@ napi_value prepare(napi_env env, const Values &) {
   return toText(env, prepareSandbox());
 }
 
-// handOverTap(socket, tap, network): "" or what failed.
+// handOverTap(socket, tap, network): returns an error message, or "".
 napi_value handOver(napi_env env, const Values &values) {
   const auto network = static_cast<uint16_t>(numberOf(env, values.at(2)));
   return toText(env, handOverTap(textOf(env, values.at(0)), textOf(env, values.at(1)), network));

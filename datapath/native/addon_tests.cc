@@ -179,8 +179,7 @@ napi_value readFrame(napi_env env, const Values &values) {
                          found.destination, found.needsSender() ? 1UL : 0UL});
 }
 
-// learnMacs([mac, owner, milliseconds] ...): of a fresh table, what came of each (as in `Learned`), and 10 more where the
-// MAC began to flap.
+// learnMacs([mac, owner, milliseconds] ...): feeds a fresh table. Returns each `Learned`, plus 10 if the MAC began to flap.
 napi_value learnMacs(napi_env env, const Values &values) {
   const std::vector<uint32_t> numbers = numbersOf(env, values.at(0));
   MacTable table;
@@ -261,7 +260,7 @@ napi_value probeCandidates(napi_env env, const Values &values) {
   return toNumbers(env, results);
 }
 
-// A choice of its own, in the caller's time (milliseconds), and what its relays are themselves.
+// A separate `RelayChoice` on the caller's clock (milliseconds), and the state of its relays.
 RelayChoice relays{0};
 std::map<uint32_t, RelaySigns> relaySigns;
 

@@ -1,7 +1,7 @@
-// Candidate addresses of a peer, beside the endpoint in use: where its authenticated datagrams came from, what it listed
-// in a hole punch, and what the router or an earlier path used. A candidate is used only after it answered: each is sent a
-// few requests with an id of its own, so an echo validates this address and no other (path validation, RFC 9000 sections
-// 8.2 and 9.3). An address that never answers is probed less and less often.
+// Candidate addresses of a peer, beside the endpoint in use: where its authenticated datagrams came from, those that it listed in
+// a hole punch, and those that the router or an earlier path used. A candidate is used only after it answered: each is sent a few
+// requests with an id of its own, so an echo validates this address and no other (path validation, RFC 9000 sections 8.2 and
+// 9.3). An address that never answers is probed less and less often.
 #pragma once
 #include <algorithm>
 #include <vector>
@@ -39,7 +39,7 @@ struct PortPrediction {
   uint64_t natMapping = 0;
   Address witness;
 
-  // What the destination with the number `other` sees; not set when that is no usable port.
+  // The address that the destination with the number `other` sees; not set if the predicted port is unusable.
   Address predict(uint64_t other) const {
     Address guess = observed;
     const int64_t port = observed.port + static_cast<int64_t>(other - natMapping);
@@ -66,8 +66,7 @@ class Candidates {
   Candidate *find(uint32_t id);
   const Candidate *find(const Address &address) const;
   void remove(const Address &address);
-  // Of those that answered since `since` the one with the shortest round trip; the TCP fallback only where no other
-  // answered. Null when none did.
+  // The candidate with the shortest round trip that answered since `since`, or null. The TCP fallback is the last resort.
   const Candidate *best(Micros since) const;
   bool isEmpty() const { return candidates_.empty(); }
   // Whether a request may still be due.
@@ -133,7 +132,7 @@ inline bool takeProbe(Candidate &candidate, ProbeBudget &ofPeer, ProbeBudget &of
   return true;
 }
 
-// An address that answers returns what its requests took, once, so that a mesh that forms is not slowed down.
+// An address that answers refunds the budget of its requests, once, so that a forming mesh is not slowed down.
 inline void returnProbes(Candidate &candidate, ProbeBudget &ofPeer, ProbeBudget &ofAll) {
   ofPeer.giveBack(candidate.charged);
   ofAll.giveBack(candidate.charged);

@@ -16,8 +16,8 @@ class Coalescer {
  public:
   explicit Coalescer(TapWriter &tapWriter) : tapWriter_(tapWriter) {}
 
-  // Takes a frame whose UDP checksum is still to be made; false when it is none that can be joined, and the caller
-  // writes it. What waits and must not be overtaken by it was written then.
+  // Takes a frame whose UDP checksum is not computed yet. Returns false if it cannot be joined: then the caller writes it, and
+  // any waiting frames that it must not overtake are already written.
   bool add(uint16_t network, uint8_t *frame, size_t length);
   void flush();
 

@@ -290,7 +290,7 @@ Command handshake(const Json &from) {
   };
 }
 
-// The records are another host's. What is wrong with them is found where records are read.
+// The records come from another host. The receiver validates them.
 Command tcpFallback(const Json &from) {
   const std::string &base64 = text(from, "records");
   std::vector<uint8_t> batch(fallbackBatchBytesMax);

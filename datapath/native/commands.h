@@ -7,8 +7,8 @@
 
 namespace weave {
 
-// What the packet thread is to do for the line. Everything in it is checked here, before any of it takes effect.
-// Throws std::exception with the reason when the line is not a valid command.
+// Turns a line into an action for the packet thread. The whole line is validated before any of it takes effect. Throws
+// std::exception with the reason if it is not a valid command.
 std::function<void(Datapath &)> parseCommand(const std::string &line);
 
 // The options with which the process starts, as a JSON object. Throws likewise.

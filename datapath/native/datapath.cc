@@ -1,5 +1,4 @@
-// What concerns several parts: a peer comes or goes, and the timers. A tick every 100 ms, or every 500 ms while there is
-// nothing to do.
+// Events that concern several parts: added and removed peers, and the timers. A tick is 100 ms, or 500 ms while idle.
 #include "datapath.h"
 
 namespace weave {

@@ -1,5 +1,5 @@
 // The packet thread: TAP on one side, UDP on the other, the pushed tables between them. `Datapath` owns the parts and runs the
-// loop (loop.cc) and the timers (datapath.cc). datapath/README.md says what each part does.
+// loop (loop.cc) and the timers (datapath.cc). datapath/README.md describes each part.
 //
 // JavaScript calls only `start`, `stop` and `post`. Events leave by the `Emit` that it gave, and the thread never waits for it.
 #pragma once
@@ -64,7 +64,7 @@ struct PeerEntry {
 class Datapath {
  public:
   Datapath(DatapathOptions given, Events::Emit emit) : options(std::move(given)), events(counters, emit) {}
-  // Opens TAP and UDP and starts the thread. Returns what failed, or an empty text.
+  // Opens TAP and UDP and starts the thread. Returns an error message, or "".
   std::string start();
   // Ends the thread and waits for it.
   void stop();

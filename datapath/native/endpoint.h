@@ -1,7 +1,7 @@
-// Which address a peer's datagrams are sent to. The router configures one, which is wrong for a peer behind a NAT and old
-// for one that has moved. So authenticated datagrams from another address, and the candidates in a hole punch
-// (hole_punching.h), add candidates (candidates.h). A candidate replaces the endpoint only once it answered and the
-// endpoint does not: an attacker who copies a datagram and sends it from his own address first diverts nothing.
+// Which address a peer's datagrams are sent to. The router configures one, which is wrong for a peer behind a NAT and old for one
+// that has moved. So authenticated datagrams from another address, and the candidates in a hole punch (hole_punching.h), add
+// candidates (candidates.h). A candidate replaces the endpoint only once it answered and the endpoint does not: an attacker who
+// copies a datagram and sends it from another address first diverts nothing.
 #pragma once
 #include "bytes.h"
 #include "candidates.h"

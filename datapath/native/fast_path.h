@@ -30,9 +30,9 @@ struct FastDevices {
   uint32_t vxlan = 0;
   uint32_t vxlan6 = 0;
   uint32_t tap = 0;
-  // Of containers' interfaces, and of probes.
+  // The MTU of containers' interfaces, and the size of probes.
   size_t mtu = 0;
-  // Of our bridge.
+  // The MAC of our bridge.
   uint64_t mac = 0;
 };
 
@@ -83,7 +83,7 @@ class FastPaths {
   Authenticator &authenticator_;
   PacketSocket packets_;
   FastDevices devices_;
-  // A probe that comes or goes.
+  // Buffer for one probe, sent or received.
   std::unique_ptr<uint8_t[]> frame_{new uint8_t[fastFrameBytesMax]};
 };
 

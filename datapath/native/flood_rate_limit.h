@@ -21,7 +21,7 @@ struct FloodRates {
   uint64_t bytesPerSecond;
   // The burst, as time at that rate.
   Micros burst;
-  size_t slots;  // Of source MACs, a power of two.
+  size_t slots;  // Buckets for source MACs, a power of two.
 };
 
 constexpr FloodRates ownFloodRates = {20'000, 16 << 20, 2_s, 1024};

@@ -19,7 +19,7 @@ static_assert(relayOverhead + bodyBytesMax / fragmentsMax < underlayMtuMin, "the
 inline size_t relayedMtu(const PathMtu &firstHop) { return std::min(firstHop.size(), PathMtu::base); }
 
 struct Fragmentation {
-  // Of a body of `length` bytes.
+  // `length`: the size of the body in bytes.
   Fragmentation(size_t length, size_t stride) : length(length), stride(stride), count((length + stride - 1) / stride) {}
 
   size_t length;

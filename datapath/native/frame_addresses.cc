@@ -46,7 +46,7 @@ bool readArp(const AddressRange &range, const uint8_t *packet, size_t length, Fr
   return true;
 }
 
-// The options say which MAC the message's source has, or the target of an advertisement (RFC 4861, 4.6.1).
+// The options give the MAC of the message's source, or of an advertisement's target (RFC 4861, 4.6.1).
 bool readDiscovery(const AddressRange &range, const uint8_t *message, size_t length, FrameAddresses &found) {
   constexpr size_t optionsAt[] = {8, 16, 24, 24, 40}, targetAt = 8;
   constexpr uint8_t sourceMacOption = 1, targetMacOption = 2;

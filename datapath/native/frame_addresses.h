@@ -42,15 +42,15 @@ struct FrameAddresses {
   FrameKind kind = FrameKind::data;
   uint32_t sourceMac = 0;
   uint32_t destinationMac = 0;
-  // Of the IP header, or ARP's sender.
+  // The IP source, or ARP's sender.
   uint32_t source = 0;
   // The target of a neighbour advertisement.
   uint32_t advertised = 0;
-  // Of the IP header, or the address that a solicitation asks for. Never a broadcast or a group.
+  // The IP destination, or the target of a solicitation. Never a broadcast or a group.
   uint32_t destination = 0;
   // It is for one receiver, by its MAC or by its IP address.
   bool isUnicast = false;
-  // It tells neighbours that an address of the range has another MAC than the one that follows from it.
+  // It announces a MAC for an address of the range that differs from the MAC derived from that address.
   bool claimsOtherMac = false;
 };
 

@@ -1,6 +1,6 @@
-// Frames of IP multicast: which group they are for, what a listener reports, and the queries that ask for reports. IGMP versions 1
-// to 3 (RFC 1112, 2236, 3376) and MLD versions 1 and 2 (RFC 2710, 3810). Sources are ignored: a listener that wants one
-// source of a group counts as a listener of the group.
+// Frames of IP multicast: their group, listeners' reports, and the queries that ask for reports. IGMP versions 1 to 3 (RFC 1112,
+// 2236, 3376) and MLD versions 1 and 2 (RFC 2710, 3810). Sources are ignored: a listener that wants one source of a group counts
+// as a listener of the group.
 #pragma once
 #include <array>
 #include <functional>

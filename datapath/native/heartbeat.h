@@ -34,7 +34,7 @@ class Heartbeats {
   void beat(Peer &peer);
   // For one that came directly.
   void receive(Session &session, const uint8_t *content, size_t length, const Address &from);
-  // For one that `via` relayed to us. The answer takes the same way. It says nothing about the direct path.
+  // For a heartbeat that `via` relayed to us. The answer takes the same way. It proves nothing about the direct path.
   void receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length);
   // Call it when data of the peer came through a relay.
   void noteRelayedData(Peer &peer);

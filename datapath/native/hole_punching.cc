@@ -149,9 +149,9 @@ std::vector<Address> HolePunching::observedAddresses(PortPrediction *prediction)
   return addresses;
 }
 
-// Uses up the ports that were predicted for an earlier punch and did not work. The peer may have probed them from ports
-// that it predicted in vain; its NAT would continue with these, and the two would miss each other for good. So the next
-// attempt is about new ports on both sides. An empty datagram to an unused port of the witness uses up one port.
+// Uses up the ports that were predicted for an earlier punch and did not work. The peer may have probed them from ports that it
+// predicted in vain; its NAT would continue with these, and the two would miss each other every time. So the next attempt uses
+// new ports on both sides. An empty datagram to an unused port of the witness uses up one port.
 void HolePunching::burnPredictedPorts(Peer &peer, const PortPrediction &prediction) {
   while (natMappings_.count() < peer.predictedUntil && endpoints_.takeBudget(peer)) {
     Address unused = prediction.witness;

@@ -68,7 +68,7 @@ class Multicast {
   Micros reportedAt_ = 0;
   // In this second, of at most `groupsMax` groups.
   std::map<NetworkGroup, GroupTraffic> traffic_;
-  // Of the frame that is being sent.
+  // The listeners of the frame that is being sent.
   std::vector<Peer *> listeners_;
 };
 

@@ -1,7 +1,7 @@
-// NAT keepalive. NATs and firewalls let a peer's datagrams in as long as they remember ours, and forget after some silence.
-// How long that is must be measured, with one peer at a time: a request asks for an echo after so many seconds, and both
-// ends are silent until then (as in RFC 5780, section 4.6). The router decides what is measured, and from the results how
-// often idle paths are probed (nat-keepalive.ts).
+// NAT keepalive. NATs and firewalls let a peer's datagrams in as long as they remember ours, and forget after some silence. How
+// long that is must be measured, with one peer at a time: a request asks for an echo after so many seconds, and both ends are
+// silent until then (as in RFC 5780, section 4.6). The router chooses the measurements, and derives how often idle paths are
+// probed (nat-keepalive.ts).
 #pragma once
 #include "bytes.h"
 #include "liveness.h"

@@ -17,7 +17,7 @@ class Networks {
   Networks(Events &events, Taps &taps, MacLearning &macs, Multicast &multicast)
       : events_(events), taps_(taps), macs_(macs), multicast_(multicast) {}
 
-  // Opens the socket that takes the devices. Empty when it worked, else what failed.
+  // Opens the socket that receives the devices. Returns an error message, or "".
   std::string open(const std::string &socketPath) { return inbox_.open(socketPath); }
   // Takes the devices that wait there. Always reports, because the router waits for the result.
   void takeTaps();

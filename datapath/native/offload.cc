@@ -21,7 +21,7 @@ constexpr uint8_t protocolUdp = 17;
 constexpr uint8_t tcpFlagCwr = 0x80;
 constexpr unsigned extensionHeadersMax = 4;
 
-// Skips the IPv6 extension headers that may stand before TCP or UDP in an unfragmented packet.
+// Skips the IPv6 extension headers that may precede TCP or UDP in an unfragmented packet.
 bool skipExtensions(const uint8_t *frame, size_t available, size_t *at, uint8_t *next) {
   for (unsigned i = 0; i < extensionHeadersMax; i++) {
     if (*next != 0 && *next != 43 && *next != 60) return true;
@@ -140,8 +140,8 @@ bool describeOffload(VnetHeader &vnet, uint8_t *frame, size_t available, size_t 
       offload->needsChecksum = true;
       return true;
     }
-    // Another protocol's or an inner header's checksum: made here, so that the receiver need not know it. The sender chose
-    // the place, so it must not change what rules have read.
+    // The checksum of another protocol or an inner header is computed here, so that the receiver need not know it. The sender
+    // chose the offset, so it must not overwrite bytes that rules have read.
     const size_t at = static_cast<size_t>(vnet.checksumStart) + vnet.checksumOffset;
     if (available < length || vnet.checksumStart >= length || at + 2 > length || !isBehindRules(frame, length, at)) return false;
     uint16_t sum = static_cast<uint16_t>(~foldSum(addWords(0, frame + vnet.checksumStart, length - vnet.checksumStart)));

@@ -1,7 +1,7 @@
-// Checksum and segmentation offload across the overlay. The sender's kernel hands over super-frames and frames whose
-// TCP or UDP checksum is still to be made; the receiver gives them to its own kernel the same way. What the sender
-// claims is a hint: the receiver parses the frame, takes positions and kind from what it finds, writes the pseudo-header
-// sum anew, and drops the frame when the claim does not fit.
+// Checksum and segmentation offload across the overlay. The sender's kernel hands over super-frames and frames whose TCP or UDP
+// checksum is not computed yet; the receiver gives them to its own kernel the same way. The sender's claim is only a hint: the
+// receiver parses the frame, takes positions and kind from the headers, writes the pseudo-header sum anew, and drops the frame
+// when the claim does not fit.
 #pragma once
 #include <cstddef>
 #include <cstdint>
@@ -22,7 +22,7 @@ struct VnetHeader {
 };
 static_assert(sizeof(VnetHeader) == 10, "the layout is the kernel's");
 
-// What travels in front of the frame, in its fragments' body.
+// The prefix of a frame in its fragments' body.
 struct Offload {
   bool needsChecksum = false;
   OffloadKind kind = offloadNone;
@@ -58,18 +58,17 @@ OffloadKind kindOf(const Transport &transport);
 void storeLengths(uint8_t *frame, const Transport &transport, size_t length);
 
 void storeOffload(const Offload &offload, uint8_t *body);
-// False when a newer version wrote what we would misread: a critical flag or an offload kind that we do not know.
+// False if a newer version wrote a body that we would misread: it has an unknown critical flag or offload kind.
 bool isKnownBody(const uint8_t *body);
 // For a known body; false when the four bytes contradict themselves.
 bool loadOffload(const uint8_t *body, Offload *offload);
 
-// What a frame read from the TAP needs from the receiver. May complete a checksum in place, which `vnet` then asks for no
-// more. False when the kernel described something that we cannot carry, or when more than the first `available` of `length`
-// bytes are needed to tell.
+// Describes the offloads that the receiver must apply to a frame from the TAP. May complete a checksum in place, and then clears
+// that request in `vnet`. False if we cannot carry the offload, or need more than the first `available` of `length` bytes.
 bool describeOffload(VnetHeader &vnet, uint8_t *frame, size_t available, size_t length, Offload *offload);
 
-// The header for our own kernel, from the frame itself; writes the pseudo-header sum. False when the claim does not fit,
-// or when more than the first `available` of `length` bytes must be seen to tell.
+// Derives the header for our kernel from the frame, and writes the pseudo-header sum. False if the sender's claim does not fit,
+// or if more than the first `available` of `length` bytes are needed.
 bool deriveVnet(const Offload &offload, uint8_t *frame, size_t available, size_t length, VnetHeader *vnet);
 
 // Cuts a UDP super-frame into frames, for kernels without USO, and passes each on; `scratch` holds `frameBytesMax`.

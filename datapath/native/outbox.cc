@@ -8,7 +8,7 @@ namespace weave {
 Outbox::Outbox(Udp &udp, Counters &counters)
     : udp_(udp), counters_(counters), bytes_(new uint8_t[Udp::datagramBytesMax + roomBytesMax]) {}
 
-// Whether `size` more bytes of records, all of `segment` bytes but the last, may leave with what waits.
+// Whether `size` more bytes of records, all of `segment` bytes but the last, can share a send with the waiting ones.
 bool Outbox::mayShare(const Address &to, size_t segment, size_t size) const {
   if (closed_ || to != to_ || used_ + size > Udp::datagramBytesMax) return false;
   const size_t count = (size + segment - 1) / segment;
@@ -16,7 +16,7 @@ bool Outbox::mayShare(const Address &to, size_t segment, size_t size) const {
 }
 
 uint8_t *Outbox::reserve(const Address &to, size_t size) {
-  // Callers check what comes from outside; to end is better than to write past the outbox.
+  // Callers validate outside input. Aborting is better than writing past the outbox.
   if (size > Udp::datagramBytesMax) abort();
   if (count_ > 0 && !mayShare(to, size, size)) flush();
   uint8_t *place = bytes_.get() + begin_ + used_;

@@ -11,22 +11,22 @@ class Outbox {
  public:
   Outbox(Udp &udp, Counters &counters);
 
-  // Room for a record of `size` bytes (at most `Udp::datagramBytesMax`) to `to`, to be filled before the next call;
-  // flushes what cannot share a send.
+  // Room for a record of `size` bytes (at most `Udp::datagramBytesMax`) to `to`. Fill it before the next call. Flushes waiting
+  // records that cannot share a send with it.
   uint8_t *reserve(const Address &to, size_t size);
-  // Room for `roomBytesMax` behind what waits to be sent, to be written before it is known what will stand there. It is
-  // void with the next call other than `take`.
+  // Room for `roomBytesMax` after the waiting records, for data whose destination is not known yet. Any call other than `take`
+  // invalidates it.
   uint8_t *room();
-  // What was written into `room`: `size` bytes of records to `to`, all of `segment` bytes but the last, which may be shorter.
+  // Commits `size` bytes in `room` as records to `to`, all of `segment` bytes but the last, which may be shorter.
   void take(const Address &to, size_t segment, size_t size);
-  // Whether what waits can share its send with nothing more.
+  // Whether no further record can join the waiting send.
   bool isClosed() const { return closed_ || count_ >= segmentsMax; }
   void flush();
   // Instead of `flush`, for the one record reserved since: sends it with "don't fragment". False when our own interface is
   // too narrow for it.
   bool flushUnfragmented();
-  // Instead of `flush`, for the one record reserved since, longer than the way to its IPv6 address: sends it in fragments
-  // of at most `mtu` bytes, since no router on the way would cut it. Over IPv4 it goes as any other.
+  // Instead of `flush`, for one reserved record that exceeds the MTU of an IPv6 path: sends it in fragments of at most `mtu`
+  // bytes, because IPv6 routers do not fragment. Over IPv4 it is sent normally.
   void flushFragmented(size_t mtu);
 
   // A frame of any size in fragments for any MTU.
@@ -42,7 +42,7 @@ class Outbox {
 
   Udp &udp_;
   Counters &counters_;
-  // What waits: `count_` records in `used_` bytes, from `begin_`.
+  // The waiting send: `count_` records in `used_` bytes, from `begin_`.
   Address to_;
   size_t segment_ = 0;
   size_t begin_ = 0;

@@ -6,7 +6,7 @@
 
 namespace weave {
 
-// IEEE 802's two types for local experiments: probes between hosts, and what never leaves this one.
+// IEEE 802's two types for local experiments: one for probes between hosts, one for frames that stay on this host.
 constexpr uint16_t probeEtherType = 0x88b5;
 constexpr uint16_t flipEtherType = 0x88b6;
 
@@ -14,7 +14,7 @@ enum class FrameSent { out, refused, failed };
 
 class PacketSocket {
  public:
-  // Not open afterwards: there is no right to it, and no fast path.
+  // Without the privilege the socket stays closed, and there is no fast path.
   void open();
   bool isOpen() const { return fd_ >= 0; }
   int descriptor() const { return fd_; }

@@ -1,7 +1,7 @@
 // Delivers the received parts of a TCP or UDP super-frame that lost fragments: each uninterrupted part becomes a frame of its own
 // with fragment 0's headers, so that a lost datagram costs about as much as if each segment travelled alone. TCP may be cut
-// anywhere, with adjusted sequence number and flags (CWR stays with the first part, FIN and PSH with the last). Of UDP only whole
-// datagrams are delivered. The headers are adjusted here; `deriveVnet` handles checksums as for any frame.
+// anywhere, with adjusted sequence number and flags (CWR stays with the first part, FIN and PSH with the last). For UDP, only
+// whole datagrams are delivered. The headers are adjusted here; `deriveVnet` handles checksums as for any frame.
 #pragma once
 #include "offload.h"
 #include "reassembly.h"

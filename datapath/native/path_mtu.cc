@@ -5,7 +5,7 @@
 namespace weave {
 namespace {
 
-// What links and tunnels in use carry: WireGuard, PPPoE, clouds, Ethernet, jumbo frames.
+// MTUs of common links and tunnels: WireGuard, PPPoE, clouds, Ethernet, jumbo frames.
 constexpr size_t commonSizes[] = {1280, 1400, 1420, 1450, 1460, 1480, 1492, 1500, 4000, 8000, 8900, 9000};
 constexpr size_t precision = 8;
 constexpr size_t sizesInGap = 4;
@@ -55,7 +55,7 @@ std::vector<size_t> PathMtu::due(const PathSigns &signs) {
   if (!round_.sizes.empty()) {
     if (now - round_.sent < patienceFor(signs.roundTrip)) return {};
     if (round_.tries < triesMax) return ask(now);
-    // Without an answer to a short request too, silence says nothing about the size.
+    // Unless a short request was answered, silence proves nothing about the size.
     if (signs.lastEcho <= round_.sent) return {};
     endRound(now);
   }
@@ -81,7 +81,7 @@ void PathMtu::echoed(size_t size, Micros sent, Micros now) {
   confirmedAt_ = now;
   proven_ = std::max(proven_, size);
   size_ = std::max(size_, size);
-  // Whatever is smaller passes as well.
+  // All smaller sizes pass as well.
   round_.sizes.erase(round_.sizes.begin(), answered + 1);
   if (round_.sizes.empty() && state_ == MtuState::searching) searchOn(now);
 }
@@ -114,7 +114,7 @@ void PathMtu::beginSearch(Micros now) {
   round_.endsFirst = true;
 }
 
-// The gap between what passed and what did not, cut in equal parts.
+// Probes evenly spaced sizes between the largest that passed and the smallest that failed.
 void PathMtu::searchOn(Micros now) {
   const size_t gap = failed_ - proven_;
   if (failed_ <= proven_ + 1 || (gap <= precision && failed_ <= ceiling_)) return complete(now);
@@ -141,7 +141,7 @@ std::vector<size_t> PathMtu::ask(Micros now) {
   return ends ? std::vector<size_t>{round_.sizes.front(), round_.sizes.back()} : round_.sizes;
 }
 
-// What nothing answered does not pass.
+// Unanswered sizes count as failed.
 void PathMtu::endRound(Micros now) {
   const size_t lost = round_.sizes.front();
   round_.sizes.clear();
@@ -163,7 +163,7 @@ void PathMtu::complete(Micros now) {
   raiseAt_ = now + raiseWait_;
 }
 
-// An interface may be narrower still; then IP fragments what we send.
+// An interface may be narrower still; then IP fragments our datagrams.
 void PathMtu::fallBack(size_t size) {
   size_ = std::max(underlayMtuMin, size);
   proven_ = underlayMtuMin;

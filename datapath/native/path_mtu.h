@@ -20,7 +20,7 @@ namespace weave {
 
 enum class MtuState : uint8_t { base, searching, complete };
 
-// What else is known of the path at the moment.
+// The current state of the path, apart from its MTU.
 struct PathSigns {
   Micros now = 0;
   // Data went or came just now.
@@ -35,7 +35,7 @@ class PathMtu {
  public:
   static constexpr size_t base = 1280;
 
-  // What fragments are made for: IP headers and all. Never less than `underlayMtuMin`.
+  // The datagram size for fragments, including IP headers. Never less than `underlayMtuMin`.
   size_t size() const { return size_; }
   MtuState state() const { return state_; }
   // How often a size that had passed did so no more.
@@ -53,7 +53,7 @@ class PathMtu {
   void refused(size_t size);
 
  private:
-  // What is out and was not answered yet.
+  // The probes that are not answered yet.
   struct Round {
     std::vector<size_t> sizes;  // Ascending; empty between rounds.
     bool endsFirst = false;     // The first try sends the smallest and the largest only.

@@ -1,5 +1,5 @@
-// What the packet thread knows about one peer: a plain record, so that one lookup serves all parts on a packet's way.
-// Its fields are grouped by the part that has their rules.
+// The packet thread's state for one peer: a plain record, so that one lookup serves all parts on a packet's way. Its fields are
+// grouped by the part that has their rules.
 #pragma once
 #include <algorithm>
 #include <optional>

@@ -47,7 +47,7 @@ class Peers {
   // Whether floods of the network reach all of its hosts: none of them would have to pass a host that is confined to others.
   bool mayFlood(uint16_t network) const;
 
-  // Of all peers: bytes of frames that lack fragments, and of frames that wait to be sent.
+  // Totals over all peers: bytes of frames that lack fragments, and of frames that wait to be sent.
   size_t unfinishedBytes() const { return unfinishedBytes_; }
   size_t pendingBytes() const { return pendingTotal_.bytes; }
 

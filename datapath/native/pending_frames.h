@@ -25,7 +25,7 @@ struct PendingFrame {
 
 class PendingFrames;
 
-// Of all peers.
+// Totals over all peers.
 struct PendingTotal {
   size_t bytes = 0;
   // Those with frames, in no order. The search for one that gives way continues at `hand`.
@@ -44,7 +44,7 @@ class PendingFrames {
   bool add(PendingFrame frame);
   // All of them, which wait no longer.
   std::deque<PendingFrame> take();
-  // Drops what came longer ago than `pendingLifetime`; how many that were.
+  // Drops frames older than `pendingLifetime`, and returns their number.
   size_t expire(Micros now);
   // How many gave way to other peers' frames since this was asked last.
   size_t displaced();

@@ -11,7 +11,7 @@
 
 namespace weave {
 
-// Of one host. The same as in features/multicast/memberships.ts.
+// The limit per host, as in features/multicast/memberships.ts.
 constexpr size_t groupsMax = 1024;
 
 class Querier {

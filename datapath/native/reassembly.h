@@ -1,7 +1,7 @@
-// Reassembles frames of one source from fragments, in any order. Of a frame that was delivered in part (partial_frames.h) only
-// fragment 0 stays, so that late fragments can still be delivered with its headers. Limits: unfinished frames for each source,
-// of which the oldest gives way; bytes for all sources; and time. Floods have a `Reassembly` of their own, because a relay could
-// forge their fragments and displace authenticated ones.
+// Reassembles frames of one source from fragments, in any order. After a partial delivery (partial_frames.h) only fragment 0 is
+// kept, so that late fragments can still be delivered with its headers. Limits: unfinished frames for each source, of which the
+// oldest gives way; bytes for all sources; and time. Floods have a `Reassembly` of their own, because a relay could forge their
+// fragments and displace authenticated ones.
 #pragma once
 #include <bitset>
 #include <list>
@@ -15,7 +15,7 @@ namespace weave {
 
 constexpr unsigned unfinishedBodiesMax = 32;
 constexpr Micros unfinishedBodyLifetime = 1_s;
-// For all sources. Twice what sixty sources need that lose a fragment of every super-frame.
+// For all sources. Twice the need of sixty sources that lose a fragment of every super-frame.
 constexpr size_t unfinishedBytesMax = 32 << 20;
 
 struct Fragment {

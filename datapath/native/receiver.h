@@ -30,8 +30,8 @@ class Receiver {
 
   // Changes the record in place. It must stay valid until `Assembler::endBatch`.
   void receive(uint8_t *record, size_t length, const Address &from);
-  // A whole batch from the control connection (tcp_fallback.h). Accepts only records that the neighbour itself sealed; what
-  // it relays is inside them.
+  // A whole batch from the control connection (tcp_fallback.h). Accepts only records that the neighbour itself sealed; relayed
+  // records are nested in those.
   void receiveTcpFallback(uint32_t shortId, std::vector<uint8_t> &batch);
 
  private:

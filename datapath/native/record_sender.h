@@ -1,4 +1,4 @@
-// Seals single records and puts them into the outbox: heartbeats, and what this host passes on for other hosts.
+// Seals single records and puts them into the outbox: heartbeats, and records that this host relays.
 #pragma once
 #include "bytes.h"
 

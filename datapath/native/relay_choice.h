@@ -38,11 +38,11 @@ struct RelaySigns {
 
 struct RelayWay : Liveness {
   uint32_t hop = 0;
-  // Of the relay itself, when last looked at.
+  // The relay's own load, at the last check.
   unsigned load = 0;
   // Smoothed; there is one once `lastEcho` is set.
   Micros smoothed = 0;
-  // Of the requests, while it answers.
+  // The share of lost requests, while the relay answers.
   double loss = 0;
   // When the last requests left; 0: answered. One that makes room for the next is lost.
   std::array<Micros, 4> underWay = {};
@@ -167,7 +167,7 @@ class RelayChoice {
     inUse_ = best->hop;
   }
 
-  // `sent`: when the request left, as the answer says.
+  // `sent`: when the request left, according to the answer.
   void answered(uint32_t hop, Micros sent, Micros now, Micros roundTrip) {
     RelayWay *way = find(hop);
     if (way == nullptr || !way->takeAnswer(sent)) return;
@@ -203,7 +203,7 @@ class RelayChoice {
   }
 
   static void request(RelayWay &way, Micros now) {
-    // No request was sent for a while, so earlier losses say nothing about the present.
+    // No request was sent for a while, so earlier losses are out of date.
     if (now - way.lastRequest > 2 * idleInterval) {
       way.unansweredSince = way.unanswered = 0;
       way.underWay = {};
@@ -216,7 +216,7 @@ class RelayChoice {
 
   std::vector<RelayWay> ways_;
   uint32_t inUse_ = 0;
-  // Since when another one is better, 0: none is; and how long it shall be.
+  // When another relay became better (0: none is), and how long it must stay so before we switch.
   Micros betterSince_ = 0;
   Micros betterFor_ = 0;
   // For the better, and how long the next such change waits.

@@ -1,8 +1,8 @@
 // Rate limit for relayed traffic (`weave launch --relay`), shared between neighbours. Each neighbour that sends us records to
-// relay has an equal part of the rate, and may use what others leave. It counts by neighbour, which is authenticated, and not
-// by the source that a record names.
+// relay has an equal part of the rate, and may use the unused parts of others. It counts by neighbour, which is authenticated,
+// and not by the source that a record names.
 //
-// It drops and does not queue (policing): TCP finds its rate by what is dropped, and a queue would delay all packets.
+// It drops and does not queue (policing): TCP finds its rate from the drops, and a queue would delay all packets.
 #pragma once
 #include <algorithm>
 
@@ -21,7 +21,7 @@ struct RelayShare {
   TokenBucket bucket;
   TokenBucket heartbeats;
   TokenBucket holePunches;
-  uint64_t second = 0;  // In which it last had something.
+  uint64_t second = 0;  // The last second in which it sent traffic.
 
   // Whether one more heartbeat is free. Its length and one byte distinguish it from data, which any host can fake.
   bool takeHeartbeat(Micros now) {
@@ -54,7 +54,7 @@ class RelayRateLimit {
     const uint64_t part = std::max<uint64_t>(rate_ / std::max(sources_, sourcesBefore_), 1);
     const bool isOwnPart = share.bucket.has(bytes, part, relayBurst, now);
     if (!isOwnPart && !total_.has(bytes, rate_, relayBurst, now)) return false;
-    // What others left does not count against the neighbour's own part.
+    // Unused rate of others does not count against the neighbour's own part.
     if (isOwnPart) {
       share.bucket.take(bytes, part, now);
       total_.take(bytes, rate_, now);
@@ -64,7 +64,7 @@ class RelayRateLimit {
     return true;
   }
 
-  // Counts what is relayed without regard to the limit.
+  // Counts traffic that is relayed regardless of the limit.
   void spend(size_t bytes, Micros now) {
     if (rate_ == unlimited || rate_ == 0 || !total_.has(bytes, rate_, relayBurst, now)) return;
     total_.take(bytes, rate_, now);

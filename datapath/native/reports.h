@@ -1,5 +1,5 @@
-// Describes the other parts to the router, as datapath/process-messages.ts says: the tables that it pushed, and counters. It
-// changes none of those parts.
+// Describes the other parts to the router, in the format of datapath/process-messages.ts: the tables that it pushed, and
+// counters. It changes none of those parts.
 #pragma once
 #include <nlohmann/json_fwd.hpp>
 

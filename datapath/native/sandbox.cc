@@ -35,7 +35,7 @@ constexpr unsigned ownArchitecture = AUDIT_ARCH_AARCH64;
 #error "the system call filter knows x86_64 and aarch64"
 #endif
 
-// What a warm Node (event loop, garbage collector, worker threads) and the packet thread call.
+// The system calls of a warm Node (event loop, garbage collector, worker threads) and of the packet thread.
 const unsigned allowed[] = {
     __NR_read,
     __NR_write,
@@ -179,8 +179,7 @@ const char *outcome(long result) {
 }  // namespace
 
 std::string enterSandbox() {
-  // libc's calls reach every thread; the kernel then clears all capability sets; the bounding set is what
-  // `prepareSandbox` left.
+  // libc applies these calls to every thread. The kernel then clears all capability sets but the bounding set (`prepareSandbox`).
   if (geteuid() == 0) {
     if (setgroups(0, nullptr) < 0) return failure("leave all groups");
     if (setresgid(ownId, ownId, ownId) < 0) return failure("change the group");
@@ -227,7 +226,7 @@ std::string probeSandbox() {
   tell("unshare", syscall(__NR_unshare, CLONE_NEWUSER));
   tell("ptrace", syscall(__NR_ptrace, 0, 0, nullptr, nullptr));
   tell("fork", syscall(__NR_clone, SIGCHLD, nullptr, nullptr, nullptr, 0));
-  // Of a process that is not there, so that only the filter says EPERM.
+  // Signals a process that does not exist, so that EPERM can only come from the filter.
   tell("signalOthers", syscall(__NR_tgkill, 0x3fffffff, 0x3fffffff, 0));
   tell("signalOwner", syscall(__NR_fcntl, 0, F_SETOWN, getppid()));
   tell("setuid", syscall(__NR_setuid, 0));

@@ -6,15 +6,14 @@
 
 namespace weave {
 
-// The first step, before the process executes itself anew: leaves few capabilities for the second life, and makes
-// io_uring unavailable, because a ring that Node's event loop opened at its start would bypass the later filter.
-// Empty when it worked, else what failed.
+// The first step, before the process executes itself anew: keeps only a few capabilities, and makes io_uring unavailable, because
+// a ring that Node's event loop opened at its start would bypass the later filter. Returns an error message, or "".
 std::string prepareSandbox();
 
-// The second step. Empty when it worked, else what failed. Irreversible; call it on the main thread when all threads run.
+// The second step. Irreversible; call it on the main thread when all threads run. Returns an error message, or "".
 std::string enterSandbox();
 
-// Tries what the sandbox must refuse and tells the outcome of each as JSON: {"execve":"EPERM", ...}.
+// Tries the calls that the sandbox must refuse, and returns the outcomes as JSON: {"execve":"EPERM", ...}.
 std::string probeSandbox();
 
 }  // namespace weave

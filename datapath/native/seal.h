@@ -1,12 +1,12 @@
-// Sealing of records, in place. On the wire the tag stands behind the content, for every suite.
+// Sealing of records, in place. On the wire the tag follows the content, for every suite.
 //
 //   nacl                XSalsa20-Poly1305 (NaCl's secretbox); the nonce is the record's header followed by zeros, so
 //                       header and content are bound together although secretbox has no associated data
 //   aes-256-gcm         SP 800-38D; the header is the associated data, the nonce four zeros and then the counter
 //   chacha20-poly1305   RFC 8439; likewise
 //
-// The counter in the header never repeats under a key, so neither does a nonce. A session of suite `none` seals its
-// heartbeats as `nacl` does.
+// The counter in the header never repeats under a key, so neither does a nonce. A session of suite `none` seals its heartbeats as
+// `nacl` does.
 #pragma once
 #include <sodium.h>
 
@@ -49,7 +49,7 @@ class RecordKey {
 
   const uint8_t *bytes() const { return key_; }
 
-  // `record`: a complete header, `length` bytes of content, and room for the tag. What could not be sealed is wiped, so
+  // `record`: a complete header, `length` bytes of content, and room for the tag. A record that cannot be sealed is wiped, so
   // that the receiver drops it and no content leaves.
   void seal(uint8_t *record, size_t length) {
     uint8_t *content = record + headerBytes;

@@ -19,7 +19,7 @@ struct OpenTap {
   bool hasUso = false;
 };
 
-// Empty when it worked, else what failed.
+// Returns an error message, or "".
 std::string openTap(const std::string &name, unsigned queues, bool allowUso, OpenTap *tap);
 
 }  // namespace weave

@@ -8,13 +8,13 @@
 
 namespace weave {
 
-// In the router. Empty when it worked, else what failed.
+// Runs in the router. Returns an error message, or "".
 std::string handOverTap(const std::string &socketPath, const std::string &tap, uint16_t network);
 
 // In the datapath process.
 class TapInbox {
  public:
-  // Empty when it worked, else what failed.
+  // Returns an error message, or "".
   std::string open(const std::string &socketPath);
   // The next device that was handed over; false when none waits. The caller owns the descriptors.
   bool take(uint16_t *network, std::vector<int> *queues);

@@ -1,4 +1,4 @@
-// Frames wait for us in several queues of each TAP. The kernel drops what finds its queue full, so each container has one of
+// Frames wait for us in several queues of each TAP. The kernel drops frames when a queue is full, so each container has one of
 // its own (tap_device.cc): a container that floods loses its own frames. The queues of all networks are read in turns.
 #pragma once
 #include <cstddef>

@@ -19,9 +19,9 @@ class Taps {
  public:
   explicit Taps(Poller &poller) : poller_(&poller) {}
 
-  // Opens the default network's. Empty when it worked, else what failed.
+  // Opens the default network's device. Returns an error message, or "".
   std::string open(const std::string &name, bool allowUso);
-  // Takes the descriptors, at least one, in place of those that the network had. Empty when it worked, else what failed.
+  // Replaces the network's descriptors; `queues` must not be empty. Returns an error message, or "".
   std::string add(uint16_t network, const std::vector<int> &queues);
   void remove(uint16_t network);
   bool has(uint16_t network) const { return network < writers_.size() && writers_[network] >= 0; }

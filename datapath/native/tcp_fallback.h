@@ -1,7 +1,7 @@
-// TCP fallback: where no UDP passes between two hosts whose routers are connected, the control connection transports the
-// records. This process hands them to its router, which sends them to the peer's router, which hands them to its process.
-// For the rest of the thread that is an address like any other (`tcpFallbackTo`), used only when no UDP address answers.
-// It is slow, and its queues are bounded: what does not fit is dropped, as on a network.
+// TCP fallback: where no UDP passes between two hosts whose routers are connected, the control connection transports the records.
+// This process hands them to its router, which sends them to the peer's router, which hands them to its process. For the rest of
+// the thread that is an address like any other (`tcpFallbackTo`), used only when no UDP address answers. It is slow, and its
+// queues are bounded: excess records are dropped, as on a network.
 //
 // A batch of records is two bytes, the length of every record but the last, then the records.
 #pragma once

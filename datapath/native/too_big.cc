@@ -28,7 +28,7 @@ void storeChecksum(uint8_t *at, uint64_t sum) {
   memcpy(at, &checksum, 2);
 }
 
-// Of a segment, when it is a super-frame. `ip` has `length` bytes; its headers were parsed by `describeOffload`.
+// For a super-frame, the size of one segment. `ip` has `length` bytes; `describeOffload` has parsed its headers.
 size_t packetBytes(const Offload &offload, const uint8_t *ip, size_t length, size_t header) {
   if (offload.kind == offloadNone) return length;
   if (offload.kind == offloadUdp) return header + 8 + offload.segmentSize;

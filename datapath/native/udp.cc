@@ -15,8 +15,7 @@ namespace {
 
 constexpr int udpSegment = 103;
 constexpr int udpGro = 104;
-// Holds what waits for the addresses of several dead neighbours (the kernel keeps 208 KB for each) and still lets
-// the living ones send.
+// Holds the datagrams that wait for ARP of several dead neighbours (208 KB each), and leaves room for the live ones.
 constexpr int socketBufferBytes = 2 << 20;
 // How long a full socket may hold up the thread before a datagram is dropped.
 constexpr int sendPatienceMs = 2;
@@ -60,8 +59,8 @@ std::string Udp::open(uint16_t port) {
   return "";
 }
 
-// Data go without "don't fragment", and whatever the kernel believes of the path (what an ICMP message says may be forged,
-// and it is believed for ten minutes): our own probes tell. A path narrower than they found costs speed over IPv4.
+// Data is sent without "don't fragment" and ignores the kernel's path MTU, which a forged ICMP message can set for ten minutes.
+// Our own probes find the MTU. If an IPv4 path is narrower than they found, it only costs speed.
 void Udp::setFragmenting(int four, int six) {
   setsockopt(fd_, IPPROTO_IP, IP_MTU_DISCOVER, &four, sizeof four);
   if (dualStack_) setsockopt(fd_, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &six, sizeof six);

@@ -1,5 +1,5 @@
-// The UDP socket. Records leave by UDP_SEGMENT, several in one send (outbox.h); what arrives is read by recvmmsg with
-// UDP_GRO and handed out record by record. The socket is dual-stack, or IPv4 where the host has IPv6 switched off.
+// The UDP socket. Records leave by UDP_SEGMENT, several in one send (outbox.h); incoming ones are read by recvmmsg with UDP_GRO
+// and handed out record by record. The socket is dual-stack, or IPv4 where the host has IPv6 switched off.
 #pragma once
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -20,11 +20,11 @@ class Udp {
  public:
   // `tcpFallback` takes the records for its addresses.
   Udp(Counters &counters, TcpFallback &tcpFallback);
-  // Empty when it worked, else what failed.
+  // Returns an error message, or "".
   std::string open(uint16_t port);
   int descriptor() const { return fd_; }
 
-  // A datagram that can be sent whatever its family; what arrives over IPv6 may be 20 bytes longer.
+  // The largest datagram that both families can send. One that arrives over IPv6 may be 20 bytes longer.
   static constexpr size_t datagramBytesMax = 65507;
 
   // `length` bytes, cut into datagrams of `segment` bytes unless that is 0. False, with errno, when they were not sent.
@@ -53,7 +53,7 @@ class Udp {
 
  private:
   static constexpr unsigned batch = 16;
-  // Of long ones only so many: they are to be written while they are still in the processor's cache.
+  // A smaller batch for long datagrams, so that they are written while they are still in the processor's cache.
   static constexpr unsigned batchOfLong = 4;
   static constexpr size_t longBytes = 16384;
   static constexpr size_t receiveBytes = 65536;

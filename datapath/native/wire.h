@@ -1,13 +1,13 @@
 // The sleeve's wire format, version 1; docs/protocol-sleeve.md is the specification.
 //
-// A datagram is one record: header (16), content, and the tag (16) unless it is a data record of a session of suite
-// `none`. Reserved bytes are sent as zero and ignored. The content of a data record is a hop record, then a fragment (direct,
-// flood) or one complete inner record (relay). The content of a heartbeat record is a heartbeat. All numbers are big-endian.
+// A datagram is one record: header (16), content, and the tag (16) unless it is a data record of a session of suite `none`.
+// Reserved bytes are sent as zero and ignored. The content of a data record is a hop record, then a fragment (direct, flood) or
+// one complete inner record (relay). The content of a heartbeat record is a heartbeat. All numbers are big-endian.
 //
 //   header      0 version, 1 type, 2 reserved, 4 receiver's session index, 8 counter
 //   hop record  0 kind, 1 hop limit, 2 network (relay: reserved); relay: 4 source, 8 destination; flood: 4 source, 8 sequence
 //   fragment       0 frame id, 4 index, 5 count, 6 length of every fragment's bytes but the last one's
-//   body        what the fragments are cut from: 0 flags, 1 offload kind, 2 segment size, 4 the Ethernet frame
+//   body        the joined fragments: 0 flags, 1 offload kind, 2 segment size, 4 the Ethernet frame
 //   heartbeat   0 kind; 1 request through a relay: flags, echo: its sender's load as a relay; 2 request: seconds to delay the
 //               echo, echo: length of the request's datagram; 4 id; 8 requester's clock in microseconds; 16 padding or addresses
 //   addresses   0 count, then for each 16 bytes IPv6 or mapped IPv4, and 2 bytes port

@@ -1,5 +1,4 @@
-// What the parts of the addon have in common: functions for JavaScript, most of whose arguments and results are whole
-// numbers.
+// Shared code of the addon's parts: functions for JavaScript whose arguments and results are mostly integers.
 #pragma once
 #include <node_api.h>
 
@@ -19,7 +18,7 @@ inline napi_value integer(napi_env env, int32_t value) {
   return result;
 }
 
-// Argument number `index`, counted from 0; -1 when it is no number.
+// Argument number `index`, counted from 0; -1 if it is not a number.
 template <size_t index = 0>
 int32_t argument(napi_env env, napi_callback_info info) {
   size_t count = index + 1;

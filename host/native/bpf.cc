@@ -16,7 +16,7 @@ struct Bytes {
   size_t length = 0;
 };
 
-// Argument number `index`, counted from 0; empty when it is no buffer.
+// Argument number `index`, counted from 0; empty if it is not a buffer.
 template <size_t index>
 Bytes bytesArgument(napi_env env, napi_callback_info info) {
   size_t count = index + 1;
@@ -27,8 +27,7 @@ Bytes bytesArgument(napi_env env, napi_callback_info info) {
   return bytes;
 }
 
-// The kernel reads and writes as many bytes as the map's sizes say, whatever the buffers hold. Maps with a value for each processor
-// do not fit.
+// The kernel reads and writes the map's key and value sizes, regardless of the buffers' lengths. Per-CPU maps never fit.
 bool fits(int map, const Bytes &key, const Bytes *value) {
   bpf_map_info about{};
   uint32_t length = sizeof about;

@@ -1,7 +1,7 @@
 /**
  * Drops frames whose offloaded checksum would overwrite bytes that rules read (decision 0063).
  *
- * A sender may leave a checksum to the network card, and says where the card shall write it (`CHECKSUM_PARTIAL`). A packet
+ * A sender may leave a checksum to the network card, and names the offset at which to write it (`CHECKSUM_PARTIAL`). A packet
  * socket or a virtual machine can name any place, and chooses the value by padding. The write happens after all rules, so it
  * could change an address or a port. nftables cannot see the place. This BPF program reads it from the kernel's `sk_buff`, at the
  * ingress of a container's port.

@@ -1,6 +1,6 @@
-// Packets that rules of nftables logged to a group (`log group N`), as the kernel's nfnetlink_log tells them. Only the
-// netlink around them is taken off here; features/policy/logged-packet.ts reads what they are. A group has one listener in each
-// network namespace, and is free again when the listener's socket closes.
+// Receives the packets that nftables rules log to a group (`log group N`), through nfnetlink_log. This file only strips the
+// netlink framing; features/policy/logged-packet.ts parses the packets. A group has one listener in each network namespace, and
+// is free again when the listener's socket closes.
 #include <arpa/inet.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_log.h>
@@ -11,11 +11,11 @@
 namespace weave {
 namespace {
 
-// Of each packet: room for its headers, IPv6's extensions among them.
+// Bytes copied from each packet: enough for its headers, including IPv6 extensions.
 constexpr uint32_t packetBytes = 128;
 // How long the kernel gathers packets for one message, in hundredths of a second.
 constexpr uint32_t gatheringTime = 5;
-// The kernel's memory for unread packets. The kernel drops what exceeds it.
+// The kernel's buffer for unread packets. Further ones are dropped.
 constexpr int bufferBytes = 64 << 10;
 // A call takes no more, however fast rules log; the rest waits for the next one.
 constexpr uint32_t packetsMax = 1024;
@@ -36,7 +36,7 @@ napi_value openLog(napi_env env, napi_callback_info info) {
   return integer(env, descriptor);
 }
 
-// [the rule's prefix, the packet's first bytes from its IP header on]. Null for what is no packet, as the end of a series.
+// [the rule's prefix, the packet's first bytes from its IP header on]. Null for other messages, such as the end of a batch.
 napi_value packetOf(napi_env env, const nlmsghdr *message) {
   if (message->nlmsg_type != (NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET)) return nullptr;
   const rtattr *found[NFULA_MAX + 1] = {};
@@ -58,7 +58,7 @@ napi_value packetOf(napi_env env, const nlmsghdr *message) {
   return result;
 }
 
-// takeLogged(descriptor): what waits, oldest first, as a list of `packetOf`.
+// takeLogged(descriptor): the pending packets, oldest first, as a list of `packetOf`.
 napi_value takeLogged(napi_env env, napi_callback_info info) {
   const int descriptor = argument(env, info);
   napi_value packets = nullptr;
@@ -67,7 +67,7 @@ napi_value takeLogged(napi_env env, napi_callback_info info) {
   alignas(NLMSG_ALIGNTO) char bytes[16384];
   for (uint32_t count = 0; count < packetsMax;) {
     const ssize_t length = recv(descriptor, bytes, sizeof bytes, MSG_DONTWAIT);
-    // An overflow is told once, ahead of the packets that had room.
+    // An overflow is reported once, ahead of the packets that had room.
     if (length < 0 && (errno == EINTR || errno == ENOBUFS)) continue;
     if (length < 0) break;
     int left = static_cast<int>(length);

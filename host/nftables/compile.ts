@@ -1,6 +1,6 @@
 /**
- * Rules as the kernel's expressions, in the sequence that nft writes them, so that `nft list` finds the rule in them again. That
- * includes what a rule does not say: before a header is read the packet must be known to have one.
+ * Compiles rules to the kernel's expressions in the same sequence as nft, so that `nft list` can print them. That
+ * includes implicit dependencies: before a header is read, the rule checks that the packet has one.
  */
 import type { Data, Expression } from "./expressions.ts";
 import { verdicts } from "./expressions.ts";
@@ -63,7 +63,7 @@ export function verdictOf(
 class RuleCompiler {
   readonly expressions: Expression[] = [];
   readonly #context: RuleContext;
-  /** What the rule has found out of a packet that comes this far: types of its headers. */
+  /** The header types that the rule has already checked for. */
   readonly #known = new Set<string>();
 
   constructor(context: RuleContext) {
@@ -282,7 +282,7 @@ export function plain(statement: Statement, fullName: (name: string) => string):
   throw new TypeError(`an element cannot have ${JSON.stringify(statement)}`);
 }
 
-/** None of what is not in the packet. */
+/** Empty for a selection that reads nothing from the packet. */
 function partsOf(selection: Selection): readonly Selected[] {
   if (typeof selection === "object" && "sequence" in selection) return [];
   return ([selection].flat() as readonly Selector[]).map((name) => selectors[name]);

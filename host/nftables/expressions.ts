@@ -1,6 +1,6 @@
 /**
  * The kernel's expressions (linux/netfilter/nf_tables.h) as values, in both directions. A rule is a list of them: each loads
- * something into a register, or looks at what is there. Names and attributes are the kernel's: NFTA_CMP_SREG is `sreg` of `cmp`.
+ * something into a register, or tests a register. Names and attributes are the kernel's: NFTA_CMP_SREG is `sreg` of `cmp`.
  */
 import type { Attributes, MessageWriter } from "./netlink-message.ts";
 
@@ -22,7 +22,7 @@ export const verdicts = {
   return: -5,
 } as const;
 
-/** What `immediate` and `cmp` hold: bytes as they are in a register, or a verdict. */
+/** The operand of `immediate` and `cmp`: raw register bytes, or a verdict. */
 export type Data = Uint8Array | Verdict;
 
 interface Kinds {
@@ -102,7 +102,7 @@ const formatsByName = new Map<string, readonly (readonly [attribute: string, for
 /** NFTA_EXPR_* */
 const attribute = { name: 1, data: 2 } as const;
 
-/** The attributes of one, inside of what is being written. */
+/** Writes one expression's attributes into the current nest. */
 export function writeExpression(to: MessageWriter, expression: Expression): void {
   const values = expression as Readonly<Record<string, unknown>>;
   to.text(attribute.name, expression.name);

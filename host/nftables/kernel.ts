@@ -86,7 +86,7 @@ function assertAccepted(transaction: Transaction, answer: Buffer | number): void
   throw refusal(errno, `cannot change nftables' table ${family} ${name}: ${transaction.subjectOf(sequence)}`, remedy);
 }
 
-/** What to list: `attributes` says of which table, chain or set. */
+/** A request for a listing. `attributes` selects the table, chain or set. */
 export interface Question {
   /** NFT_MSG_GET* */
   readonly type: number;
@@ -131,7 +131,7 @@ function refusal(errno: number, what: string, remedy = ""): Error {
   return hostError("HOST_NFTABLES_REFUSED", `${what}: ${text} (${name})${remedy}`, { errno: name });
 }
 
-/** Resolves when no packet is among rules any more that was there before. At once where the kernel cannot tell (`nohz_full`). */
+/** Resolves when all packets that were being evaluated have left the rules; at once if the kernel cannot wait (`nohz_full`). */
 export async function packetsGone(): Promise<void> {
   await loadAddon().packetsGone();
 }

@@ -1,6 +1,6 @@
 /**
- * What nftables holds, ours and other programs' alike. What this module does not know of other programs' tables it passes over. All
- * functions throw HOST_NFTABLES_REFUSED when the kernel does not answer.
+ * Lists the contents of nftables, including other programs' tables. Unknown parts of those are skipped. All functions
+ * throw HOST_NFTABLES_REFUSED if the kernel does not answer.
  */
 import type { Family } from "./compile.ts";
 import { type Data, type Expression, readData, readExpression } from "./expressions.ts";
@@ -19,7 +19,7 @@ const endOfInterval = 1;
 const hasIntervals = 4;
 const familyNames = new Map<number, Family>(Object.entries(families).map(([name, number]) => [number, name as Family]));
 
-/** Of several with the same number the first one. */
+/** If several types have the same number, the first one wins. */
 const namesByNumber = new Map(
   Object.entries(types)
     .toReversed()
@@ -34,7 +34,7 @@ export interface Counts {
 export interface ListedChain {
   readonly table: Table;
   readonly name: string;
-  /** Of a base chain. */
+  /** Only for a base chain. */
   readonly base?: {
     readonly type: string;
     /** NF_INET_* */
@@ -55,14 +55,14 @@ export interface ListedSet {
   readonly name: string;
   readonly key: readonly TypeName[];
   readonly isInterval: boolean;
-  /** Of a map to verdicts. */
+  /** Only for a verdict map. */
   readonly data?: "verdict";
 }
 
 export interface ListedElement {
   /** One, or as many as the key has parts. In a set of intervals the first, or where `isEnd` the next after the last. */
   readonly key: readonly Scalar[];
-  /** Of a concatenation of intervals: the last value of each part. */
+  /** For a concatenation of intervals: the last value of each part. */
   readonly last?: readonly Scalar[];
   /** The same as a register holds it. */
   readonly bytes: Buffer;
@@ -83,7 +83,7 @@ export interface ListedRanges {
   readonly ranges: readonly Range[];
 }
 
-/** First and last key. `isElse`: matches what no other does. */
+/** First and last key. `isElse`: the catch-all element. */
 export interface Range {
   readonly from: Buffer;
   readonly to: Buffer;
@@ -100,7 +100,7 @@ export async function listTables(netns?: string): Promise<readonly Table[]> {
   return ((await listed({ type: get.table, family: 0 }, netns)) ?? []).map(tableOf);
 }
 
-/** Of all tables. */
+/** Lists the chains of all tables. */
 export async function listChains(netns?: string): Promise<readonly ListedChain[]> {
   const all = await listed({ type: get.chain, family: 0 }, netns);
   return (all ?? []).map((message) => {
@@ -120,7 +120,7 @@ export async function listChains(netns?: string): Promise<readonly ListedChain[]
   });
 }
 
-/** Of all tables, of one, or of one chain. In the order in which packets meet them. */
+/** Lists the rules of all tables, one table or one chain, in the order of evaluation. */
 export async function listRules(
   where?: Table & { readonly chain?: string },
   netns?: string,
@@ -173,7 +173,7 @@ export async function listElements(
   return (await elementsOf(table, name, netns))?.map((element) => elementIn(element, keys, data));
 }
 
-/** By name, which is enough also for a set that belongs to one rule. Undefined: there is no such table or set. */
+/** Also works for an anonymous set, by the kernel's name for it. Undefined: there is no such table or set. */
 export async function listRanges(table: Table, name: string, netns?: string): Promise<ListedRanges | undefined> {
   const named = inTable(get.set, table, (to) => to.text(2, name));
   const [description] = (await listed({ ...named, isOne: true }, netns)) ?? [];
@@ -181,7 +181,7 @@ export async function listRanges(table: Table, name: string, netns?: string): Pr
   if (description === undefined || all === undefined) return undefined;
   const { attributes } = description;
   const keyBytes = attributes.number(5) ?? 0;
-  // Only a set with intervals of several parts says how long these are.
+  // Only a set of concatenated intervals has the lengths of its fields.
   const fields = [...(attributes.nested(9)?.nested(2)?.items() ?? [])].map((field) => field.number(1) ?? 0);
   const elements = all.map((element) => elementIn(element, [], undefined));
   const others = elements.filter(({ bytes }) => bytes.length > 0);
@@ -254,7 +254,7 @@ function elementIn(element: Attributes, keys: readonly TypeName[], type: NamedSe
   };
 }
 
-/** Of a concatenation the last type has the lowest bits. */
+/** In a concatenation the last type has the lowest bits. */
 function keyOf(type: number): readonly TypeName[] {
   const names: TypeName[] = [];
   for (let left = type; left > 0; left = Math.floor(left / 2 ** bitsOfType)) {

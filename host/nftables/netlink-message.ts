@@ -67,7 +67,7 @@ export class MessageWriter {
     this.#bytes.writeBigUInt64BE(BigInt(value), start);
   }
 
-  /** `attributes` adds what is inside. */
+  /** `attributes` adds the nested attributes. */
   nest(type: number, attributes: () => void): void {
     const start = this.#attribute(type | nested, 0) - 4;
     attributes();
@@ -121,7 +121,7 @@ export interface Message {
   readonly attributes: Attributes;
 }
 
-/** Stops at what is cut off. */
+/** Stops at a truncated message. */
 export function* messagesIn(bytes: Buffer): Generator<Message> {
   for (let at = 0; at + 16 <= bytes.length; ) {
     const length = bytes.readUInt32LE(at);
@@ -162,7 +162,7 @@ export class Attributes {
     return this.#bytes.toString("utf8", at, end < 0 ? this.#endOf(at) : Math.min(end, this.#endOf(at)));
   }
 
-  /** Of any width; up to 2^53 exactly. */
+  /** A big-endian number of any width; exact up to 2^53. */
   number(type: number): number | undefined {
     const at = this.#find(type);
     if (at === undefined) return undefined;

@@ -29,7 +29,7 @@ export interface SetReference {
 export type Operand = Value | readonly Value[] | SetReference;
 export type Operator = "==" | "!=" | "<" | "<=" | ">" | ">=";
 
-/** What something is set to: a value, what is selected, or what a map has for that. */
+/** The source of an assignment: a value, a selection, or a map look-up of a selection. */
 export type Source =
   | Scalar
   | {
@@ -45,7 +45,7 @@ export interface VerdictStatement {
 export interface Limit {
   readonly packets: number;
   readonly burst: number;
-  /** Matches what is beyond the limit, not what is within. */
+  /** Matches the packets above the limit instead of those within it. */
   readonly isOver?: boolean;
 }
 
@@ -84,13 +84,13 @@ export interface NamedSet {
   readonly name: string;
   /** Several: a concatenation. */
   readonly key: TypeName | readonly TypeName[];
-  /** Of a map. */
+  /** Only for a map. */
   readonly data?: TypeName | readonly TypeName[] | "verdict";
   /** `dynamic`: packets change it. `timeout`: elements may end by themselves. */
   readonly flags?: readonly ("interval" | "timeout" | "dynamic")[];
   /** Elements at most. */
   readonly size?: number;
-  /** Of elements that name none. */
+  /** The default for elements without a timeout. */
   readonly timeoutMs?: number;
   /** Each element counts the packets that match it. */
   readonly hasCounters?: boolean;
@@ -129,7 +129,7 @@ export const transportHas = (offset: number, bytes: readonly number[]): Statemen
 /** The packet's socket is of the control group with this id, or of one below it. `level`: the group's depth (`socket cgroupv2`). */
 export const fromCgroup = (id: number, level: number): Statement => ({ cgroup: id, level });
 
-/** The verdict that the map has for what is selected; without one the next rule follows (`vmap`). */
+/** Looks up the selection in a verdict map (`vmap`). Without a match the next rule follows. */
 export const decide = (selection: Selection, map: SetReference | readonly Element[]): Statement => ({
   decide: selection,
   map,

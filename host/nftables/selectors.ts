@@ -1,8 +1,8 @@
-/** What a rule can look at in a packet, by nft's names (nft(8), "primary expressions" and "payload expressions"). */
+/** The packet fields that a rule can match, by nft's names (nft(8), "primary expressions" and "payload expressions"). */
 import type { Expression } from "./expressions.ts";
 import type { Scalar, TypeName } from "./types.ts";
 
-/** What must be known of a packet before a header is read: only IPv4 has an IPv4 header. */
+/** The protocol that a packet must have before a field is read: only IPv4 has an IPv4 header. */
 export type Header = "ethernet" | "ip" | "ip6" | "arp" | "icmp" | "icmpv6" | "tcp" | "udp";
 
 export interface Selected {

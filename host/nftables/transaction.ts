@@ -1,4 +1,4 @@
-/** Changes of one table that take effect together or not at all. In the order in which they are said here. */
+/** Changes of one table that take effect together or not at all, in the order in which they are added. */
 import { compile, type Family, plain, type RuleContext, verdictOf } from "./compile.ts";
 import { type Data, writeData, writeExpression } from "./expressions.ts";
 import { optionsOfHook, optionsOfRule, optionsOfTable } from "./kernel-options.ts";
@@ -17,9 +17,9 @@ export interface Hook {
   readonly type: "filter" | "nat";
   readonly hook: keyof typeof hooks;
   readonly priority: number;
-  /** `accept` unless it says otherwise. */
+  /** Default: `accept`. */
   readonly policy?: "accept" | "drop";
-  /** Of the hooks `ingress` and `egress`. */
+  /** Only for the hooks `ingress` and `egress`. */
   readonly device?: string;
 }
 
@@ -43,7 +43,7 @@ const batchEnd = 17;
 /** NLM_F_* */
 const request = 1;
 const acknowledge = 4;
-/** NLM_F_CREATE and NLM_F_APPEND: what is there already is no error. */
+/** NLM_F_CREATE and NLM_F_APPEND: an existing object is not an error. */
 const create = 0x400 | 0x800;
 
 /** NFT_SET_* */
@@ -68,7 +68,7 @@ interface SetToMake extends Omit<NamedSet, "flags"> {
 }
 
 interface ElementParts {
-  /** Of a concatenation of intervals: the last values of all. */
+  /** For a concatenation of intervals: the last value of each part. */
   readonly last?: Uint8Array | undefined;
   readonly data?: Data | undefined;
   readonly timeoutMs?: number | undefined;
@@ -89,14 +89,14 @@ export class Transaction {
     this.#to.begin(batchBegin, request, 0, subsystem);
   }
 
-  /** What each message changes, in words. */
+  /** A description of each message, for errors. */
   get changes(): readonly string[] {
     return this.#changes;
   }
 
   /**
-   * It makes a set of intervals, named or not. Some kernels (seen with 6.18) let packets find what is in it only some microseconds after
-   * the transaction took effect, so send packets there by another transaction.
+   * Whether it creates a set of intervals, named or not. On some kernels (seen with 6.18) packets match its elements
+   * only some microseconds after the transaction took effect, so direct packets to it in a later transaction.
    */
   get makesIntervals(): boolean {
     return this.#makesIntervals;
@@ -109,7 +109,7 @@ export class Transaction {
     this.#needs(optionsOfTable(this.table.family));
   }
 
-  /** With all that is in it. It is no error when there is none. */
+  /** Deletes the table with its contents. A missing table is not an error. */
   deleteTable(): void {
     this.addTable();
     this.#message("table", "delete", this.table.name, 1);
@@ -180,12 +180,12 @@ export class Transaction {
     this.#message("element", "delete", name, 2);
   }
 
-  /** `prefix`: of the chains that verdicts lead to. What is there already stays as it is. */
+  /** `prefix` is added to the names of the chains in verdicts. Existing elements are not changed. */
   addElements(set: NamedSet, elements: readonly Element[], prefix = ""): void {
     this.#changeElements("add", set, elements, (name) => prefix + name);
   }
 
-  /** The kernel refuses to delete what is not there. */
+  /** The kernel refuses to delete a missing element. */
   deleteElements(set: NamedSet, elements: readonly Element[]): void {
     this.#changeElements("delete", set, elements, String);
   }
@@ -271,7 +271,7 @@ export class Transaction {
     if (size !== undefined || isConcatenated)
       to.nest(9, () => {
         if (size !== undefined) to.u32(1, size);
-        // Of intervals the kernel compares part by part.
+        // The kernel compares concatenated intervals field by field.
         if (isConcatenated)
           to.nest(2, () => {
             for (const one of keys) to.nest(1, () => to.u32(1, types[one].bytes));
@@ -355,8 +355,8 @@ function boundsTogether(parts: readonly TypeName[], key: Element["key"], isInter
 }
 
 /**
- * What nft keeps with a set to print it (NFTNL_UDATA_SET_*): the order of the bytes of keys (0) and of data (1), each as type,
- * length and a number. Nothing else: nft 1.0.6 ends by a signal where 1.1 also describes an expression for the key.
+ * The user data that nft needs to print a set (NFTNL_UDATA_SET_*): the byte order of keys (0) and of data (1), each as
+ * type, length and a number. Nothing else: nft 1.0.6 crashes on the key expression that 1.1 also stores.
  */
 function remarksOf([key]: readonly TypeName[], data: NamedSet["data"]): Uint8Array {
   const remark = (type: number, of: TypeName | "verdict" | undefined) => [

@@ -1,6 +1,6 @@
 /**
- * Types of what packets hold and sets list, by nft's names (nft(8), "data types"), with nft's numbers for them: `nft list` needs
- * them to print a set. Values are given and returned as text or numbers.
+ * Types of packet fields and set elements, by nft's names (nft(8), "data types"), with nft's numbers for them: `nft
+ * list` needs them to print a set. Values are given and returned as text or numbers.
  */
 import { ipBytes, ipFromBytes, parseIp } from "../../base/ip.ts";
 import { hostError } from "../error.ts";
@@ -33,7 +33,7 @@ const table = {
   ct_status: { number: 28, bytes: 4, order: "host", isMask: true, names: { snat: 16, dnat: 32 } },
   ether_addr: { number: 9, bytes: 6, order: "big" },
   ether_type: { number: 10, bytes: 2, order: "big", names: networks },
-  /** Of a fragment header: the offset and its neighbours. nft has no name for it. */
+  /** The offset and flags of a fragment header. nft has no name for it. */
   fragment_bits: { number: 4, bytes: 2, order: "big", isMask: true },
   icmp_type: {
     number: 14,
@@ -89,11 +89,11 @@ const table = {
   mark_bits: { number: 19, bytes: 4, order: "host", isMask: true },
   nf_proto: { number: 2, bytes: 1, order: "host", names: { ipv4: 2, ipv6: 10 } },
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
-  /** Of the sleeve's records: an integer to nft. */
+  /** The session index of the sleeve's records. nft sees an integer. */
   session_index: { number: 4, bytes: 4, order: "big" },
   tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2 } },
   uid: { number: 24, bytes: 4, order: "host" },
-  /** Of connection tracking: nft has no name for it. */
+  /** A conntrack zone. nft has no name for it. */
   zone: { number: 4, bytes: 2, order: "host" },
 } as const satisfies Record<string, Type>;
 

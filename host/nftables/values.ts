@@ -5,7 +5,7 @@ import { bytesOf, type TypeName, types } from "./types.ts";
 
 export interface Bounds {
   readonly from: Uint8Array;
-  /** The last one; undefined: there is no other. */
+  /** Inclusive; undefined for a single value. */
   readonly to?: Uint8Array;
   /** Where the interval is a prefix. */
   readonly prefixMask?: Uint8Array;

@@ -1,5 +1,5 @@
 /**
- * Who may see the map: a browser with a link from the router. Each link works once and within `linkMs`, and opens a
+ * Access to the map: a browser needs a link from the router. Each link works once and within `linkMs`, and opens a
  * session for `sessionMs`. A session has two secrets: a cookie, which scripts cannot read, but which browsers send to
  * every port of a host; and a word that the page keeps for its own port. Each contains the session's end, authenticated
  * with a key that stays on the host, so sessions survive a restart of the router.

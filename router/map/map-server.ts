@@ -138,7 +138,7 @@ function openSession(request: IncomingMessage, response: ServerResponse, { acces
   }
 }
 
-/** `/`, and `/assets/NAME`, whose names change with what is in them. */
+/** Serves `/`, and `/assets/NAME`, whose names change with their content. */
 async function sendFile(response: ServerResponse, path: string): Promise<void> {
   const name = path === "/" ? "index.html" : /^\/(assets\/[\w-]+\.[a-z]+)$/.exec(path)?.[1];
   const content = name === undefined ? undefined : await readFile(join(folder, name)).catch(() => undefined);

@@ -17,7 +17,7 @@ export interface MapFacts {
   readonly time: number;
   /** On the machines' clock. */
   readonly now: Millis;
-  /** Undefined: this host could not read what it has. */
+  /** Undefined if this host could not describe itself. */
   readonly own: Description | undefined;
   readonly descriptions: SurveyStatus["descriptions"];
   readonly names: NamesView["names"];
@@ -94,7 +94,7 @@ function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named
   };
 }
 
-/** So that nothing jumps from one look to the next. */
+/** A stable order, so that hosts do not move between refreshes. */
 function inOrder(a: MapHostView, b: MapHostView): number {
   return a.name < b.name ? -1 : 1;
 }

@@ -35,7 +35,7 @@ export class MeshMap {
     );
   }
 
-  /** With what is known now; other hosts are asked from now on for a while. */
+  /** Returns the current view, and keeps asking other hosts for a while. */
   async view(): Promise<MapView> {
     const parts = this.#parts;
     parts.feed({ kind: "look" });
@@ -44,7 +44,7 @@ export class MeshMap {
     return mapView(parts.status(), { time: Date.now(), now: parts.now(), own, descriptions, names: parts.names() });
   }
 
-  /** Reads anew: what was read a moment ago may lack the last change. */
+  /** Does not use the cache, which may lack the last change. */
   async describe(): Promise<void> {
     const description = await this.#describe().catch(() => undefined);
     if (description !== undefined) this.#parts.feed({ kind: "description", description });

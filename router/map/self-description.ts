@@ -18,17 +18,17 @@ import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-vie
 
 export interface SelfFacts extends Pick<ShellFacts, "mtu" | "fastPath" | "warnings"> {
   readonly containers: readonly ContainerView[];
-  /** Of the last hour, oldest first. */
+  /** The last hour's events, oldest first. */
   readonly events: readonly EventView[];
   /** Wall time, as that of the events. */
   readonly time: number;
-  /** What flows tell of plain routes, of which the kernel counts nothing by peer. */
+  /** Traffic on plain routes, taken from flows, because the kernel does not count it by peer. */
   readonly routed: Exchanged | undefined;
 }
 
-/** What passed on the way to a peer, since its counters began. */
+/** The traffic on the path to a peer since its counters began. */
 interface Passed {
-  /** As flows of the last hour tell, of which old ones go. */
+  /** The counts come from the last hour's flows, so they can decrease. */
   readonly isByFlows: boolean;
   readonly bytesIn: number | undefined;
   readonly bytesOut: number | undefined;
@@ -44,13 +44,13 @@ interface Reading {
 
 type Rates = Pick<MapPathView, "loss" | "bytesInPerSecond" | "bytesOutPerSecond">;
 
-/** Counted over less, bursts would be told for rates; a mean over a longer time would be none of now. */
+/** The window for rates. A shorter one would show bursts, and a longer one would not be current. */
 const countingMs = { least: 900, wanted: 2_000, most: 60_000 };
 const noRates: Rates = { loss: null, bytesInPerSecond: null, bytesOutPerSecond: null };
 
 /** Describes this host repeatedly: everything is current, and rates and losses are those of the last two seconds. */
 export class SelfDescription {
-  /** Oldest first; the first one alone may be older than what is wanted. */
+  /** Oldest first. Only the first may be older than `countingMs.wanted`. */
   #readings: readonly Reading[] = [];
 
   describe(status: RouterStatus, now: Millis, facts: SelfFacts): Description {
@@ -144,7 +144,7 @@ function containersOf(containers: readonly ContainerView[]): readonly DescribedC
   }));
 }
 
-/** The last ones that a log at its usual level has. Their ages are told, since hosts' clocks differ. */
+/** The latest events above debug level. They carry ages instead of times, because hosts' clocks differ. */
 function eventsOf({ events, time: now }: SelfFacts): readonly DescribedEvent[] {
   const told = events.filter(({ level }) => level !== "debug").slice(-eventsMax);
   return told.map(({ time, ...event }) => ({ ...event, ageMs: Math.max(0, now - time) }));

@@ -1,7 +1,7 @@
 /**
  * Serves metrics and readiness over HTTP for monitors and probes that cannot open the API's socket: `GET /metrics` and
- * `GET /ready` (200 or 503). It gives nothing to write and holds no secret, but names every host of the mesh, so it listens
- * on this host only unless told otherwise. A port that is taken does not keep the router from running: it is a warning.
+ * `GET /ready` (200 or 503). It is read-only and serves no secret, but names every host of the mesh, so it listens on
+ * this host only by default. A port that is taken does not keep the router from running: it is a warning.
  *
  * Limits: `connectionsMax` at a time, a request within `requestMs`; one scrape is made at a time, others share it.
  */

@@ -1,10 +1,10 @@
 /**
- * The metrics for Prometheus: one table of name, kind, help, labels and how to read it from the status that
- * the API shows. Pulled: nothing is counted here, a scrape reads one snapshot. Names begin with `weave_`, units are base
- * units (seconds, bytes), what only grows ends in `_total`. A counter begins anew with the process that counts it.
+ * The metrics for Prometheus: one table of name, kind, help, labels and how to read it from the status that the API
+ * shows. Pulled: nothing is counted here, a scrape reads one snapshot. Names begin with `weave_`, units are base units
+ * (seconds, bytes), and counters end in `_total`. A counter begins anew with the process that counts it.
  *
- * Cardinality is bounded: per-peer series exist for the `peersMax` peers with most traffic (`weave_peers_omitted` says how
- * many more there are), likewise for rules of policies; reasons and events come from catalogues.
+ * Cardinality is bounded: per-peer series exist for the `peersMax` peers with most traffic (`weave_peers_omitted`
+ * counts the rest), likewise for rules of policies; reasons and events come from catalogues.
  */
 
 import { bothWays, counter, dropPrefix, drops, gauge, type Metric, seconds, snake, whole } from "../../base/metric.ts";
@@ -199,8 +199,11 @@ export const metrics: readonly Metric<Reading>[] = [
     ["direction"],
     ({ status: { datapath } }) => bothWays(datapath.totals["framesToTap"], datapath.totals["framesFromTap"]),
   ),
-  counter("datapath_bytes_total", "Bytes from containers (out), to them (in).", ["direction"], ({ status: { datapath } }) =>
-    bothWays(datapath.totals["bytesToTap"], datapath.totals["bytesFromTap"]),
+  counter(
+    "datapath_bytes_total",
+    "Bytes of Ethernet frames from containers (out) and to them (in).",
+    ["direction"],
+    ({ status: { datapath } }) => bothWays(datapath.totals["bytesToTap"], datapath.totals["bytesFromTap"]),
   ),
   counter(
     "datapath_datagrams_total",

@@ -12,7 +12,7 @@ export interface Reading {
   readonly names: NamesView;
   readonly events: Readonly<Record<string, number>>;
   readonly times: TimesRead;
-  /** Of the router's own process. */
+  /** The router's own process only. */
   readonly residentBytes: number;
   readonly cpuSeconds: number;
 }

@@ -1,4 +1,4 @@
-/** Why a closed mesh does not accept this host, and what the user can do. */
+/** Explains why a closed mesh does not accept this host, with a remedy. */
 import type { RouterStatus } from "./router-status.ts";
 
 const join = "run `weave invite` on an admin host, then here `weave reset` and `weave launch --join TOKEN`";

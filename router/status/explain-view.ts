@@ -16,7 +16,7 @@ import { namesIn, shown } from "./status-view.ts";
 
 type Shown = (key: PeerKey) => string;
 
-/** What `about` means: an IPv4 address, with or without a prefix length, or a peer. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+/** `about` is an IPv4 address, with or without a prefix length, or a peer. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
 export function explainView(status: RouterStatus, about: string): ExplainView {
   const address = parseIpv4(ipOf(about));
   return address === undefined

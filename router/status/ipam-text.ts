@@ -2,7 +2,7 @@
 import { joinRefusalOf } from "./join-refusal.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** A state as a sentence that says what to do. */
+/** Describes the state in a sentence, with a remedy if it needs one. */
 export function describeIpam({ ipam, members, mesh }: Pick<RouterStatus, "ipam" | "members" | "mesh">): string {
   const refusal = joinRefusalOf({ ipam, mesh });
   if (refusal !== undefined) return refusal;

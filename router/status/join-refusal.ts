@@ -10,7 +10,7 @@ export function joinRefusalOf({ mesh, ipam }: Pick<RouterStatus, "mesh" | "ipam"
   const refused = others.find(({ outbound }) => outbound);
   if (refused?.reason === undefined) return undefined;
   const { byRemote, message, code } = refused.reason;
-  // Anybody at that address can send this text, so it must not look like weave's advice.
+  // Any host at that address can send this text, so it must not look like weave's advice.
   const speaker = byRemote ? "the other end says: " : "";
   return `this host cannot join the mesh of ${refused.address}: ${speaker}${message} (${code})`;
 }

@@ -61,7 +61,7 @@ export function otherMeshesView(
   }));
 }
 
-/** The hosts of our own mesh, as far as it is known who belongs to others. */
+/** The hosts of our own mesh, without those known to belong to another. */
 function ownMesh({ mesh, ipam }: RouterStatus): { readonly id: string; readonly names: readonly string[] } {
   const foreign = new Set(ipam.foreignPeers.map(({ key }) => key));
   const peers = [...mesh.peers.values()].filter(

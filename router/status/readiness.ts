@@ -1,11 +1,11 @@
 /**
  * Ready means that allowed packets can pass, not only that a process runs. All checks must succeed:
  *
- * - `datapath`: the packet thread answered within `answerMsMax` (it tells its counters every second);
+ * - `datapath`: the packet thread answered within `answerMsMax` (it reports its counters every second);
  * - `bridge`: the bridge and the TAP device exist and are up;
  * - `addresses`: this host can give out addresses, or will once the first one is asked for;
  * - `peers`: at least one host with an established control connection has a path that works. A host without connections
- * is ready: otherwise hosts that start together would wait for each other;
+ *   is ready: otherwise hosts that start together would wait for each other;
  * - `protection`: the kernel has accepted all rules and settings that protect containers (host/protections.ts);
  * - `policy`: the rules of NetworkPolicy are in force, if there are any.
  *
@@ -22,12 +22,12 @@ import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** Three of the reports that come every second. */
+/** Three intervals of the packet thread's reports. */
 const answerMsMax: Millis = 3_000;
 
 type Check = ReadyView["checks"][number];
 
-/** What is wrong; undefined: nothing. */
+/** Each field describes a problem, or is undefined. */
 export interface Troubles {
   readonly bridge: string | undefined;
   readonly protection: string | undefined;
@@ -94,7 +94,7 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
 const freshMs: Millis = 1_000;
 let looked: { readonly at: Millis; readonly trouble: Promise<string | undefined> } | undefined;
 
-/** What is wrong with bridge or TAP device; undefined: nothing. */
+/** Describes a problem with the bridge or the TAP device, if there is one. */
 export function bridgeTrouble(): Promise<string | undefined> {
   const now = performance.now();
   if (looked === undefined || now - looked.at > freshMs) looked = { at: now, trouble: lookAtBridge() };

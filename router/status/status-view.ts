@@ -37,10 +37,10 @@ import type { RouterStatus } from "./router-status.ts";
 /** Heartbeats of control connections fail after seconds. */
 const longStallMs = 1_000;
 
-/** What the shell knows beside the machines. */
+/** Facts that the shell knows and the machines do not. */
 export interface ShellFacts
   extends Required<Pick<RouterView, "pid" | "uptimeMs" | "mtu" | "bridge" | "stateDirectory" | "logFile" | "policy">> {
-  /** The clock that the machines are driven by; ages are told as of now, not as of a machine's last step. */
+  /** The current time on the machines' clock. Ages are relative to it, not to a machine's last step. */
   readonly now: number;
   readonly warnings: readonly string[];
   readonly datapathStarts: number;
@@ -391,12 +391,12 @@ function fastTrafficOf(
   };
 }
 
-/** Before anything was sent directly: what the underlay takes. */
+/** Falls back to the underlay's MTU before anything was sent directly. */
 function mtuOf(peer: DatapathPeerStatus, { process }: DatapathStatus): number | null {
   return peer.session === undefined ? null : (peer.mtu?.bytes ?? process?.underlayMtu ?? null);
 }
 
-/** The session encrypts what uses the sleeve. The kernel's path is not encrypted. */
+/** The session encrypts only traffic on the sleeve. The kernel's path is not encrypted. */
 function suiteOf(peer: DatapathPeerStatus, { encrypted }: DatapathStatus): string | null {
   if (peer.path.kind === "fast" && encrypted) return "plaintext";
   return peer.session?.suite ?? null;

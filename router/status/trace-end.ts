@@ -22,11 +22,11 @@ export interface TraceEnd {
   readonly text: string;
   readonly kind: "host" | "container" | "address";
   readonly host: PeerKey;
-  /** Of a container or address of this host: its interface is on the bridge. */
+  /** For a container or address of this host: whether its interface is on the bridge. */
   readonly attached: boolean | undefined;
   /** The id of a container of this host. */
   readonly container?: string;
-  /** The names of its networks. Of an address on another host, that whose subnet has it. Absent for a host. */
+  /** The names of its networks. For an address on another host, the network whose subnet contains it. Absent for a host. */
   readonly networks?: readonly string[];
 }
 
@@ -127,7 +127,7 @@ async function containerCalled(text: string, all: readonly ContainerView[]): Pro
 const patienceMs: Millis = 4_000;
 const pollMs = 100;
 
-/** Returns when the peer answered, a relay stands in for it, no session can be agreed, or patience is over. */
+/** Returns when the peer answers, a relay is in use, no session can be agreed, or the time is up. */
 export async function awaitAnswer(
   drive: { feed(input: { readonly kind: "probe"; readonly peer: PeerKey }): void; status(): RouterStatus },
   peer: PeerKey,

@@ -1,7 +1,7 @@
 /**
- * Shows the path of packets from one end to the other, and the reasons for it (`weave trace`). Pure: the reasons are those
- * of the datapath's control machine (`datapath/path-candidates.ts`), the connection maker and the topology; nothing is
- * decided here. Between two other hosts this one knows only what their records contain, and reports that.
+ * Shows the path of packets from one end to the other, and the reasons for it (`weave trace`). Pure: the reasons are
+ * those of the datapath's control machine (`datapath/path-candidates.ts`), the connection maker and the topology;
+ * nothing is decided here. Between two other hosts this one knows only their records, and reports that.
  */
 import type { TraceEndView, TraceView } from "../../api/diagnosis.ts";
 import type { PathView } from "../../api/status.ts";
@@ -13,7 +13,7 @@ import { datapathPeerView, namesIn, reasonOf, shown } from "./status-view.ts";
 import type { TraceEnd } from "./trace-end.ts";
 
 export interface Question {
-  /** Of the clock that drives the machines. */
+  /** The current time on the machines' clock. */
   readonly now: number;
   readonly from: TraceEnd;
   readonly to: TraceEnd;

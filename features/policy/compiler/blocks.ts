@@ -1,6 +1,6 @@
 /**
- * Overlapping blocks, with what they leave out, as intervals that do not overlap: one look-up tells which rules name an address.
- * Policies may have tens of thousands of them, so each is looked at once, on a way through all addresses.
+ * Turns overlapping IP blocks with exceptions into disjoint intervals, so that one look-up finds the rules that match
+ * an address. Policies may have tens of thousands of blocks, so this is a single sweep over the address space.
  */
 import type { IpFamily, IpRange } from "../../../base/ip.ts";
 import { contains, type NumberedIp } from "../objects/ip.ts";
@@ -11,7 +11,7 @@ export interface Interval extends IpRange {
   readonly rules: readonly Rule[];
 }
 
-/** Where a rule begins, or ends, to name what follows. */
+/** An address at which a rule starts or stops matching. */
 interface Edge {
   readonly at: bigint;
   readonly rule: Rule;
@@ -51,7 +51,7 @@ function edgesOf({ first, last }: IpRange, rule: Rule): readonly Edge[] {
   ];
 }
 
-/** What is left of a block. */
+/** The block minus its exceptions. */
 function partsOf({ block, except }: BlockPeer): readonly IpRange[] {
   const parts: IpRange[] = [];
   let { first } = block;

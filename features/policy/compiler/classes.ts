@@ -15,7 +15,7 @@ import type { RuleGroup, Table } from "./rule-set.ts";
 import type { SubjectGroup, SubjectGroups } from "./subject-groups.ts";
 import { decidingWithoutPort } from "./tiers.ts";
 
-/** What the compiler needs to know of a peer. */
+/** The facts about a peer that the compiler needs. */
 export interface PeerIdentity {
   /**
    * The same for peers that the same rules match, with the same ports. It does not contain the rules, so a new subject or policy
@@ -37,15 +37,13 @@ export const anyone: PeerIdentity = { key: "anyone", isNamedBy: () => false, por
 export interface PeerClass {
   /** The chain that decides on a new connection with such a peer. */
   readonly verdict: string;
-  /** What the verdict leads to, up to the ports. */
+  /** The chains that the verdict leads to, down to the ports. */
   readonly ruleGroups: RuleGroups;
-  /**
-   * Decides when the subject is not among the members. What is the same for most peers is stored once, in the broadest class.
-   */
+  /** Decides if the subject is not a member. Verdicts that most peers share are stored once, in the broadest class. */
   readonly broader: PeerClass | undefined;
   /** Subjects that treat this class differently from the broader one. */
   readonly members: ReadonlyMap<SubjectGroup, Member>;
-  /** Of all members. */
+  /** The port verdicts of all members. */
   readonly ports: ReadonlySet<PortVerdict>;
 }
 
@@ -72,8 +70,8 @@ export function counterOf({ id }: Rule): string {
 }
 
 /**
- * All classes of one direction. When the rules of this host's subjects change, a new object takes over what is still right from the
- * one `before`: how a subject treats a class depends only on the class's key and on the subject's rules.
+ * All classes of one direction. When the rules of this host's subjects change, a new object reuses the valid classes of
+ * the one `before`: how a subject treats a class depends only on the class's key and on the subject's rules.
  */
 export class Classes {
   readonly #direction: Direction;
@@ -167,7 +165,7 @@ export class Classes {
     const chainOf = (rule: Rule | undefined) => {
       if (rule === undefined) return unmatched[this.#direction];
       const counter = counterOf(rule);
-      // Where forbidden connections are cut their later packets come here, too.
+      // Count only new connections: if forbidden connections are cut, their later packets pass here too.
       const count = [match("ct state", "==", "new"), counterNamed(counter)];
       const chain = rule.action === "Deny" ? [count, [goto(`denied_${this.#direction}`)]] : [count];
       counting.set(counter, { counters: [counter], chains: [[counter, chain]] });

@@ -1,10 +1,10 @@
 /**
- * Compiles a cluster's policies to the nftables rules of this host. The same cluster gives the same rules with the same names,
- * regardless of what was compiled before.
+ * Compiles a cluster's policies to the nftables rules of this host. The same cluster gives the same rules with the same
+ * names, regardless of earlier compilations.
  *
- * A new connection costs the same number of look-ups with one policy as with a thousand: is one end a subject; which class is the
- * peer in (a hash for pods, a tree for IP blocks); what does the subject allow this class, or a broader one; on which ports. Later
- * packets of a connection cost none.
+ * A new connection costs the same number of look-ups with one policy as with a thousand: is one end a subject; which
+ * class is the peer in (a hash for pods, a tree for IP blocks); what does the subject allow this class, or a broader
+ * one; on which ports. Later packets of a connection cost none.
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import type { Cluster } from "../objects/cluster.ts";
@@ -24,7 +24,7 @@ export interface Compiled {
   readonly cut: readonly string[];
 }
 
-/** What follows from this host's pods, the policies and the namespaces alone. */
+/** The part of the result that depends only on this host's pods, the policies and the namespaces. */
 interface Isolated extends Omit<Compiled, "rules"> {
   readonly subjects: Subjects;
   readonly ruleGroup: RuleGroup;

@@ -65,7 +65,7 @@ export class DirectionRules {
   /** In the order of the pod groups, from the last `compile`; at first, from the previous rules. */
   readonly #judged: Judged[];
   #isNew = true;
-  /** Classes with members, and their rules. Unchanged while pods come and go that are like others. */
+  /** Classes with members, and their rules. Adding or removing a pod of an existing class does not change this. */
   #used: { readonly classes: ReadonlySet<PeerClass>; readonly ruleGroups: RuleGroups } = {
     classes: new Set(),
     ruleGroups: [],

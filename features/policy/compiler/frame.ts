@@ -1,11 +1,10 @@
 /**
- * The rules that do not depend on policies. Every packet between a pod and another end passes the host's forward hook
- * once, bridged frames by br_netfilter. Packets between the host itself and its pods do not, and NetworkPolicy always allows
- * them. But a ClusterNetworkPolicy can deny a pod its own node: only then there are rules in the input hook, too.
+ * The rules that do not depend on policies. Every packet between a pod and another end passes the host's forward hook once,
+ * bridged frames by br_netfilter. Packets between the host itself and its pods do not, and NetworkPolicy always allows them. But
+ * a ClusterNetworkPolicy can deny a pod its own node: only then there are rules in the input hook, too.
  *
- * Verdicts are about connections: who began it, who was spoken to, and on which port, as connection tracking knows them
- * behind translations (`ct original saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is
- * judged by the pod behind it.
+ * Verdicts are about connections: their initiator, responder and port, as connection tracking knows them after NAT (`ct original
+ * saddr`, `ct reply saddr`). So replies need no rule of their own, and a Service's address is judged by the pod behind it.
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { anyBridge } from "../../../host/network-devices.ts";
@@ -25,10 +24,10 @@ import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 
-/** What becomes of connections that a new policy forbids. */
+/** The treatment of established connections that a new policy forbids. */
 export type Established = "keep" | "cut";
 
-/** nfnetlink_log's group to which a sample of what is dropped goes. */
+/** The nfnetlink_log group that receives a sample of the dropped packets. */
 export const dropGroup = 6783;
 
 /**
@@ -102,7 +101,7 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
         [match("oifname", "!=", anyBridge), match("ip6 daddr", "==", set("egress_subjects6")), drop],
       ],
     ],
-    // Of no connection: there is no telling who began what.
+    // Untracked packets: their initiator is unknown.
     [
       "unknown",
       [

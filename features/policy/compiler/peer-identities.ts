@@ -1,6 +1,6 @@
 /**
- * What identifies a pod to the rules of one direction: the peers in rules that match it, and its named ports that rules mention. Pods
- * with the same identity need the same nftables rules.
+ * A pod's identity for the rules of one direction: the peers in rules that match it, and its named ports that rules
+ * mention. Pods with the same identity need the same nftables rules.
  */
 import { areSameItems } from "../../../base/lists.ts";
 import type { Cluster } from "../objects/cluster.ts";

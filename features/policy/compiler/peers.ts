@@ -16,11 +16,11 @@ export class PeerIndex {
   readonly #pods: PodPeers;
   /** The rules that name a peer, by its text. */
   readonly #naming: ReadonlyMap<string, readonly Rule[]>;
-  /** Of a peer among all, by its text. */
+  /** Each peer's index, by its text. */
   readonly #numbers: ReadonlyMap<string, number>;
-  /** Of peers that the same rules have one stands for all. */
+  /** Peers that appear in the same rules share one representative. */
   readonly #representatives: ReadonlyMap<string, string>;
-  /** Of representatives: selectors may be of any length. */
+  /** Short names for the representatives, because selectors may be of any length. */
   readonly #names: ReadonlyMap<string, string>;
 
   constructor(allRules: readonly Rule[]) {
@@ -52,13 +52,13 @@ export class PeerIndex {
     return this.#numbers.get(text);
   }
 
-  /** By what rules know somebody whom these name: texts of peers, the one that most rules have first. */
+  /** The representatives that identify a pod which `peers` match. The one in the most rules comes first. */
   knownBy(peers: readonly PodPeer[]): readonly string[] {
     const found = new Set(peers.flatMap(({ text }) => this.#representatives.get(text) ?? []));
     const rulesOf = (text: string) => this.#naming.get(text) ?? [];
     const byRules = [...found].sort((a, b) => rulesOf(b).length - rulesOf(a).length || (a < b ? -1 : 1));
     const named = new Set<Rule>();
-    // Those that add a rule: somebody whom all may call is no other for each label that he has besides.
+    // Keep only those that add a rule, so that labels which change no verdict do not split a class.
     return byRules.filter((text) => {
       const more = rulesOf(text).filter((rule) => !named.has(rule));
       for (const rule of more) named.add(rule);
@@ -66,13 +66,13 @@ export class PeerIndex {
     });
   }
 
-  /** The same for what is known by the same, the first one before all. */
+  /** A key that is equal for lists with the same first item and the same set of other items. */
   keyOf(known: readonly string[]): string {
     const [first, ...others] = known.flatMap((text) => this.#names.get(text) ?? []);
     return [first, ...others.sort()].join();
   }
 
-  /** Peers of pods that other rules name than before. Whom none of them names has the key that he had. */
+  /** The pod peers whose rules changed. A pod that matches none of them keeps its key. */
   changedSince(before: PeerIndex): PodPeers {
     const isAsBefore = ({ text }: PodPeer) =>
       before.#representatives.get(text) === this.#representatives.get(text) &&

@@ -1,6 +1,6 @@
 /**
- * What follows once it is known which rules of a subject match a peer: the ports, as intervals that do not overlap. Each leads to
- * the chain of the rule that decides on it. So tiers and priorities cost a packet nothing.
+ * Compiles the ports of the rules that match a subject and a peer to disjoint intervals. Each leads to the chain of the
+ * rule that decides it, so tiers and priorities cost a packet nothing.
  */
 import type { NamedPort, Protocol } from "../../../api/policy-types.ts";
 import { decide, goto, match } from "../../../host/nftables/rules.ts";
@@ -73,7 +73,7 @@ function withoutOverlaps<Of>(spans: readonly Span<Of>[]): readonly Span<Of>[] {
   const edges = [...new Set(spans.flatMap(({ first, last }) => [first, last + 1]))].sort((a, b) => a - b);
   const places = new Map(edges.map((edge, at) => [edge, at]));
   const owners = new Map<number, Span<Of>>();
-  /** From each edge on, where to look for one whose ports are no rule's yet: what is taken is skipped, however often it is allowed. */
+  /** For each edge, a pointer towards the next interval that no rule has taken, so that taken ones are skipped quickly. */
   const next = edges.map((_, at) => at);
   const freeFrom = (start: number) => {
     let at = start;

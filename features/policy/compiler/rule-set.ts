@@ -56,8 +56,8 @@ export function wholeOf(ruleGroups: Iterable<RuleGroup>): Whole {
 }
 
 /**
- * Adds what brings a copy from one rule set to another: nothing when both are the same. What is referred to comes before what refers to
- * it, and goes after.
+ * Adds the changes that turn a copy from one rule set into another, if any. An object is added before the objects that
+ * refer to it, and deleted after them.
  */
 export function addChanges(to: Transaction, copy: Copy, from: RuleSet, next: RuleSet): void {
   const [before, after] = [wholeOf(othersThan(next, from)), wholeOf(othersThan(from, next))];
@@ -111,7 +111,7 @@ function elementOf({ key, flags }: Table): (entry: Entry) => Element {
 
 const nothing: Elements = [];
 
-/** What goes, and what comes. */
+/** Returns the removed and the added elements. */
 function changedElements(before: Elements, after: Elements): readonly [readonly Entry[], readonly Entry[]] {
   const [old, next] = changedParts(before, after);
   if (old.length + next.length === 0) return [[], []];

@@ -1,6 +1,6 @@
 /**
- * Groups of subjects to which the same rules apply, with the same named ports. A group without changes stays the same object, so
- * the compiler can keep what it made of it.
+ * Groups of subjects to which the same rules apply, with the same named ports. A group without changes stays the same
+ * object, so the compiler can reuse its result.
  */
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";

@@ -63,7 +63,7 @@ export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pic
   };
 }
 
-/** Whether a policy denies what its tier does not accept. */
+/** Whether a policy denies the traffic that its tier does not accept. */
 export function isolates({ tier }: Policy): boolean {
   return tier === "NetworkPolicy";
 }

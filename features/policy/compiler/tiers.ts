@@ -11,7 +11,7 @@ export const byDefault: Rule = { id: "default", tier: "Default", action: "Accept
 export function byTier(rules: readonly Rule[]): readonly (readonly Rule[])[] {
   return tiers.map((tier) => {
     const those = rules.filter((rule) => rule.tier === tier);
-    // Rules of NetworkPolicies have no order, so a rule without ports can stand for all. That saves the look-up of the port.
+    // Rules of NetworkPolicies have no order, so a rule without ports can replace all. That saves the look-up of the port.
     const widest = tier === "NetworkPolicy" ? those.find(({ ports }) => ports === undefined) : undefined;
     return widest === undefined ? those : [widest];
   });

@@ -7,11 +7,11 @@ import type { Policy } from "./policy.ts";
 export interface Cluster {
   /** Labels by name; another map after every change. */
   readonly namespaces: ReadonlyMap<string, Labels>;
-  /** By whatever tells them apart: two of one name are there while the first is ending. */
+  /** By a unique id: two pods can have the same name while the first is terminating. */
   readonly pods: ReadonlyMap<string, Pod>;
   readonly podGroups: PodGroups;
   /** Pods of this host; another set after every change. */
   readonly here: ReadonlySet<Pod>;
-  /** Of all tiers, by id; another map after every change. */
+  /** The policies of all tiers, by id. Every change makes a new map. */
   readonly policies: ReadonlyMap<string, Policy>;
 }

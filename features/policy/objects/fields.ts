@@ -107,7 +107,7 @@ export function labelValueOf(value: unknown, where: string): string {
   throw wrong(where, value, "a label's value: up to 63 letters, digits, hyphens, dots and underscores");
 }
 
-/** `wanted`: what it must be. */
+/** `wanted` describes a valid value. */
 export function wrong(where: string, value: unknown, wanted: string): FieldError {
   return new FieldError(where, mustBe(wanted, value));
 }

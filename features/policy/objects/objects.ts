@@ -90,8 +90,8 @@ export class Objects implements Cluster {
   }
 
   /**
-   * The same. Of a policy that cannot be read at all what was handed in before stays in force. `removed.pods`: `namespace/name` in
-   * Kubernetes, uids in a mesh.
+   * Applies changes, and returns the refused objects. If a policy cannot be read at all, its previous version stays in
+   * force. `removed.pods`: `namespace/name` in Kubernetes, uids in a mesh.
    */
   change({ set, removed }: Pick<PolicyChanges, "set" | "removed">): readonly RefusedObject[] {
     const gone = new Set(removed.namespaces);
@@ -108,7 +108,7 @@ export class Objects implements Cluster {
     return this.#changePolicies({ set, removed });
   }
 
-  /** Tells from which CIDRs pods get their addresses. */
+  /** Sets the CIDRs from which pods get their addresses. */
   setPodRanges(ranges: readonly string[]): void {
     if (ranges.join() === this.#podRanges.join()) return;
     this.#podRanges = ranges;
@@ -189,7 +189,7 @@ export class Objects implements Cluster {
     return undefined;
   }
 
-  /** Tells which pods are on this host, with their addresses. */
+  /** Sets the pods that are on this host, with their addresses. */
   place(here: ReadonlyMap<PodTag, readonly string[]>): void {
     const before = this.#here;
     this.#here = here;
@@ -267,7 +267,7 @@ export class Objects implements Cluster {
   }
 }
 
-/** Whose the interface is: as a rule there is one; of several that of which the API server tells its address, or none yet. */
+/** The pod that owns an interface. If there are several, prefers the one with its address, then one without an address. */
 function ownerOf(addresses: readonly string[], objects: readonly PodObject[]): PodObject | undefined {
   return (
     objects.find((object) => object.addresses.some((text) => addresses.includes(text))) ??

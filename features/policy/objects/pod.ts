@@ -1,4 +1,4 @@
-/** What policies know of a pod. */
+/** A pod, as policies see it. */
 import type { Labels, NamedPort } from "../../../api/policy-types.ts";
 import type { NumberedIp } from "./ip.ts";
 
@@ -16,6 +16,6 @@ export interface Pod {
    * without Kubernetes all addresses that its host does not own.
    */
   readonly peerAddresses: readonly NumberedIp[];
-  /** On this host, which judges what it sends and gets. */
+  /** The pod is on this host, which enforces policy on its traffic. */
   readonly isHere: boolean;
 }

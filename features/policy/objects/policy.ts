@@ -1,18 +1,17 @@
-/** What a policy says, with its defaults filled in. Made by `read.ts` and `read-cluster-policy.ts`. */
+/** A parsed policy, with its defaults filled in. Made by `read.ts` and `read-cluster-policy.ts`. */
 
 import type { Labels, Protocol } from "../../../api/policy-types.ts";
 import type { IpRange } from "../../../base/ip.ts";
 import type { Pod } from "./pod.ts";
 import { type Selector, selects } from "./selector.ts";
 
-/** What comes to a pod, or what goes out from it. */
 export type Direction = "ingress" | "egress";
 
 export const directions: readonly Direction[] = ["egress", "ingress"];
 export const protocols: readonly Protocol[] = ["TCP", "UDP", "SCTP"];
 export const portMax = 65_535;
 
-/** In the order in which they decide. A ClusterNetworkPolicy is in Admin or Baseline; Default accepts what no policy decided on. */
+/** In the order in which they decide. A ClusterNetworkPolicy is in Admin or Baseline; Default accepts all undecided traffic. */
 export const tiers = ["Admin", "NetworkPolicy", "Baseline", "Default"] as const;
 export type Tier = (typeof tiers)[number];
 
@@ -38,7 +37,7 @@ export interface Rule {
   readonly action: "Accept" | "Deny" | "Pass";
   /** Undefined: all peers. */
   readonly peers: readonly Peer[] | undefined;
-  /** Its blocks stand for pods that this host does not know yet, so they do not match the pods that it knows. */
+  /** Its blocks represent pods that this host does not know yet, so they do not match known pods. */
   readonly blocksAreUnknownPods?: true;
   /** Undefined: whatever is sent, ports or not. */
   readonly ports: readonly Port[] | undefined;

@@ -26,14 +26,14 @@ import {
 import { cidrOf, type Forgive, forgiving, isPort, isPortName, readSelector, type Tolerate } from "./read.ts";
 import { selectorOf, selects } from "./selector.ts";
 
-/** Of rules in a direction, and of a rule's peers, networks and protocols. */
+/** The limit for rules in a direction, and for a rule's peers, networks and protocols. */
 const itemsMax = 25;
 const priorityMax = 1_000;
 const ruleNameLengthMax = 100;
 
 const unreadable = Symbol("unreadable");
 
-/** What Kubernetes' pods live in. */
+/** The network that Kubernetes' pods are in. */
 interface PodNetwork {
   readonly nodes: readonly NodeObject[];
   /** Where pods get their addresses from. */
@@ -188,7 +188,7 @@ function readProtocol(value: unknown, place: string): readonly Port[] {
     return [{ protocol: protocolNames[kind], port: readNumbers(port, of) }];
   }
   if (typeof match !== "string" || !isPortName(match)) throw wrong(where, match, "a port's name");
-  // The pod says which protocol its port has.
+  // The protocol is that of the pod's port.
   return protocols.map((protocol) => ({ protocol, port: match }));
 }
 

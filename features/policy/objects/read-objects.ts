@@ -1,6 +1,6 @@
 /**
- * Reads what policies depend on, from the Kubernetes agent or from other hosts. An object that cannot be read costs that object
- * alone. `read.ts` reads the specs of policies.
+ * Reads the objects that policies depend on, from the Kubernetes agent or from other hosts. An object that cannot be
+ * read costs that object alone. `read.ts` reads the specs of policies.
  */
 import type {
   ClusterPolicyObject,
@@ -27,7 +27,7 @@ export interface ObjectsRead {
   readonly refused: readonly RefusedObject[];
 }
 
-/** Of an interface, or of several. */
+/** The limit for one pod, which may have several interfaces. */
 const addressesMax = 100;
 const portsMax = 1_000;
 

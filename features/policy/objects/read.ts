@@ -1,7 +1,7 @@
 /**
- * Reads a NetworkPolicy (networking.k8s.io/v1), with the checks of the API server (Kubernetes, pkg/apis/networking/validation).
- * Errors name the field. What cannot be read never allows anything: without `tolerate` the whole policy is refused; with it
- * the rule, peer or port allows nothing, and the others hold.
+ * Reads a NetworkPolicy (networking.k8s.io/v1), with the checks of the API server (Kubernetes,
+ * pkg/apis/networking/validation). Errors name the field. An invalid field never allows anything: without `tolerate`
+ * the whole policy is refused; with it the rule, peer or port allows nothing, and the others apply.
  */
 
 import type { PolicyObject } from "../../../api/policy-types.ts";
@@ -34,7 +34,7 @@ import { type Selector, selectorOf } from "./selector.ts";
 
 const matchLabelsMax = 1_000;
 
-/** Told of what allows nothing, since it cannot be read. */
+/** Called for each invalid part, which then allows nothing. */
 export type Tolerate = (error: FieldError) => void;
 
 /** @throws FieldError */

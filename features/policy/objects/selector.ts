@@ -6,7 +6,7 @@ import type { LabelExpression, LabelSelector, Labels } from "../../../api/policy
 
 export interface Selector {
   readonly requirements: readonly Requirement[];
-  /** The same for selectors that say the same, in whatever order. */
+  /** Equal for selectors with the same requirements, in any order. */
   readonly text: string;
 }
 
@@ -29,7 +29,7 @@ export function selects({ requirements }: Selector, labels: Labels): boolean {
   return requirements.every((requirement) => holds(requirement, labels));
 }
 
-/** The labels that a selector needs, as `key=value`. `VALUE` stands for any. */
+/** The labels that a selector needs, as `key=value`. `VALUE` means any value. */
 export function requiredLabels({ requirements }: Selector): readonly string[] {
   return requirements
     .filter(({ operator }) => operator === "In" || operator === "Exists")

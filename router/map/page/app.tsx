@@ -1,4 +1,4 @@
-/** The page's frame: how it stands with the router, the views, and beside them the list of hosts and the open host's page. */
+/** The page's frame: the connection to the router, the views, the list of hosts and the selected host's page. */
 import type { ComponentType } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { Events } from "./events.tsx";
@@ -57,7 +57,7 @@ export function App() {
   );
 }
 
-/** What keeps the page from being live. */
+/** Shows why the page is not live. */
 function Notice() {
   const { value } = standing;
   return (

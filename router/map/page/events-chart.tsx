@@ -1,4 +1,4 @@
-/** A bar for each minute, by how grave its events are. For the eye only: the list below says the same. */
+/** A bar for each minute, coloured by severity. Purely visual: the list below has the same information. */
 import { useSignal, useSignalEffect } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
@@ -9,7 +9,7 @@ interface Hour {
   readonly events: readonly EventView[];
   /** Wall time in milliseconds: of the last bar's right edge. */
   readonly end: number;
-  /** What is later is faint. */
+  /** Later bars are drawn faint. */
   readonly until: number;
   readonly minutes: number;
 }

@@ -1,7 +1,4 @@
-/**
- * What happened in the mesh within the last hour: a bar for each minute, to be scrubbed through, and the events around the
- * chosen time.
- */
+/** The mesh's events of the last hour: a bar for each minute, a slider, and the events around the chosen time. */
 import { useComputed, useSignal } from "@preact/signals";
 import { EventsChart } from "./events-chart.tsx";
 import { count, formatTime } from "./format.ts";
@@ -23,7 +20,7 @@ export function Events() {
     const timeline = mesh.value === undefined ? [] : timelineOf(events.value, mesh.value);
     return timeline.filter((event) => textOf(event).toLowerCase().includes(wanted));
   });
-  // Whole minutes, so that bars stand still.
+  // Whole minutes, so that the bars do not move.
   const end = (Math.floor(Date.now() / minuteMs) + 1) * minuteMs;
   const until = end - ago.value * minuteMs;
   const shown = found.value.filter(({ time }) => time < until).toReversed();
@@ -63,7 +60,7 @@ function textOf(event: HostEvent): string {
   return `${event.name} ${event.level} ${factsOf(event)}`;
 }
 
-/** Where it happened, and what; with hosts' nicknames in place of their names, and the beginning of keys. */
+/** The event's host and facts, with nicknames in place of peer names, and shortened keys. */
 function factsOf({ host, facts }: HostEvent): string {
   const hosts = mesh.value?.hosts ?? new Map();
   const texts = Object.entries(facts).map(

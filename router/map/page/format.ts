@@ -1,4 +1,4 @@
-/** Figures for people: short, with their unit, and a dash for what is not known. */
+/** Formats figures for display: short, with their unit, and a dash if unknown. */
 
 const unknown = "–";
 
@@ -8,7 +8,7 @@ export function formatMicros(micros: number | null): string {
   return micros < 1_000_000 ? `${significant(micros / 1_000)} ms` : `${significant(micros / 1_000_000)} s`;
 }
 
-/** Of a share from 0 to 1: `0 %`, `0.4 %`, `12 %`. */
+/** Formats a share from 0 to 1: `0 %`, `0.4 %`, `12 %`. */
 export function formatShare(share: number | null): string {
   return share === null ? unknown : `${significant(share * 100)} %`;
 }

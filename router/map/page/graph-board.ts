@@ -8,11 +8,11 @@ import type { GraphEdge, GraphNode } from "./graph-elements.ts";
 import { graphStyle } from "./graph-style.ts";
 import { byForces, circleMax, inCircle, type Placed } from "./layout.ts";
 
-/** By host, what is in its box. */
+/** The rows in each host's box. */
 type Rows = ReadonlyMap<string, readonly GraphNode[]>;
 
 const rowHeight = 17;
-/** Of a frame, for finding places. */
+/** The time for layout in each animation frame. */
 const layoutMsMax = 8;
 const zoomMax = 1.25;
 
@@ -49,7 +49,7 @@ export class GraphBoard {
       string,
       string,
     ];
-    // Before rows come or go, which moves their host's middle.
+    // Read the positions first: adding or removing rows moves their host's centre.
     const before = nodesKey === this.#nodes ? undefined : this.#places();
     this.core.batch(() => this.#sync([...nodes, ...edges]));
     if (hostsKey !== this.#hosts) this.#arrange(hosts, rows, edges, before ?? new Map());
@@ -61,12 +61,12 @@ export class GraphBoard {
     this.core.style(graphStyle());
   }
 
-  /** Fades what is not about these hosts (undefined: about any): all of it, or lines only. */
+  /** Fades elements unrelated to these hosts (undefined: fades nothing): all elements, or only lines. */
   focus(hosts: ReadonlySet<string> | undefined, fades: "all" | "lines"): void {
     this.core.batch(() => {
       const isWanted = (name: string) => hosts?.has(name) ?? true;
       const wanted = this.core.nodes(".host").filter((node) => isWanted(node.id()));
-      // Also where a relay carries on what is theirs.
+      // Includes the lines on which a relay carries their traffic.
       const theirs = this.core.edges().filter((line) => (line.data("pair") as string).split(" ").some(isWanted));
       const lit = wanted.union(wanted.children()).union(wanted.connectedEdges()).union(theirs);
       const faded = (fades === "all" ? this.core.elements() : this.core.edges()).difference(lit);

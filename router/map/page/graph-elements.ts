@@ -1,6 +1,6 @@
 /**
- * What the graph draws of the mesh: a box for each host with its containers inside, or a dot in a large mesh; a line for each
- * pair, and where a relay carries it, two, which run beside the lines that are there. Pure.
+ * The elements of the graph: a box for each host with its containers inside, or a dot in a large mesh; a line for each
+ * pair, or two for a relayed pair, drawn beside the existing lines. Pure.
  */
 import type { MapContainerView, MapHostView } from "../../../api/mesh-map.ts";
 import { count } from "./format.ts";

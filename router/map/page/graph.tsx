@@ -1,4 +1,4 @@
-/** The mesh as a graph. What it says by place and colour stands as text in the list of hosts and on their pages. */
+/** The mesh as a graph. The list of hosts and their pages have the same information as text. */
 import { useSignal, useSignalEffect } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { GraphBoard } from "./graph-board.ts";
@@ -15,7 +15,7 @@ const choiceTexts: Readonly<Record<LineChoice, string>> = {
   busy: "pairs with traffic",
   trouble: "pairs in trouble",
 };
-/** More lines than this say nothing together. */
+/** More lines than this are unreadable. */
 const linesMax = 200;
 
 /** Where the pointer is on a line. */

@@ -81,7 +81,7 @@ function Container({ container: { id, name, addresses, names } }: { readonly con
   );
 }
 
-/** As the host itself says, or, when it does not, as the other one does. */
+/** Shows the path as this host reports it, or else as the other host does. */
 function Path({ pair, host }: { readonly pair: Pair; readonly host: MapHostView }) {
   const isFirst = pair.a === host;
   const other = isFirst ? pair.b : pair.a;

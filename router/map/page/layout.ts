@@ -1,6 +1,6 @@
 /**
- * Where hosts stand on the graph. Up to `circleMax` they stand in a circle, where every line between them is seen; more find
- * their places by forces, those that talk to each other close together. Deterministic. Pure.
+ * Positions of the hosts in the graph. Up to `circleMax` form a circle, in which every line is visible. Larger meshes
+ * use a force layout that puts communicating hosts close together. Deterministic. Pure.
  */
 import {
   forceCollide,
@@ -15,7 +15,7 @@ import {
 
 export interface Placed extends SimulationNodeDatum {
   readonly id: string;
-  /** Of the circle around what is drawn for it. */
+  /** The radius of the circle around the host's drawing. */
   readonly radius: number;
   x: number;
   y: number;
@@ -32,7 +32,7 @@ const gap = 85;
 export function inCircle(hosts: readonly Pick<Placed, "id" | "radius">[]): readonly Placed[] {
   const around = hosts.reduce((sum, { radius }) => sum + 2 * radius + gap, 0) / (2 * Math.PI);
   const distance = hosts.length < 2 ? 0 : Math.max(around, hosts.length === 2 ? around * 1.6 : 0);
-  // Two stand side by side; more begin at the top.
+  // Two hosts are side by side; more begin at the top.
   const start = hosts.length === 2 ? Math.PI : -Math.PI / 2;
   return hosts.map((host, index) => {
     const angle = start + (2 * Math.PI * index) / hosts.length;

@@ -1,4 +1,4 @@
-/** What the lines' colours and strokes mean. */
+/** Explains the lines' colours and strokes. */
 import { type Tone, tones, toneTexts } from "./mesh.ts";
 
 const strokes: Readonly<Partial<Record<Tone, string>>> = { cut: "2 3", lossy: "6 3" };

@@ -19,17 +19,17 @@ export const standing = signal<Standing>({ kind: "opening" });
 export const mesh = signal<Mesh | undefined>(undefined);
 /** The last hour, oldest first. */
 export const events = signal<readonly EventView[]>([]);
-/** Or why this host has none to tell. */
+/** A string is the reason why this host has no flows. */
 export const flows = signal<FlowsView | string | undefined>(undefined);
 export const members = signal<MembersView | undefined>(undefined);
 
 const meshPaceMs = 2_000;
-/** More hosts have more to tell: 300 are asked for every 5 s. */
+/** Larger meshes are polled less often: every 5 s with 300 hosts. */
 const meshPaceMsEach = 10;
 const flowsPaceMs = 5_000;
 const membersPaceMs = 5_000;
 const retryMs = 1_000;
-/** A change brings several events; one answer tells of all. By the pace: 100 ms in a small mesh. */
+/** A change causes several events, so wait for this share of the interval before polling: 100 ms in a small mesh. */
 const settleShare = 1 / 20;
 const patienceMs = 10_000;
 const hourMs = 3_600_000;
@@ -95,7 +95,7 @@ async function followEvents(hidden: AbortSignal): Promise<number> {
   const stream = await answerTo("/v1/events", hidden);
   const past = await ask<readonly EventView[]>("/v1/events/past", hidden);
   events.value = past.filter(isOfTimeline);
-  // What happened between the two answers is in both.
+  // Events between the two answers appear in both.
   const known = new Set(past.slice(-100).map((event) => JSON.stringify(event)));
   const messages = stream.body?.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream());
   for await (const { data } of messages ?? []) {
@@ -115,7 +115,7 @@ function isOfTimeline({ name }: EventView): boolean {
   return name !== "host-changed";
 }
 
-/** Carries a task out again and again, after as long as it says; the signal that it gets is aborted when the page is hidden. */
+/** Repeats a task, which returns the delay until its next run. Its signal is aborted when the page is hidden. */
 async function whileVisible(task: (hidden: AbortSignal) => Promise<number>, end?: AbortSignal): Promise<void> {
   while (!end?.aborted) {
     if (document.hidden) await next(document, "visibilitychange");
@@ -132,7 +132,7 @@ async function whileVisible(task: (hidden: AbortSignal) => Promise<number>, end?
   }
 }
 
-/** The router answered, and said why not. */
+/** The router answered with an error. */
 class Refusal extends Error {
   readonly status: number;
 
@@ -160,7 +160,7 @@ function next(target: EventTarget, name: string): Promise<unknown> {
   return new Promise((resolve) => target.addEventListener(name, resolve, { once: true }));
 }
 
-/** Until so long is over, or soon after an event; one that came after `since` may have come too late for the last answer. */
+/** Waits for `ms`, or until shortly after an event. An event after `since` counts: the last answer may have missed it. */
 function pause(ms: number, since: number): Promise<void> {
   return new Promise((resolve) => {
     const go = () => {

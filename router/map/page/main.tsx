@@ -6,7 +6,7 @@ import { beginPlace } from "./place.ts";
 import { beginTheme } from "./theme.ts";
 
 beginTheme();
-// First the link, which stands where places do.
+// Handle the login link first, because it uses the same part of the URL as the page's navigation.
 const following = begin();
 beginPlace();
 render(<App />, document.body);

@@ -115,7 +115,7 @@ function readingOf(row: MapHostView | undefined, column: MapHostView | undefined
   return row === column ? row.nickname : `${row.nickname} and ${column.nickname}: ${toneTexts.idle}`;
 }
 
-/** Of a cell, and of the names before the first one, which are left out where they could not be read. */
+/** The size of a cell, and the margin for the names, which are omitted if they would be too small to read. */
 function sizesOf(hosts: readonly MapHostView[], space: number): { readonly size: number; readonly margin: number } {
   const number = Math.max(1, hosts.length);
   const longest = Math.max(0, ...hosts.map(({ nickname }) => nickname.length));

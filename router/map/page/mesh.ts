@@ -5,7 +5,7 @@
 import type { MapHostView, MapPathView, MapRingPartView, MapView } from "../../../api/mesh-map.ts";
 import { formatShare } from "./format.ts";
 
-/** How a way between two hosts is drawn: by its path, or by what is wrong with it. */
+/** How a path between two hosts is drawn: by its kind, or by its fault. */
 export const tones = ["cut", "lossy", "relay", "sleeve", "fast", "idle"] as const;
 export type Tone = (typeof tones)[number];
 
@@ -20,10 +20,10 @@ export const toneTexts: Readonly<Record<Tone, string>> = {
 
 export interface Pair {
   readonly id: string;
-  /** Of the two names the smaller. */
+  /** The host with the smaller name. */
   readonly a: MapHostView;
   readonly b: MapHostView;
-  /** From `a` to `b`, as `a` says. */
+  /** From `a` to `b`, as `a` reports it. */
   readonly there: MapPathView | undefined;
   readonly back: MapPathView | undefined;
   readonly tone: Tone;
@@ -39,7 +39,7 @@ export interface Mesh {
 }
 
 export interface Trouble {
-  /** The host whose page tells more. */
+  /** The host whose page has the details. */
   readonly host: string;
   readonly text: string;
   readonly isGrave: boolean;
@@ -58,7 +58,7 @@ export function pairId(one: string, other: string): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`;
 }
 
-/** What people call a host. */
+/** A host's display name. */
 export function titleOf(hosts: Mesh["hosts"], name: string): string {
   return hosts.get(name)?.nickname || name;
 }
@@ -107,7 +107,7 @@ export function toneOfPath(way: MapPathView): Tone {
   return tones.find((tone) => tone === path) ?? "sleeve";
 }
 
-/** Null where a relay carries what is sent: probes go directly, and tell nothing of that. */
+/** Null for a relayed path, because probes measure only the direct path. */
 export function lossOf({ path, loss }: MapPathView): number | null {
   return path === "relay" ? null : loss;
 }

@@ -1,4 +1,4 @@
-/** What is known of the way between two hosts: each direction as its own end tells it. */
+/** Describes the path between two hosts, each direction as its sender reports it. */
 import type { MapHostView, MapPathView } from "../../../api/mesh-map.ts";
 import { formatMicros, formatRate, formatShare } from "./format.ts";
 import { mesh } from "./live.ts";

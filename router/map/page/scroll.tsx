@@ -1,4 +1,4 @@
-/** What is longer than its place: scrolled by wheel, finger and, since it takes the focus, arrow keys. */
+/** A scrollable area. It takes the focus, so arrow keys work as well as wheel and touch. */
 import type { ComponentChildren } from "preact";
 
 export function Scroll({ name, children }: { readonly name: string; readonly children: ComponentChildren }) {

@@ -1,12 +1,9 @@
-/**
- * What happened on all hosts: on the one that serves the page within the last hour, on each other one the last events that it
- * tells. Pure.
- */
+/** The events of all hosts: the last hour of the host that serves the page, and the latest that each other host reports. Pure. */
 import type { EventView } from "../../../api/mesh-map.ts";
 import { type Mesh, titleOf } from "./mesh.ts";
 
 export interface HostEvent extends EventView {
-  /** What people call the host. */
+  /** The host's display name. */
   readonly host: string;
 }
 

@@ -54,7 +54,7 @@ struct Rule {
   long lossPpm, reorderPpm, duplicatePpm;
   long long rateBitsPerSecond;
   int mtu;
-  // From here on: what happened.
+  // State and counters.
   long long freeAt = 0;  // when the rate lets the next frame begin
   unsigned long long frames = 0, passed = 0, lost = 0, reordered = 0, duplicated = 0, tooBig = 0, overflowed = 0;
 };
@@ -193,7 +193,7 @@ void takeAll(Direction direction) {
   }
 }
 
-// Passes on what is due; returns when the next is, or -1.
+// Sends the frames that are due. Returns the time of the next one, or -1.
 long long passDue() {
   long long t = now();
   while (!held.empty() && held.top().due <= t) {
