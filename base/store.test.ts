@@ -1,6 +1,6 @@
 /**
- * The store on real files: what it answered for survives SIGKILL in the middle of writing, the kernel's log of calls
- * shows a sync before each answer, and every file that it cannot use gives an error that names it.
+ * The store on real files: confirmed writes survive SIGKILL in the middle of writing, a trace of system calls shows a
+ * sync before each answer, and every unusable file gives an error that names it.
  */
 import { spawn, spawnSync } from "node:child_process";
 import {

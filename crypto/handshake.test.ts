@@ -1,4 +1,4 @@
-/** The control handshake: both sides agree, or both say the same refusal; tampering, reflection and garbage get nowhere. */
+/** The control handshake: both sides agree or report the same refusal. Tampering, reflection and garbage fail. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
@@ -246,7 +246,7 @@ describe("an impostor", () => {
   const dictionary = Array.from({ length: 100 }, (_, i) => crypto.sha256(utf8Encode(`password ${i}`)));
   const right = dictionary[61]!;
 
-  /** Plays one handshake as `role` under the password `played`; returns what he said and what the victim said. */
+  /** Plays one handshake as `role` with the password `played`. Returns the messages of the impostor and of the victim. */
   function play(role: "dialer" | "listener", played: Uint8Array) {
     const victimRole = role === "dialer" ? "listener" : "dialer";
     const victim = new Handshake(
@@ -273,9 +273,9 @@ describe("an impostor", () => {
   }
 
   /**
-   * The passwords of the dictionary that the impostor can tell from wrong ones, offline: he runs the protocol's own code
-   * again with his scalar and the very share and offer that he had sent, the candidate wherever a password enters, on
-   * everything that the victim said, and sees whether a proof of the victim opens.
+   * The dictionary's passwords that the impostor can confirm offline. For each candidate it runs the protocol's own
+   * code again, with its original scalar, share and offer, on the victim's messages, and checks whether a proof of the
+   * victim opens.
    */
   function confirmed(role: "dialer" | "listener", said: ReturnType<typeof play>): string[] {
     const hello = decodeFrame(said.impostorSaid[0]!);

@@ -1,4 +1,4 @@
-/** What routers and processes are told of who relays, across a restart that changes it; under virtual time. */
+/** How routers and processes learn which hosts relay, across a restart that changes it; in virtual time. */
 import { expect, test } from "vitest";
 import { settleMs } from "./tables.ts";
 import { pinging } from "./testing/expectations.ts";
@@ -26,7 +26,7 @@ test("a host that begins to relay nothing tells its process and its peers, whose
   restart(0);
   expect(relays()).toBe(false);
   expect(a.router!.status().relayKbits).toBe(0);
-  // Who has not heard of it yet is still served.
+  // Peers that do not know of the change yet are still served.
   expect(passesOn()).toBeUndefined();
   mesh.run(settleMs);
   expect(passesOn()).toBe(0);

@@ -46,12 +46,12 @@ describe("sessions, across restarts with other suites,", () => {
       expect(peer!.candidates).toContainEqual(
         expect.objectContaining({ kind: "sleeve", state: "down", why: peer!.why }),
       );
-      // Said once, tried again now and then.
+      // Logged once, and retried now and then.
       expect(one.events.filter((name) => name === "session-refused")).toHaveLength(1);
       expect(one.router!.status().handshakes.refused).toBeGreaterThan(1);
     }
     expect(mesh.carried.length).toBeLessThan(40);
-    // As soon as they have one in common, there is a session, and nothing is said against it any more.
+    // As soon as they have one in common, there is a session and the refusal is cleared.
     mesh.killRouter(b);
     b.suites = ["nacl", "chacha20-poly1305"];
     mesh.startRouter(b);

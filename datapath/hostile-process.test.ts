@@ -1,4 +1,6 @@
-/** A datapath process that an attacker controls: whatever it sends, the router goes on, and replaces it if that is not valid. */
+/**
+ * A datapath process that an attacker controls: the router survives any message, and replaces the process after an invalid one.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
@@ -17,7 +19,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Connects to a process that sends `line`; what the client reports, and what the process gets. */
+/** Connects to a process that sends `line`. Returns the client's events and the text that the process received. */
 async function answerTo(line: string): Promise<{ readonly events: readonly FromProcess[]; readonly received: string }> {
   folder = mkdtempSync(join(tmpdir(), "weave-process-"));
   const path = join(folder, "socket");

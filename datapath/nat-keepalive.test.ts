@@ -68,7 +68,7 @@ describe("the interval of idle paths", () => {
           expect(host.intervalMs).toBeLessThanOrEqual(best as number);
         }
         expect(host.intervalMs).toBe(best);
-        // What failed is tried again, but seldom.
+        // Failed intervals are tried again, but seldom.
         const before = host.measured.length;
         host.run(3_600);
         expect(host.intervalMs).toBe(best);

@@ -53,7 +53,7 @@ test("the direct path is in use while the peer answers", () => {
 test("a relay that carried the last packets is not there because the direct path fails, once that works again", () => {
   const relayed = { hops: ["b", "c"], hop: 3 };
   expect(statesTo(relayed, 100)[2]).toMatch(/relay in-use: .*direct path works again/);
-  // TCP could stand in for UDP, which still does not pass.
+  // TCP could replace UDP, which still does not pass.
   expect(statesTo({ ...relayed, told: { isTcpFallback: true } }, 100)[2]).toMatch(
     /in-use: the direct path does not work/,
   );

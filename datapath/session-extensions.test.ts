@@ -1,4 +1,4 @@
-/** Extensions: round trip, and whatever comes is borne. */
+/** Extensions: round trip, and no input throws. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeExtensions, encodeExtensions } from "./session-extensions.ts";

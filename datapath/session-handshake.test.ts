@@ -74,7 +74,7 @@ describe("a session's handshake", () => {
     const [small, large] = pair();
     const fromSmall = payload(small.start(0, 1, ["nacl"], meshId));
     const fromLarge = payload(large.start(0, 2, ["nacl"], meshId));
-    // Said again: the first one may have come before the other side could take it.
+    // Sent again: the first one may have arrived before the other side was ready.
     expect(give(small, fromLarge)).toEqual({ kind: "send", payload: fromSmall });
     const answered = give(large, fromSmall, 0, 3);
     expect(answered.kind).toBe("agreed");
@@ -169,7 +169,7 @@ describe("a session's handshake", () => {
   it("agrees with one that takes one suite only", () => {
     const [a, b] = pair();
     const both: readonly DataSuite[] = ["aes-256-gcm", "chacha20-poly1305", "nacl"];
-    // Wherever it stands in our list.
+    // Its position in our list does not matter.
     const answered = give(b, payload(a.start(0, 1, ["nacl"], meshId)), 0, 2, meshId, both);
     expect(answered).toMatchObject({ kind: "agreed", session: { suite: "nacl" } });
     const [c, d] = pair();

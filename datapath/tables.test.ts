@@ -1,4 +1,4 @@
-/** The tables: what an overlay asks for, the difference to what is there, and what is kept of a router before us. */
+/** The tables: derived from an overlay, compared with the present ones, and inherited from an earlier router. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
@@ -33,7 +33,7 @@ function overlay(peers: readonly OverlayPeer[], floods: readonly [number, readon
   return { self: peer(1), peers, floods: new Map(floods.map(([source, hops]) => [key(source), hops.map(key)])) };
 }
 
-/** What a process has after it was told `messages`. */
+/** A process's tables after it received `messages`. */
 function applied(tables: Tables, messages: ReturnType<typeof differences>): Tables {
   let { shortId, requireSealed } = tables;
   const peers = new Map(tables.peers);

@@ -1,4 +1,4 @@
-/** Broadcast, unicast and what a neighbour may send, case by case. */
+/** Broadcast, unicast and invalid messages from neighbours, case by case. */
 import { describe, expect, it } from "vitest";
 import { toHex, utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
@@ -31,7 +31,7 @@ function gossipAlone(routes: Partial<GossipRoutes> = {}, limits = {}) {
   return { gossip, set };
 }
 
-/** `number` tells broadcasts of the same payload apart. */
+/** `number` distinguishes broadcasts of the same payload. */
 function broadcastBytes(number: number, { source = far, channel = "set", hopLimit = 5, payload = "x" } = {}) {
   const nonce = new Uint8Array(8).fill(number);
   const original = encodeBroadcast({ source, nonce, channel, payload: utf8Encode(payload) });

@@ -11,7 +11,7 @@ import { type RecordChanges, type RecordKind, RecordSet } from "./record-set.ts"
 const identities = [1, 2, 3].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
 const founder = identities[0]!.key;
 
-/** An author's claim to a range, in which one that covers it replaces it; or a seat that he gives to another author. */
+/** An author's claim to a range, which a covering claim replaces; or a seat that it gives to another author. */
 interface Claim {
   readonly start: number;
   readonly end: number;

@@ -1,4 +1,4 @@
-/** All hosts end with the same values, and no member can write, block or crash what belongs to others. */
+/** All hosts end with the same values, and no member can write, block or corrupt the values of others. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
@@ -23,7 +23,7 @@ const names = ["policy/n/a", "policy/n/b", `${first!.key}/containers`];
 
 class Host {
   readonly disk = new Map<string, Uint8Array>();
-  /** What a reader has that reads only the values that changed. */
+  /** The view of a reader that reads only the changed values. */
   readonly read = new Map<string, string>();
   /** Authors and names that `mayWrite` refuses. */
   readonly barred = new Set<string>();
@@ -56,7 +56,7 @@ class Host {
     return new SharedValues({ crypto, durable, validate, authors }, this.#identity);
   }
 
-  /** Returns what it publishes. */
+  /** Returns the published payload. */
   take(input: SharedValuesInput): Uint8Array {
     const outputs = this.values.step(0, input);
     for (const output of outputs)

@@ -1,4 +1,4 @@
-/** What may be allowed, against Node's own idea of networks. */
+/** Compares allowed addresses with Node's own matching of networks. */
 
 import { BlockList } from "node:net";
 import fc from "fast-check";

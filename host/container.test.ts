@@ -1,4 +1,4 @@
-/** Which container CONTAINER means, and what starting a program promises; needs root. */
+/** Resolving CONTAINER, and the guarantees of starting a program; needs root. */
 import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { netnsIdentity } from "./netns.ts";
 import { run, runInBackground } from "./run.ts";
 import { scratchNamespace } from "./scratch-namespace.ts";
 
-/** Stand-ins for the runtimes' programs, first on the path; they print what `PODMAN_*` and `CTR_*` say. */
+/** Stand-ins for the runtimes' programs, first on the path. They print the values of `PODMAN_*` and `CTR_*`. */
 let programs: string;
 const pathBefore = process.env["PATH"];
 

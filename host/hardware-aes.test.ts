@@ -1,4 +1,4 @@
-/** What processors say of themselves in /proc/cpuinfo. */
+/** Parses the flags of real processors in /proc/cpuinfo. */
 import { expect, it } from "vitest";
 import { hasHardwareAes } from "./hardware-aes.ts";
 

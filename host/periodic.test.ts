@@ -1,4 +1,4 @@
-/** Tasks must end with the router: `weave reset` removes what they would restore. */
+/** Tasks must end with the router, or they would restore the state that `weave reset` removes. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { startTasks } from "./periodic.ts";
 

@@ -10,7 +10,7 @@ import { loansMax, type Usage } from "./record.ts";
 const size = 16;
 const host = fc.constantFrom(...(["a", "b", "c", "d"] as PeerKey[]));
 const address = fc.nat(size);
-/** Of four addresses each; some have no owner, and some are disputed. */
+/** Claims of four addresses each; some have no owner, and some are disputed. */
 const claims = fc.array(fc.uniqueArray(host, { maxLength: 2 }), { minLength: 4, maxLength: 4 }).map((all) =>
   all.flatMap((owners, at): Claim[] => {
     const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };

@@ -1,7 +1,7 @@
 /**
- * One router's allocations against a model that is a plain table: who holds what, and when each address was freed.
- * Random allocations, claims, releases, look-ups, restarts and waits in a small range; every answer must be one that
- * the model allows: nothing held twice, repeats equal, refusals only when they are true, 60 s of rest kept.
+ * One router's allocations against a model that is a plain table: each address's holder, and when each address was
+ * freed. Random allocations, claims, releases, look-ups, restarts and waits in a small range; every answer must be one
+ * that the model allows: nothing held twice, repeats equal, refusals only when they are true, 60 s of rest kept.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -40,7 +40,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
 /** The dumb twin. */
 class Table {
   readonly holder = new Map<Ipv4, string>();
-  /** Of the subnet that each was asked for in. */
+  /** The prefix length of each address's request. */
   readonly prefixLength = new Map<Ipv4, number>();
   readonly freedAt = new Map<Ipv4, number>();
 

@@ -1,4 +1,4 @@
-/** Which address goes next, where the order of many that were freed matters. */
+/** The choice of the next address after many were freed. */
 import { expect, it } from "vitest";
 import { AssignedAddresses, restMs } from "./assigned-addresses.ts";
 import { Outbox } from "./outbox.ts";
@@ -17,7 +17,7 @@ it("an address whose freeing is forgotten, since too many came after, counts as 
   };
   const first = give(0, 0);
   assigned.release(first, 0);
-  // Resting, it is passed over; each of these goes as soon as it came.
+  // The resting address is skipped; each of the others is released at once.
   for (let i = 1; i < freedMax; i++) assigned.release(give(i, 0), 0);
   const kept = give(freedMax, 0);
   expect(kept).toBe(first + freedMax);

@@ -1,8 +1,8 @@
 /**
- * The ring of a closed mesh with a member that signs anything. Honest hosts give addresses to each other, exchange a part of
- * their records in any order, and an admin confirms gifts. What an honest host owns and did not give away stays its own.
- * That includes what it got from the liar, once the admins have had their turn.
- * For a long run set `WEAVE_TEST_CASES` and pass `--testTimeout 0`.
+ * The ring of a closed mesh with a member that signs anything. Honest hosts give addresses to each other, exchange a
+ * part of their records in any order, and an admin confirms gifts. An honest host keeps the addresses that it did not
+ * give away. That includes those it got from the liar, once the admins have had their turn. For a long run set
+ * `WEAVE_TEST_CASES` and pass `--testTimeout 0`.
  */
 
 import fc from "fast-check";
@@ -40,7 +40,7 @@ const authority: Authority = {
 const range = { address: 0x0a090000, prefixLength: 28 };
 const size = 16;
 const addresses = Array.from({ length: size }, (_, at) => range.address + at);
-/** Everybody owns a part: the worst case, as after the conversion of a mesh with a password. */
+/** Every host owns a part: the worst case, as after the conversion of a mesh with a password. */
 const genesis = proposeGenesis(crypto, seededRandom(9), range, keys);
 
 const liarsShare = genesis.shares[
@@ -103,7 +103,7 @@ class Mesh {
     return replica;
   });
   readonly admins = this.replicas.slice(0, 2).map((replica) => new RingAdmin(replica, new Outbox(), () => {}));
-  /** Who owns each address; `liar` also for what was the liar's since the last `settle`. */
+  /** The owner of each address. `liar` includes addresses that were the liar's since the last `settle`. */
   readonly owners = Array.from({ length: size }, (_, at) => {
     const member = genesis.members[genesis.shares.findIndex((share) => share && contains(share, range.address + at))];
     return member?.kind === "key" ? keys.indexOf(member.key) : -1;
@@ -188,7 +188,7 @@ class Mesh {
     }
   }
 
-  /** An admin sees all, and all see its tokens. What one honest host owns then is out of the liar's reach. */
+  /** An admin sees all records, and all hosts see its tokens. Then the liar cannot take an honest host's addresses. */
   settle(): void {
     this.meet();
     this.confirm(0);
@@ -203,7 +203,7 @@ class Mesh {
     }
   }
 
-  /** No host thinks that it owns what another honest host does. */
+  /** No host claims an address of another honest host. */
   checkApart(): void {
     for (const [index, replica] of this.replicas.entries())
       for (const [at, owner] of this.owners.entries()) {

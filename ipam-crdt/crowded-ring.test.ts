@@ -75,7 +75,7 @@ test("in a crowded ring a member gets no tokens for small blocks, and large bloc
   const unmoved = hostilePart + crowdedRecords;
   const ask = (offset: number, prefixLength: number) =>
     send({ kind: "space-request", number: 1, address: range.address + offset, prefixLength });
-  // Of two claimants the one with the higher key yields.
+  // The claimant with the higher key yields.
   expect(world.keyOf(admin) > world.keyOf(honest)).toBe(true);
   const dispute = [admin, honest].map((to) => transfer(hostile, to, unmoved + 1, 32, 32));
   expect({

@@ -267,7 +267,7 @@ describe("what a removed peer had given out", () => {
     }
     expect(given.length).toBeGreaterThan(100);
     expect(given.filter((address) => addresses.has(address))).toEqual([]);
-    // The host came back under a new name, here as the other one of the two, and its container still bears the address.
+    // The host came back under a new name, here as the other one of the two, and its container still has the address.
     const [borne = 0] = addresses;
     const adopted = ask(world, 1, {
       kind: "claim",

@@ -1,4 +1,4 @@
-/** Two meshes founded apart whose hosts are connected all the same: told, kept apart, and both at work. */
+/** Two separately founded meshes whose hosts are connected: this is reported, they stay apart, and both work. */
 import { describe, expect, it } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";

@@ -39,7 +39,7 @@ function mesh(): World {
   return world;
 }
 
-/** What `identity` signs arrives at all hosts. */
+/** Delivers records that `identity` signed to all hosts. */
 function attack(
   world: World,
   identity: Identity,

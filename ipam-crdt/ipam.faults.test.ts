@@ -21,7 +21,7 @@ function worldOf(seed: number, count: number): World {
   }));
 }
 
-/** What must hold of a world that has been whole and quiet for a while. */
+/** Checks the invariants of a world that has been whole and quiet for a while. */
 function violationsIn(world: World): string[] {
   const found = [...world.violations];
   if (!world.agrees()) found.push("rings differ");
@@ -73,7 +73,7 @@ describe("a crash at a persist boundary", { timeout: 120_000 }, () => {
 });
 
 describe("a crash while space is donated", { timeout: 120_000 }, () => {
-  /** Right after the crash both sides are cut off, so that no host can report to the crashed one what it forgot. */
+  /** Right after the crash both sides are cut off, so that no host can send the crashed one its lost records. */
   function story(world: World): void {
     world.onFailure = (node) => {
       world.at(100, () => world.partition([0, 1]));
@@ -174,7 +174,7 @@ class Life {
     if (node) this.#start(node);
   }
 
-  /** As a router does: what is found on its containers' interfaces is claimed first. */
+  /** Like a router, first claims the addresses on its containers' interfaces. */
   #start(node: WorldNode): void {
     const { world } = this;
     world.start(node);
@@ -184,7 +184,7 @@ class Life {
     }
   }
 
-  /** What the guarantee asks for: the others saw the newer records and one of them answers. */
+  /** The guarantee's precondition: the others saw the newer records, and one of them answers. */
   #restoreOldCopy(node: WorldNode): void {
     const { world } = this;
     const copy = new Map(node.disk.values);

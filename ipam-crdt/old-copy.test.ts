@@ -1,4 +1,4 @@
-/** A host whose disk was put back to an earlier copy: what it gave meanwhile is not given again. */
+/** A host whose disk was restored to an earlier copy does not give out the same addresses again. */
 import { describe, expect, it } from "vitest";
 import { parseCidr } from "../base/address.ts";
 import type { IpamReply, IpamStatus } from "./ipam-types.ts";

@@ -1,7 +1,7 @@
 /**
  * Paxos under random schedules: several proposers, messages that are lost, repeated and overtaken, and peers that crash
- * at a persist, before or after it is durable, and come back with what their disk holds. Seen from outside, from what
- * the disks ever held, at most one value is chosen, and no proposer reports another.
+ * at a persist, before or after it is durable, and come back with the state on their disk. Judged by the history of all
+ * disks, at most one value is chosen, and no proposer reports another.
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -27,7 +27,7 @@ interface Message {
   readonly payload: Uint8Array;
 }
 
-/** Told what each acceptor durably holds; knows what was chosen. */
+/** Observes each acceptor's durable state, and derives the chosen values. */
 class Observer {
   readonly #accepted = new Map<string, Set<number>>();
   readonly chosen = new Set<string>();
@@ -79,7 +79,7 @@ function keyOf(index: number): PeerKey {
   return toHex(new Uint8Array(32).fill(index + 1)) as PeerKey;
 }
 
-/** Runs `acts` and returns what was chosen and what proposers said. */
+/** Runs `acts`, and returns the values that were chosen or that proposers reported. */
 function play(count: number, acts: readonly Act[], quorum: number): Set<string> {
   const observer = new Observer(count);
   const peers = Array.from({ length: count }, (_, i) => new Peer(i));

@@ -1,6 +1,6 @@
 /**
- * The ring as a replicated data type: records of several hosts, merged in any order, in parts and more than once, come to
- * one ring. Whose an address is, is compared with a model that looks at one address and all its records.
+ * The ring as a replicated data type: records of several hosts, merged in any order, in parts and more than once, give
+ * the same ring. Each address's owner is compared with a model that examines one address and all its records.
  */
 import fc from "fast-check";
 import { describe, expect, it, test } from "vitest";
@@ -81,7 +81,7 @@ describe("the ring", () => {
   it("is the same whatever the order, the repeats and the parts in which records come", () => {
     fc.assert(
       fc.property(records, fc.infiniteStream(fc.nat()), (given, random) => {
-        // A decision that replaced another no longer removes what that one did: hosts come to agree by exchanges.
+        // A decision does not remove the records that a replaced one removed, so hosts need exchanges to agree.
         const lasting = given
           .filter(({ value }) => value.kind !== "decision")
           .concat(given.filter(({ value }) => value.kind === "decision").slice(0, 1));

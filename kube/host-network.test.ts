@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** One look while no router answers yet; the events that it logs. */
+/** Runs one check while no router answers yet, and returns the logged events. */
 async function look(): Promise<readonly string[]> {
   const said: string[] = [];
   const parts = {

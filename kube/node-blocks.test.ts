@@ -14,7 +14,7 @@ const block = (cidr: string, ...except: string[]): PeerObject => ({
   ipBlock: { cidr, ...(except.length > 0 && { except }) },
 });
 
-/** Of 10.0.0.0/28: first address, and how many bits of a prefix are left out. */
+/** A part of 10.0.0.0/28: its first address, and its number of host bits. */
 type Part = readonly [first: number, bits: number];
 const somePart = fc
   .tuple(fc.integer({ min: 0, max: 15 }), fc.integer({ min: 0, max: 4 }))
@@ -46,7 +46,7 @@ describe("a block", () => {
             ({ ipBlock }) =>
               holds(partOf(ipBlock?.cidr ?? ""), at) && !ipBlock?.except?.some((one) => holds(partOf(one), at)),
           );
-          // By its address beside the mesh a node is matched as the policy says.
+          // The policy matches a node by its address outside the mesh.
           const same = nodes.find(([, mesh]) => mesh === at) ?? [at];
           const expected =
             same.some((one) => holds(cidr, one)) && !same.some((one) => except.some((x) => holds(x, one)));

@@ -1,4 +1,4 @@
-/** What of the API server's objects is told to the router. */
+/** The fields of the API server's objects that are sent to the router. */
 import { describe, expect, it } from "vitest";
 import type { Pod } from "./objects.ts";
 import { keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";

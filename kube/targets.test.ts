@@ -67,7 +67,7 @@ describe("the addresses that a router dials", () => {
   });
   const indirect = { reachable: new Set(["server"]) };
 
-  /** A router that dials what it is told. */
+  /** A router that dials the targets that it gets. */
   function router(stored: readonly string[] = [], own: readonly string[] = []) {
     const targets = new Targets();
     let told = stored;

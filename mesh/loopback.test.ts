@@ -139,7 +139,7 @@ async function until(condition: () => boolean): Promise<void> {
 describe("three routers on loopback", () => {
   for (const password of [undefined, new Uint8Array(32).fill(7)])
     it(`form a full mesh ${password ? "with" : "without"} a password, and one with another is refused`, async () => {
-      // Below those that the kernel gives to whoever dials, and no other test's.
+      // Below the ephemeral ports, and not used by another test.
       const base = 20_000 + (process.pid % 2_900) + (password ? 10 : 0);
       for (let i = 0; i < 3; i++)
         routers.push(await Router.start(base + i, i === 0 ? [] : [`localhost:${base + i - 1}`], password));

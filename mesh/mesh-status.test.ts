@@ -1,4 +1,4 @@
-/** What `weave status connections` shows while a host cannot be reached. */
+/** The output of `weave status connections` while a host cannot be reached. */
 import { expect, test } from "vitest";
 import { type ToyHost, ToyWorld } from "./testing/toy-world.ts";
 

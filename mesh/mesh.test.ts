@@ -43,7 +43,7 @@ describe("joining", () => {
 });
 
 describe("a host that relays nothing", () => {
-  /** A ring of four, and who passes on to the fourth what the second host floods. */
+  /** In a ring of four, finds the host that forwards the second host's floods to the fourth. */
   const passesOn = (idle: readonly number[]) => {
     const world = new ToyWorld(9);
     const hosts = [1, 2, 3, 4].map((n) => {

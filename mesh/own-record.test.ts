@@ -1,4 +1,4 @@
-/** When our own record comes back to us above what we published: our past, or a twin. */
+/** Our own record returns with a higher version than we published: from an earlier launch, or from a twin. */
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../base/random.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";

@@ -1,4 +1,4 @@
-/** Packed links and patches: what is written is read, and whatever a router hears of a peer's patches, it holds only what that peer signed. */
+/** Packed links and patches: they survive encoding, and whatever patches a router receives, it holds only signed records. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
@@ -83,7 +83,7 @@ describe("packed links", () => {
   });
 });
 
-/** What the owner publishes while its links come and go: each step toggles some, or changes their address. */
+/** The owner's publications while its links change: each step toggles some, or changes their address. */
 function publications(steps: readonly (readonly number[])[]) {
   const ports = { crypto, random: seededRandom(1), durable: { get: () => undefined, keys: () => [] } };
   const own = new OwnRecord(ports, {

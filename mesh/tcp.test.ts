@@ -1,4 +1,4 @@
-/** Real sockets on loopback: what the shell reports, in which order, and its bounds. */
+/** Real sockets on loopback: the shell's events, their order, and its limits. */
 import { connect, type Socket } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
 import { defaultHandshakeLimits, HandshakeLimit } from "./connections/handshake-limit.ts";

@@ -39,7 +39,7 @@ function merge(topology: Topology, payloads: readonly Uint8Array[]): void {
   topology.settle(0, (peer) => allPeers.has(peer));
 }
 
-/** `asker` found that the states differ; as anti-entropy.ts goes on from there. Returns the bytes of digests and differences. */
+/** Continues like anti-entropy.ts after `asker` found that the states differ. Returns the bytes of digests and differences. */
 function exchange(asker: Topology, asked: Topology): number {
   let bytes = 0;
   let [from, to] = [asker, asked];

@@ -1,6 +1,6 @@
 /**
- * What one changed record among 1,000 costs two neighbours, in bytes at the socket: every frame of the exchange between
- * two gossip machines, sealed and framed, in both directions.
+ * The cost of one changed record among 1,000 to two neighbours, in bytes at the socket: every frame of the exchange
+ * between two gossip machines, sealed and framed, in both directions.
  */
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../base/peer-name.ts";

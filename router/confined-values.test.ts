@@ -1,4 +1,4 @@
-/** A confined host that signs anything: what another router stores of it. */
+/** A confined host signs arbitrary values: which of them another router stores. */
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { seededRandom } from "../base/random.ts";

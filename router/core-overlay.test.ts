@@ -1,4 +1,4 @@
-/** What the datapath is told of a neighbour whose connection is gone or not there again. */
+/** The datapath's view of a neighbour whose connection is gone or not yet back. */
 import { expect, test } from "vitest";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { PeerView, TopologyView } from "../mesh/mesh-types.ts";

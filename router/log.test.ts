@@ -1,4 +1,4 @@
-/** The log's file: rotation, and what happens when the next file cannot be made. */
+/** The log's file: rotation, also when the next file cannot be created. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

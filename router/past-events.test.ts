@@ -1,4 +1,4 @@
-/** What happened is told afterwards, for an hour, and no noise hides the rest. */
+/** Past events are kept for an hour, and frequent ones do not displace the rest. */
 import { expect, test } from "vitest";
 import { PastEvents } from "./log.ts";
 

@@ -1,4 +1,4 @@
-/** What a later release may add to shared values (docs/compatibility.md). */
+/** Additions to shared values that a later release may make (docs/compatibility.md). */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";

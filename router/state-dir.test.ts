@@ -61,7 +61,7 @@ test("a router that was fenced gets a new identity when told so, once, also on a
   expect(second.fresh).toBe(true);
   expect(second.seed).not.toBe(seed);
   expect(open(here, "new")).toEqual({ seed: second.seed, fresh: false });
-  // The user said that this is the original: the next launch works.
+  // The user declared this host the original, so the next launch works.
   noteTwin(path);
   expect(open()).toEqual({ seed: second.seed, fresh: false });
   expect(open(here, "new")).toEqual({ seed: second.seed, fresh: false });

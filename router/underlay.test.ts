@@ -1,4 +1,4 @@
-/** What is made of the underlay's MTUs. */
+/** Values derived from the underlay's MTUs. */
 import { expect, test } from "vitest";
 import { overlayMtuFor, probeCeilingFor } from "./underlay.ts";
 

@@ -1,4 +1,4 @@
-/** What doctor says of a mesh, from answers as a router gives them. */
+/** Doctor's findings about a mesh, from answers as a router gives them. */
 import { expect, test } from "vitest";
 import { clockFindings } from "./doctor-clock.ts";
 import { type MeshFacts, meshFindings } from "./doctor-mesh.ts";

@@ -1,4 +1,4 @@
-/** What reaches a terminal, whatever text other hosts, containers and files hold. */
+/** Terminal output is safe, whatever text other hosts, containers and files hold. */
 import { readdirSync, readFileSync } from "node:fs";
 import fc from "fast-check";
 import { expect, test, vi } from "vitest";
@@ -8,7 +8,7 @@ import { fittingWords } from "./completion.ts";
 import { note, print, printLines, printNext, reportError } from "./output.ts";
 
 const esc = "\u001b";
-/** Controls but for line breaks and tabs; what overrides the direction of text; separators of lines and paragraphs. */
+/** Control characters except line breaks and tabs, overrides of text direction, and line and paragraph separators. */
 const obeyed = /[^\P{Cc}\n\t]|[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/u;
 const hostile = fc.oneof(
   fc.string({ unit: "binary" }),

@@ -1,4 +1,4 @@
-/** What `weave policy` takes for a target, which policy it means, and how it lists them. */
+/** How `weave policy` parses a target, finds a policy, and lists policies. */
 import { expect, test } from "vitest";
 import type { PolicyView } from "../api/policy.ts";
 import { parseTarget, policyNamed } from "./policy.ts";

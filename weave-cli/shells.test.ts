@@ -1,4 +1,4 @@
-/** What shells complete, and the manual: both from the table of commands, by the command itself. */
+/** Shell completion and the manual, which the command generates from its table of commands. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";

@@ -1,4 +1,4 @@
-/** What the command prints, passes on and exits with; the units by systemd's own check. */
+/** The command's output, arguments and exit status; the units by systemd's own check. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -155,7 +155,9 @@ test("the units pass systemd's own check, and are as closed as it can be", ({ sk
   const folder = mkdtempSync(`${tmpdir()}/weave-units-`);
   const texts = unitTexts(installation, process.execPath);
   for (const [unit, text] of texts) writeFileSync(`${folder}/${unit}`, text);
-  /** As systemd counts it, of 100: what the router cannot do without, and the datapath process until it gives it up. */
+  /**
+   * systemd's exposure score, out of 100. The router needs its rights, and the datapath process drops its own after the start.
+   */
   const exposureMax: Readonly<Record<string, number>> = { "weave.service": 55, "weave-datapath.service": 40 };
   for (const unit of texts.keys()) {
     const verified = spawnSync("systemd-analyze", ["verify", "--man=no", `${folder}/${unit}`], { encoding: "utf8" });

@@ -12,7 +12,7 @@ interface Event {
   readonly run: () => void;
 }
 
-/** What a machine wants to do next, and when: asked again before each event. */
+/** A machine's next action and its time. Both are read again before each event. */
 export interface Timer {
   readonly at: () => Millis;
   readonly run: () => void;
@@ -54,7 +54,7 @@ export class EventQueue {
     this.schedule(this.now + delay, run);
   }
 
-  /** Runs everything up to and including `end`, and sets the clock there. Of one moment, events come before timers. */
+  /** Runs everything up to and including `end`, and sets the clock there. At equal times, events run before timers. */
   runUntil(end: Millis, timers: readonly Timer[] = []): void {
     for (let ofMoment = 0; ; ofMoment++) {
       const [event] = this.#heap;

@@ -41,7 +41,7 @@ const viewOf = (self: string, owned: Ownership["owned"]): Ownership => ({
   nameOf,
 });
 
-/** Of each address of the range, as the kernel finds it: by the longest prefix. */
+/** The way of each address of the range, by longest prefix match as in the kernel. */
 function waysOf(plan: Plan): readonly (Way | undefined)[] {
   const blocks = [...plan].map(([text, way]) => ({ block: parseCidr(text), way }));
   // A later one is the more special.

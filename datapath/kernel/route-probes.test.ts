@@ -15,7 +15,7 @@ function world() {
   return {
     probes,
     sent,
-    /** Looks until `done`, and says how long that took; -1: not within a minute. */
+    /** Polls until `done`, and returns how long that took; -1: not within a minute. */
     until: (done: () => boolean, answers: (probe: Probe) => boolean): number => {
       for (const began = now; now - began <= 60_000; now += lookMs) {
         for (const probe of probes.due(now)) {

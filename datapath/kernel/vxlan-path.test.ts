@@ -1,4 +1,4 @@
-/** What the choice at launch means, and what the kernel is given beside what an earlier router left. */
+/** The effect of the choice at launch, and how new kernel entries join those of an earlier router. */
 
 import { expect, test } from "vitest";
 import { formatCidr, parseCidr } from "../../base/address.ts";

@@ -1,4 +1,4 @@
-/** What the control machine's tests ask of a toy mesh: that all ends agree, that no frame is lost, which suites are used. */
+/** Checks of a toy mesh for the control machine's tests: all ends agree, no frame is lost, which suites are used. */
 import { expect } from "vitest";
 import type { ToyHost, ToyMesh } from "./toy-mesh.ts";
 import type { ToySession } from "./toy-process.ts";
@@ -24,7 +24,7 @@ function sessionsOf(host: ToyHost): ToySession[] {
   return [...(host.process?.sessions.values() ?? [])];
 }
 
-/** Sends a frame from everyone to everyone; counts what was lost. */
+/** Sends a frame between all pairs of hosts, and records the lost ones. */
 export function pinging(mesh: ToyMesh): { readonly lost: string[]; readonly tick: () => void; sent: number } {
   const result = {
     lost: [] as string[],
@@ -41,7 +41,7 @@ export function pinging(mesh: ToyMesh): { readonly lost: string[]; readonly tick
   return result;
 }
 
-/** Of the sessions at both ends. */
+/** The suites of the sessions, which must be equal at both ends. */
 export function suitesBetween(a: ToyHost, b: ToyHost): string[] {
   const [at, to] = [a, b].map((host) => sessionsOf(host).map(({ suite }) => suite));
   expect(at).toEqual(to);

@@ -1,6 +1,6 @@
 /**
- * A datapath process for tests: keeps the tables it is told, and carries a frame to another toy process when the sender
- * has a session it may send on and the receiver has the mirror of it, as the real one would.
+ * A datapath process for tests: keeps the tables that it receives, and carries a frame to another toy process when the
+ * sender has a session it may send on and the receiver has the mirror of it, as the real one would.
  */
 import {
   type FloodEntry,
@@ -45,9 +45,9 @@ export class ToyProcess {
   shortId = 0;
   requireSealed: boolean | undefined;
   relayKbits: number | undefined;
-  /** Does not say what it has. */
+  /** Does not report its state. */
   mute = false;
-  /** Of all direct paths, as it tells; until then nothing is known. */
+  /** The state that it reports for all direct paths. */
   path: PeerCounters["path"] = "unknown";
   /** Undefined while no router is connected. */
   router: ((message: FromProcess) => void) | undefined;

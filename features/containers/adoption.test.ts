@@ -1,4 +1,4 @@
-/** Addresses that containers bear: claimed until they are theirs, and what is in the way is said. */
+/** Addresses found on containers are claimed until they are granted, and conflicts are reported. */
 import { expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseAddressWithPrefix } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
@@ -13,7 +13,7 @@ function bears(containerId: string, ...addresses: string[]): Attachment {
   return { containerId, interface: "ethwe", hostInterface: "v", network: 0, mac: "m", addresses: parsed, ipv6: [] };
 }
 
-/** Address management that refuses what `refuse` names. */
+/** Address management that refuses the entries of `refuse`. */
 function world() {
   const refuse = new Map<string, string>();
   const allocations: IpamStatus["allocations"][number][] = [];

@@ -1,4 +1,4 @@
-/** What users read of containers that send from what they were not given. */
+/** Warnings about containers that send from addresses that they were not given. */
 import { expect, test } from "vitest";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import type { Attachment } from "../../host/attachment.ts";

@@ -1,4 +1,4 @@
-/** Pages of other hosts, which may write what they like; and names of containers, which may be called what they like. */
+/** Arbitrary pages from other hosts, and arbitrary names of containers. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Directory } from "./directory.ts";

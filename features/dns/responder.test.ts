@@ -1,4 +1,4 @@
-/** A datagram in, its answer out: what resolvers of all sorts ask. */
+/** Answers to the queries of many kinds of resolver, datagram by datagram. */
 import {
   type Answer,
   type DecodedPacket,

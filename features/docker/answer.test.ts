@@ -1,4 +1,4 @@
-/** What Docker is refused, and what it may repeat; real Docker is in test/lab/docker.test.ts. */
+/** Requests of Docker that are refused or may be repeated. Real Docker is in test/lab/docker.test.ts. */
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { AddressOwner } from "../containers/owners.ts";

@@ -1,4 +1,4 @@
-/** The kernel counts what containers on a bridge, and the host, say to each other: who began, what came back, and for how long. */
+/** The kernel counts the flows between containers on a bridge and the host: initiator, replies and duration. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { beginCountingFlows, type CountedFlow, countFlows, endCountingFlows, hookFlows } from "./flow-counters.ts";
@@ -50,7 +50,7 @@ test("a flow belongs to the server's port, whichever end that is, and who began 
   await beginCountingFlows(host.path);
   await send(a!, 40_000, "10.32.0.2", 53, 2);
   await send(b!, 53, "10.32.0.1", 40_000, 3);
-  // The ports do not tell which end is the server: it is the one that received the first packet.
+  // The ports do not show which end is the server: it is the one that received the first packet.
   await send(b!, 40_001, "10.32.0.1", 50_051);
   await send(a!, 50_051, "10.32.0.2", 40_001);
   await send(a!, 123, "10.32.0.2", 123);

@@ -10,7 +10,7 @@ const setUp = `
   let log = openDropLog(6783);
   const codeOf = (work) => { try { work(); } catch (error) { return error.code; } };
 `;
-// As the policy's rules are: what is above the limit is dropped all the same.
+// As in the policy's rules, packets above the log limit are still dropped.
 const rules = `
   table inet drops {
     chain forward {

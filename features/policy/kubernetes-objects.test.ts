@@ -1,4 +1,4 @@
-/** Objects from the Kubernetes agent in a real store: what the next router finds. */
+/** Objects from the Kubernetes agent survive a restart in a real store. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -7,7 +7,7 @@ import { decodeLoggedPacket, type LoggedPacket } from "./logged-packet.ts";
 const hex = (text: string) => fromHex(text.replaceAll(" ", ""))!;
 const decode = (...parts: readonly Uint8Array[]) => decodeLoggedPacket("web", concatBytes(...parts));
 
-// 10.32.0.1 to 10.32.0.2; what follows the source port is port 443.
+// 10.32.0.1 to 10.32.0.2; the destination port is 443.
 const ipv4 = (protocol: string, { length = "45", fragment = "4000" } = {}) =>
   hex(`${length}00 0054 0001 ${fragment} 40${protocol} 0000 0a200001 0a200002`);
 const fromTo = { prefix: "web", from: "10.32.0.1", to: "10.32.0.2" };

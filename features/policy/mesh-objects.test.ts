@@ -1,4 +1,4 @@
-/** What hosts without Kubernetes tell each other of their containers. */
+/** The labels of containers that hosts without Kubernetes share. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { apiError } from "../../api/error.ts";

@@ -1,4 +1,4 @@
-/** Who is meant by a question about policies, and what of the answer policies do not decide. */
+/** Resolves the ends in a question about policies, and covers answers that do not depend on policies. */
 import { expect, test } from "vitest";
 import type { PodObject, PolicyObject } from "../../api/policy-types.ts";
 import { recordTag } from "../../host/attachment.ts";

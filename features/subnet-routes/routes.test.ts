@@ -1,4 +1,4 @@
-/** The pure parts: what is read from other hosts, the choice of gateways, and the tables that follow from it. */
+/** The pure parts: reading other hosts' announcements, the choice of gateways, and the resulting tables. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr, parseIpv4, subnetOf } from "../../base/address.ts";

@@ -22,7 +22,7 @@ class Mesh {
   /** The peers that `host-changed` named, and the reporting host. */
   readonly changes: { readonly at: Millis; readonly by: PeerKey; readonly peer: unknown }[] = [];
   descriptions = 0;
-  /** Of each host: what it is just now. */
+  /** The current version of each host. */
   readonly versions = new Map<PeerKey, string>();
   readonly #describeMs: Millis;
   readonly #due: { readonly at: Millis; readonly of: PeerKey }[] = [];
@@ -120,7 +120,7 @@ describe("a survey", () => {
     }
     expect(mesh.changes.map(({ by }) => by)).toEqual([looker.key, looker.key, looker.key]);
     expect(new Set(mesh.changes.map(({ peer }) => peer)).size).toBe(1);
-    // What concerns the looker's own host is said as well.
+    // A change of the asker's own host is reported as well.
     mesh.run(1_000, looker.key);
     mesh.change(looker.key, "itself");
     expect(mesh.changes).toHaveLength(4);

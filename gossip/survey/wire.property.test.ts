@@ -1,4 +1,4 @@
-/** What a host says arrives as it was said, within bounds; and nothing that a stranger sends does harm. */
+/** A description survives encoding, within its limits, and no invalid input does harm. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MapPathView } from "../../api/mesh-map.ts";

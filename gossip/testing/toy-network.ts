@@ -64,7 +64,7 @@ export class ToyNetwork {
   readonly #membersPerPayload: number;
   readonly #time = new EventQueue();
   readonly #links = new Map<number, Set<number>>();
-  /** How often each link was cut: what is on its way then is lost. */
+  /** How often each link was cut. A cut loses the messages in flight. */
   readonly #cuts = new Map<string, number>();
   readonly #linkFreeAt = new Map<string, Millis>();
 
@@ -112,7 +112,7 @@ export class ToyNetwork {
       this.link(randomBelow(this.random, this.peers.length), randomBelow(this.random, this.peers.length));
   }
 
-  /** The peer ends and begins anew with the same key, without state or memory of what was delivered. */
+  /** The peer restarts with the same key, without its state or its memory of delivered messages. */
   restart(index: number): void {
     const neighbours = [...this.#neighbours(index)];
     for (const neighbour of neighbours) this.unlink(index, neighbour);

@@ -40,7 +40,7 @@ export class ToyTable implements ChannelState {
     return this.#digest;
   }
 
-  /** Nothing for a coarse digest, which does not say what is lacking. */
+  /** Returns nothing for a coarse digest, which does not show the missing rows. */
   diff(remoteDigest: Uint8Array): readonly Uint8Array[] {
     const [format, , ...rows] = membersOf(remoteDigest);
     if (format !== "fine") return [];

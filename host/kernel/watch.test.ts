@@ -1,4 +1,4 @@
-/** In a network namespace of its own: what changes is told once, by kind, and nothing else is. */
+/** In a network namespace of its own: each change is reported once, by kind, and nothing else is. */
 import { expect, test } from "vitest";
 import { attachContainer, detachContainer } from "../attach.ts";
 import { ensureBridge, overlayBridge } from "../bridge.ts";
@@ -39,13 +39,13 @@ test("each change is reported once, by its kind", async () => {
   expect(await take()).toEqual({ ...nothing, rules: true, policy: true });
   await namespace.run("nft", "flush", "ruleset");
   expect(await take()).toEqual({ ...nothing, rules: true, policy: true });
-  // Its own transaction is no news to a process.
+  // A process is not notified of its own transaction.
   await namespace.run("nft", "add", "table", "inet", "weave_policy");
   await take();
   await watcher.ask("addChains(0, 1)");
   expect((await namespace.run("nft", "list", "chains")).stdout).toContain("ours0");
   expect(await take()).toMatchObject({ policy: false });
-  // Of what it changes itself any amount leaves room for what others do.
+  // Any number of its own changes leaves room for those of others.
   await watcher.ask("addChains(1, 20_000)");
   await take();
   await watcher.ask("addChains(20_000, 40_000)");

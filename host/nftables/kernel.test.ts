@@ -160,7 +160,7 @@ test("tables of a newer nft and of iptables are listed like our own", async () =
   const elements = await listRanges({ family: "inet", name: "filter" }, ports, host.path);
   expect(elements?.ranges.map(({ from }) => from.readUInt16BE()).toSorted((a, b) => a - b)).toEqual([22, 80]);
   expect(names.some((one) => one.startsWith("match "))).toBe(true);
-  // Only the other table is what the older nft fails on.
+  // The older nft fails only on the other table.
   await newer("delete", "table", "inet", "filter");
   expect(await host.run("nft", "-j", "list", "sets")).toMatchObject({ status: 0 });
 });

@@ -1,6 +1,6 @@
 /**
- * Both versions of nft that hosts run list what this module writes as they list what nft writes itself: rules are readable, keys and
- * data are right, and neither version fails on it.
+ * Both versions of nft that hosts run list this module's rules exactly like their own: rules are readable, keys and
+ * data are right, and neither version fails.
  */
 
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Worlds whose nodes have been started, and what is asked of them. */
+/** Worlds whose nodes have been started, and requests to them. */
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { IpamReply } from "../ipam-types.ts";

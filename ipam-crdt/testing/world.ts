@@ -1,7 +1,7 @@
 /**
  * A toy world for whole `Ipam` machines: virtual time, a network with delay, loss, duplication, reordering and
- * partitions, anti-entropy between random neighbours, disks that lose what was not synced, and a checker from outside
- * that knows who was told which address. Everything is drawn from one seed.
+ * partitions, anti-entropy between random neighbours, disks that lose unsynced writes, and a checker from outside that
+ * tracks the holder of each address. Everything is drawn from one seed.
  */
 import { type Cidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
@@ -81,14 +81,14 @@ export class World {
   loss = 0;
   duplication = 0;
   delayMax = 50;
-  /** Who was told which address, as the world sees it. */
+  /** The holder of each address, according to the replies. */
   readonly held = new Map<Ipv4, string>();
   readonly events: string[] = [];
   violations: string[] = [];
   persists = 0;
-  /** Whoever makes this persist (counted from 0 over all nodes) crashes there, before or after it is durable. */
+  /** The node that makes this persist (counted from 0 over all nodes) crashes there, before or after it is durable. */
   crashAt: { readonly persist: number; readonly durable: boolean } | undefined;
-  /** What comes after a crash at a fail point. */
+  /** Called after a crash at a fail point. */
   onFailure: (node: WorldNode) => void = () => {};
   readonly #time = new EventQueue();
   #request = 0;
@@ -180,7 +180,7 @@ export class World {
     this.#time.runUntil(this.now + duration, timers);
   }
 
-  /** What a step persists goes first: else it would speak of what a crash can undo. */
+  /** A step's persist must be its first output, or it would announce state that a crash can undo. */
   step(node: WorldNode, input: IpamInput): void {
     const { ipam } = node;
     if (!ipam) return;
@@ -267,7 +267,7 @@ export class World {
     this.step(node, { kind: "request", request, body });
   }
 
-  /** Who asked last no longer waits. */
+  /** Cancels the last request. */
   cancelLast(node: WorldNode): void {
     this.step(node, { kind: "cancel", request: this.#request - 1 });
   }
@@ -281,13 +281,13 @@ export class World {
     });
   }
 
-  /** Lets the checker know what `container` was told. */
+  /** Passes the reply for `container` to the checker. */
   note(node: WorldNode, container: string, reply: IpamReply): void {
     if (!reply.ok || !("addresses" in reply)) return;
     for (const { address } of reply.addresses) this.#given(address, `${node.nickname}/${container}`);
   }
 
-  /** Frees what `container` holds; the checker forgets it at once, since a crash may swallow the answer. */
+  /** Frees the addresses of `container`. The checker forgets them at once, because a crash may swallow the answer. */
   release(node: WorldNode, container: string): void {
     if (!node.ipam) return;
     const holder = `${node.nickname}/${container}`;

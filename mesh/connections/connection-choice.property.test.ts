@@ -91,7 +91,7 @@ describe("the connections that a host needs beyond its limit", () => {
           changes += [...(after.get(self) ?? [])].filter((peer) => peer !== newcomer && !needed.has(peer)).length;
         for (const [self, needed] of before)
           changes += [...needed].filter((peer) => !after.get(self)?.has(peer)).length;
-        // Two ends for each edge; an edge may stand in two cycles and outlive one of them.
+        // Two ends for each edge; an edge may be in two cycles and outlive one of them.
         expect(changes).toBeLessThanOrEqual(4 * cyclesFor(limit));
       }),
     );

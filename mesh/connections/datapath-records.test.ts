@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 
-/** What its mesh hands to its datapath from now on. */
+/** Collects the records that its mesh hands to its datapath from now on. */
 function carriedTo({ mesh }: ToyHost): Uint8Array[] {
   const carried: Uint8Array[] = [];
   const step = mesh.step.bind(mesh);
@@ -50,7 +50,7 @@ it("no more than 132,000 bytes of records are under way, whatever the kernel wou
     return toB.length - before;
   };
   expect(carried(1_000)).toBe(132);
-  // What was sent before the ping at half of it has arrived.
+  // The bytes sent before the ping at half the limit have arrived.
   for (let round = 0; round < 5; round++) expect(Math.abs(carried(1_000) - 66)).toBeLessThan(3);
   for (let round = 0; round < 5; round++) expect(carried(66_000)).toBeGreaterThan(0);
 });

@@ -1,4 +1,4 @@
-/** Records that a member signs for peers that do not exist: what they cost those that do. */
+/** Records that a member signs for peers that do not exist, and their cost to real peers. */
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { seededRandom } from "../../base/random.ts";
@@ -18,7 +18,7 @@ function content({ publicKey }: Identity, linkedTo: readonly PeerKey[]) {
   return { publicKey, nickname: "x", shortId: 7, incarnation: 1, version: 1, port: 6783, links, withdrawn: false };
 }
 
-/** Linked to each other and to nobody else. */
+/** Linked only to each other. */
 function inventions(): readonly PeerRecord[] {
   const keys = invented.map(({ key }) => key);
   return invented.map((identity) =>

@@ -1,4 +1,4 @@
-/** What proves to a host that another one has its identity, and what does not. */
+/** Valid and invalid proofs that another host has our identity. */
 import { expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
 import { Handshake, type HandshakeOutput, type SignedPayload } from "../../crypto/handshake.ts";
@@ -10,7 +10,7 @@ import { OwnBootNonces } from "./own-boot-nonces.ts";
 const random = seededRandom(1);
 const [ours, theirs] = [1, 2].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32))) as [Identity, Identity];
 
-/** What a neighbour has after a handshake with a router of this identity and launch, which dials or is dialled. */
+/** The payload that a neighbour holds after a handshake with a router of this identity, launch and role. */
 function signedBy(identity: Identity, bootNonce: Uint8Array, role: "dialer" | "listener"): SignedPayload {
   const facts = { nickname: "h", port: 6783, range: "", rangeExplicit: false, mesh: undefined };
   const payload = encodeHello({ ...facts, bootNonce, connectionNonce: random.bytes(8) });

@@ -1,8 +1,8 @@
-/** TCP that passes one way only is told at both ends. */
+/** TCP that passes one way only is reported at both ends. */
 import { expect, it } from "vitest";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 
-/** Of the connection to each peer: who dialled, and whether only one end can. */
+/** For the connection to each peer: which end dialled, and whether only one end can. */
 const connectionsOf = (host: ToyHost) =>
   new Map(host.mesh.status().connections.map(({ peer, outbound, oneWay }) => [peer, { outbound, oneWay }]));
 

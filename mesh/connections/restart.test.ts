@@ -1,4 +1,4 @@
-/** A router that restarts while its datapath answers, and what is no restart. */
+/** A router that restarts while its datapath answers, and cases that are not a restart. */
 import { describe, expect, it } from "vitest";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { ownRecordKey } from "../own-record.ts";

@@ -15,7 +15,7 @@ interface Sparse {
   readonly hosts: readonly ToyHost[];
 }
 
-/** Hosts that were all told the first one, launched within two seconds. */
+/** Hosts that all have the first one as their target, launched within two seconds. */
 function launch(seed: number, count: number, connectionLimit: number, change: Partial<HostOptions> = {}): Sparse {
   const world = new ToyWorld(seed);
   const hosts = Array.from({ length: count }, (_, i) => {
@@ -69,7 +69,7 @@ describe("a mesh beyond its limit of connections", () => {
       world.run(60_000);
       expect(linksOf(hosts)).toEqual(settled);
       expect(publications(hosts)).toEqual(published);
-      // The back-off of all who were told a host that has no room: a few attempts of each, ever more seldom.
+      // Hosts whose target is full back off: each makes a few attempts, less and less often.
       expect((told.nextAccept - accepted) / 2).toBeLessThan(4 * hosts.length);
 
       const late = world.launch({

@@ -1,4 +1,4 @@
-/** Neighbours tell their clocks, for people. */
+/** Neighbours report their clocks, for display. */
 import { expect, it } from "vitest";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 

@@ -78,7 +78,7 @@ class Host {
     return verdicts;
   }
 
-  /** What anti-entropy does (gossip/anti-entropy.ts). */
+  /** Imitates anti-entropy (gossip/anti-entropy.ts). */
   exchange(other: Host): void {
     let [asker, asked]: [Host, Host] = [this, other];
     let message: Uint8Array | undefined = this.members.channelState.digest();
@@ -200,7 +200,7 @@ test("the recovery key makes another admin; the hosts of the dismissed one stay"
   expect(first.request({ kind: "recover", recoveryKey, dismiss })).toBe("done");
   for (const host of [admin, second]) {
     host.exchange(first);
-    // What the new admin says about hosts arrives before the dismissal holds.
+    // The new admin's statements about hosts arrive before the dismissal takes effect.
     expect(host.members.isAdmin(admin.key)).toBe(true);
     host.wait();
     expect([first, second, admin].map(({ key }) => host.members.isMember(key))).toEqual([true, true, true]);

@@ -49,11 +49,11 @@ export class ToyHost {
   readonly seen = new Set<number>();
   readonly options: HostOptions;
   alive = true;
-  /** Nobody can dial it. */
+  /** No host can dial it. */
   isBehindNat = false;
   /** When the world wakes it next. */
   wakesAt: Millis = Number.POSITIVE_INFINITY;
-  /** Gets no processor until then; what comes meanwhile waits. */
+  /** Gets no processor time until then; its inputs wait. */
   frozenUntil: Millis = 0;
   bytesWritten = 0;
   nextAccept: ConnectionId = 2;
@@ -158,7 +158,7 @@ export class ToyHost {
     }
   }
 
-  /** Asks a neighbour for what we lack. */
+  /** Asks a neighbour for the records that we lack. */
   #exchange(peer: PeerKey): void {
     const { channelState } = this.mesh;
     this.#send(peer, 1, channelState.question?.() ?? channelState.digest());
@@ -269,7 +269,7 @@ export class ToyWorld {
     this.#queue.runUntil(this.now + forMs);
   }
 
-  /** What a host wants after a step. */
+  /** Schedules a host's next wake-up after a step. */
   wakeLater(host: ToyHost): void {
     const at = Math.max(host.mesh.wakeAt(), host.frozenUntil, this.now);
     if (at >= host.wakesAt || at === Number.POSITIVE_INFINITY) return;
@@ -327,7 +327,7 @@ export class ToyWorld {
     });
   }
 
-  /** Whatever one host says of the mesh in one line, to compare hosts. */
+  /** A hash of one host's topology, to compare hosts. */
   summaryOf(host: ToyHost): string {
     return toHex(this.crypto.sha256(host.mesh.channelState.digest()));
   }

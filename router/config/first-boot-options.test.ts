@@ -1,4 +1,4 @@
-/** What is said when options and the range of a mesh that exists disagree. */
+/** The messages when options contradict the range of an existing mesh. */
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { MeshMode } from "../../ipam-crdt/genesis.ts";

@@ -66,7 +66,7 @@ describe("the map's server", () => {
     expect(String(opened.headers["set-cookie"])).toMatch(/HttpOnly; SameSite=Strict$/);
     expect(JSON.parse((await ask("/v1/map", sessionOf(opened))).text)).toMatchObject({ self: "n" });
     expect((await exchange(url)).status).toBe(401);
-    // What another port's server is sent by the same browser.
+    // The same browser sends this cookie to servers on other ports.
     expect((await ask("/v1/map", { cookie: sessionOf(opened).cookie })).status).toBe(401);
   });
 

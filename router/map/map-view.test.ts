@@ -1,4 +1,4 @@
-/** What a map tells of hosts that said something, and of those that did not; and rates between two looks. */
+/** The map's view of hosts with and without a description, and rates between two readings. */
 import { expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
@@ -83,7 +83,7 @@ test("rates are those of the last two seconds; without two readings, or after a 
     bytesInPerSecond: 2_000,
     bytesOutPerSecond: 6_000,
   });
-  // What is an hour old is left out of the sum, and another way has other counters.
+  // Flows older than an hour leave the sum, and another path has other counters.
   expect(routedAt(8_000, 100)?.bytesInPerSecond).toBeNull();
   expect(routes.describe(statusWith(900_000, 10_000), 10_000, facts).paths[0]?.bytesInPerSecond).toBeNull();
   const [relayed] = new SelfDescription().describe(statusWith(0, 0, { kind: "relay", via: "4" }), 0, facts).paths;

@@ -25,7 +25,7 @@ test("a round trip counts when a probe was answered since the last count, and a 
     trips.take({ kind: "counters", totals: {}, macs: 0, peers: [peer] });
   };
   const fast = { rttMicros: 80, probes: 9, probesLost: 0 } as NonNullable<PeerCounters["fast"]>;
-  // What was before is not of now.
+  // Probes from before the first report are not counted.
   tell(5, 0, fast);
   tell(6, 0, { ...fast, probes: 10 });
   tell(6, 0);

@@ -1,4 +1,4 @@
-/** `weave ipam`: what is said of addresses and peers of real rings, by case. */
+/** `weave ipam`: explanations of addresses and peers of real rings, case by case. */
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
@@ -19,7 +19,7 @@ function meshOf(count: number): World {
   return world;
 }
 
-/** What `node` answers, as its API would. */
+/** The answer of `node`, as its API would give it. */
 function explain(world: World, node: number, about: string, refusedRecords: MeshStatus["refusedRecords"] = []) {
   const { ipam, identity } = world.node(node);
   const mesh = { key: identity.key, peers: new Map(), refusedRecords };
@@ -81,7 +81,7 @@ describe("an address", () => {
 
   test("two owners claim: both with their ways, and what to do", () => {
     const world = meshOf(3);
-    // Two voters remove the same host by force, each for himself, and neither knows of the other.
+    // Two voters each remove the same host by force, and neither knows of the other.
     const text = formatIpv4((world.node(2).ipam?.status().owned[0]?.start ?? 0) + 3);
     world.crash(world.node(2));
     world.partition([0, 1, 2]);

@@ -1,4 +1,4 @@
-/** What both ends of two joined meshes are told: the same way out, whichever end one looks at. */
+/** Both ends of two joined meshes give the same advice. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
@@ -39,7 +39,7 @@ test("the smaller mesh gives way, and both ends name the same hosts", () => {
   ];
   expect(adviceAt(end(1, small, 2, large))).toMatch(/^on a, b \(.*run weave reset, then .*ADDRESS: of c\)$/);
   expect(adviceAt(end(2, large, 1, small))).toMatch(/^on a, b \(.*run weave reset, then .*ADDRESS: of c\)$/);
-  // Of equal size the one with the higher id.
+  // If the sizes are equal, the mesh with the higher id gives way.
   expect(adviceAt(end(1, ["a"], 2, ["c"]))).toMatch(/^on c /);
   expect(adviceAt(end(2, ["c"], 1, ["a"]))).toMatch(/^on c /);
 });

@@ -1,4 +1,4 @@
-/** Ready means that packets pass: what each check takes for a failure. */
+/** Ready means that packets pass: the failures of each check. */
 import { expect, test } from "vitest";
 import { readiness } from "./readiness.ts";
 import type { RouterStatus } from "./router-status.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { relayWarnings } from "./relay-warnings.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** Of the host `a`; links by pairs of names. */
+/** The warnings of host `a`. Each link is a pair of names. */
 function warningsOf(links: readonly string[], relayKbits: number | undefined): readonly string[] {
   const keys = [...new Set(links.join(""))];
   const linkedTo = (key: string) =>

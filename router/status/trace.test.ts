@@ -1,4 +1,4 @@
-/** What `weave trace` answers in the states that users meet, and what a text may mean. */
+/** The answers of `weave trace` in the states that users meet, and how it resolves a name. */
 import { expect, test } from "vitest";
 import type { PathCandidate } from "../../datapath/datapath-types.ts";
 import type { Refusal } from "../../features/containers/refused-senders.ts";

@@ -1,4 +1,6 @@
-/** What a member, an ejected host and a dismissed admin can say to the admin of a closed mesh: a whole router without its shell. */
+/**
+ * Messages of a member, an ejected host and a dismissed admin to the admin of a closed mesh: a whole router without its shell.
+ */
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/peer-name.ts";

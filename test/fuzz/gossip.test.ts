@@ -1,7 +1,7 @@
 /**
- * A neighbour that speaks nonsense to gossip: mutants of every message, from a kept corpus, fed to a whole machine. It
- * never throws, its answers stay bounded, its memory within its limits, and honest messages still pass afterwards.
- * `WEAVE_FUZZ_RUNS` sets the number of frames, `WEAVE_FUZZ_SEED` the seed.
+ * A neighbour that sends invalid messages to gossip: mutants of every message, from a kept corpus, fed to a whole
+ * machine. It never throws, its answers stay bounded, its memory within its limits, and honest messages still pass
+ * afterwards. `WEAVE_FUZZ_RUNS` sets the number of frames, `WEAVE_FUZZ_SEED` the seed.
  */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
@@ -67,7 +67,7 @@ it(`survives ${runs} mutants from seed ${seed}, bounded, and still serves`, () =
   const { counters, neighbours } = gossip.status();
   expect(counters.malformed).toBeGreaterThan(runs / 20);
   expect(neighbours[0]?.malformed).toBe(counters.malformed);
-  // Nine names of events, each told once a second at most.
+  // Nine names of events, each logged at most once a second.
   expect(events).toBeLessThanOrEqual(9 * (Math.floor((runs * stepMs) / eventSpacingMs) + 1));
   const original = encodeBroadcast({
     source: keyOfIndex(2),

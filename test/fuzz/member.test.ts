@@ -1,6 +1,6 @@
 /**
- * A whole router without its shell, and a member that sends it nonsense on all channels. No step throws, an honest value
- * still arrives, and a router starts from what is on disk then. `WEAVE_FUZZ_RUNS` and `WEAVE_FUZZ_SEED` as in gossip.test.ts.
+ * A whole router without its shell, and a member that sends it invalid messages on all channels. No step throws, an honest value
+ * still arrives, and a router starts from the resulting disk. `WEAVE_FUZZ_RUNS` and `WEAVE_FUZZ_SEED` as in gossip.test.ts.
  */
 import { expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";

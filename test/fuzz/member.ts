@@ -1,6 +1,7 @@
 /**
- * A member of a mesh that follows no rule: it has the password and an identity of its own, and sends what it likes on all
- * channels. It learns from what a router sends to it: mutants of that get far. Without I/O, so that a test and a lab can drive it.
+ * A member of a mesh that follows no rule: it has the password and an identity of its own, and sends arbitrary messages on all
+ * channels. It mutates the messages that a router sends to it, because those get far. Without I/O, so that a test and a lab can
+ * drive it.
  */
 import { utf8Encode } from "../../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
@@ -37,7 +38,7 @@ export type Sendable = Exclude<Control, { readonly kind: "unknown" }>;
 
 const merged = ["topology", "ring", "values"];
 const channels = [...merged, "ipam", "session", "survey"];
-/** Of each channel, the latest. */
+/** The number of latest messages kept for each channel. */
 const heardMax = 100;
 const port = 6_783;
 
@@ -107,7 +108,7 @@ export class Member {
     return this.#gossip(encodeUnicastFrame(signUnicast(crypto, signer, unicast), 20));
   }
 
-  /** As a host that is connected to the router: what it shares counts. `others`: its further neighbours. */
+  /** Announces a link to the router, so that its shared values count. `others`: its further neighbours. */
   presence(others: readonly PeerKey[] = []): Uint8Array {
     const peers = [...others, ...(this.#router === undefined ? [] : [this.#router])].toSorted();
     const links = peers.map((peer) => ({ peer, remote: "192.0.2.1:6783", outbound: true }));

@@ -1,6 +1,6 @@
 /**
  * Mutations of well-formed messages for fuzz tests, from a seed: bits, bytes, cuts, repeats, splices of two messages,
- * and lengths as protobuf writes them, which are what parsers trip over. What comes out is at most `bytesMax` long.
+ * and lengths as protobuf writes them, which often break parsers. The result is at most `bytesMax` long.
  */
 import { concatBytes } from "../../base/bytes.ts";
 import { type Random, randomBelow } from "../../base/random.ts";

@@ -1,7 +1,7 @@
 /**
  * A mesh of many real router cores under virtual time: the hosts, clock, disk gate and underlay of `test/simulation`, a
  * datapath process that moves nothing, the stand-in for cryptography. No random faults: hosts start and stop, the mesh
- * is cut and healed, as the caller says. It counts bytes at the sockets and processor time of this process.
+ * is cut and healed, by the caller. It counts bytes at the sockets and processor time of this process.
  */
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
@@ -31,13 +31,13 @@ export interface LargeMeshOptions {
   /** Consensus of the first three hosts where absent. */
   readonly init?: IpamInit;
   readonly restartWindowMs?: Millis;
-  /** Told twice a minute how far it is. */
+  /** Called twice a minute with the progress. */
   readonly progress?: (line: string) => void;
 }
 
 const range = parseCidr("10.32.0.0/12") as Cidr;
 const seeds = ["h1", "h2", "h3"];
-/** Between two looks whether something has come true. */
+/** The interval at which a condition is polled. */
 const lookEveryMs: Millis = 100;
 /** Virtual time that passes between two looks at the wall's clock. */
 const stretchMs: Millis = 1_000;
@@ -56,11 +56,11 @@ export class LargeMesh {
   readonly hosts: readonly Host<LightDatapath>[];
   /** Event lines by name. */
   readonly events = new Map<string, number>();
-  /** Of this process, while virtual time ran: microseconds. */
+  /** This process's CPU time while virtual time ran. */
   cpuMicros = 0;
   readonly #frames = new FrameCounter(standInCrypto);
   readonly #records: RecordReader;
-  /** Where the last look found something untrue. */
+  /** The host at which the last check failed. */
   #lookFirst = 0;
   readonly #progress: ((line: string) => void) | undefined;
   #toldAt: Millis = performance.now();
@@ -122,7 +122,7 @@ export class LargeMesh {
     }
   }
 
-  /** Cuts every link between the two sides, or mends them. */
+  /** Cuts or heals every link between the two sides. */
   cut(isLeft: (index: number) => boolean, blocked: boolean): void {
     for (const { index: from } of this.hosts)
       for (const { index: to } of this.hosts)
@@ -151,8 +151,8 @@ export class LargeMesh {
   }
 
   /**
-   * Until what `look` gives holds of every running host, looking every 100 ms: how long it took, or undefined when it
-   * does not within `limitMs`.
+   * Polls every 100 ms until the condition from `look` holds for every running host. Returns the time taken, or
+   * undefined after `limitMs`.
    */
   until(look: () => (host: Host<LightDatapath>) => boolean, limitMs: Millis): Millis | undefined {
     const began = this.time.now;
@@ -212,7 +212,7 @@ function linksSeenBy(host: Host<LightDatapath>): number {
   return sum;
 }
 
-/** Of lists that hosts share, each of which is summed once. */
+/** Caches the sums of lists that hosts share. */
 const sums = new WeakMap<PeerView["connections"], number>();
 
 function sumOfLinks(key: PeerKey, links: PeerView["connections"]): number {

@@ -44,7 +44,7 @@ test(`${hosts} hosts restart at once: all reach all within ${limitMs / 1_000} s,
   }
 });
 
-/** What hosts keep of others: the same after a restart as before. */
+/** Each host's number of peers and connections, which a restart must not change. */
 function leftoversOf(mesh: LargeMesh): readonly string[] {
   return mesh.hosts.map((host) => {
     const peers = host.router?.status().topology?.peers.size;

@@ -18,7 +18,7 @@ export interface PhaseReport {
   readonly phase: PhaseName | "start";
   /** Over which the rates are. */
   readonly seconds: number;
-  /** From the event until all views say the same and the truth; null: not within the limit. Absent for `idle`. */
+  /** From the event until all views are correct; null: not within the limit. Absent for `idle`. */
   readonly convergedMs?: number | null;
   /** Join only: until every host reaches the new one. */
   readonly knownMs?: number | null;
@@ -26,9 +26,9 @@ export interface PhaseReport {
   readonly refusedMs?: number | null;
   readonly bytesPerHostSecond: number;
   readonly writesPerHostSecond: number;
-  /** Of the host that sent most. */
+  /** The rate of the host that sent most. */
   readonly mostBytesPerSecond: number;
-  /** Of this process, simulator and garbage collection included; null for a model. */
+  /** This process's CPU time, including simulator and garbage collection; null for a model. */
   readonly cpuMsPerHostSecond: number | null;
   /** Bytes per host and second by channel and form, largest first. */
   readonly kinds: Readonly<Record<string, number>>;
@@ -63,7 +63,7 @@ const bootMs: Millis = 1_000;
 /** So many hosts found a ring first. */
 const foundersCount = 3;
 const foundMs: Millis = 4_000;
-/** After which what an event set off has died down. */
+/** The time for the effects of an event to die down. */
 const restMs: Millis = 20_000;
 const windows: Readonly<Record<PhaseName, Millis>> = {
   idle: 60_000,

@@ -1,6 +1,6 @@
 /**
- * What must hold of a large mesh, in a size that takes seconds: it comes together, a newcomer is known to all in time, and
- * its coming costs each host bytes in proportion to the hosts, not to their square. Larger ones are measured by hand
+ * Properties of a large mesh, in a size that takes seconds: it converges, a newcomer is known to all in time, and its
+ * arrival costs each host bytes in proportion to the hosts, not to their square. Larger ones are measured by hand
  * (docs/scale.md).
  */
 import { describe, expect, it } from "vitest";

@@ -68,7 +68,7 @@ export function sharedWrites(): (write: DurableWrite) => DurableWrite {
   };
 }
 
-/** What was read lately, by its signature: two halves, of which the older one is given up when the newer is full. */
+/** A cache of recent records by signature. It has two halves, and drops the older one when the newer is full. */
 class Shelf<Item> {
   readonly #sizeMax: number;
   #newer = new Map<number, Item>();

@@ -33,7 +33,7 @@ test(`all of ${hosts} hosts are known to who looks, at 20 questions a second`, {
   look(16_000);
   const ages = [...(looker.router?.survey().descriptions.values() ?? [])].map(({ at }) => looker.localNow - at);
   expect(Math.max(...ages)).toBeLessThan(17_000);
-  // The first answer comes at once, the others when there is news or what is known gets old.
+  // The first answer comes at once, the others after a change or when the description gets old.
   expect(asked()).toBeLessThanOrEqual(32 * 20 + 2 * hosts);
   mesh.run(31_000);
   const before = asked();

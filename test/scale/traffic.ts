@@ -1,13 +1,13 @@
 /**
- * Counts what leaves: bytes and writes of each host at its sockets (as TCP would carry them, without TCP's own headers),
- * and the share of each channel, known by looking at frames before they are sealed. What no sealed frame accounts for is
+ * Counts outgoing traffic: bytes and writes of each host at its sockets (as TCP would carry them, without TCP's own
+ * headers), and the share of each channel, found by inspecting frames before they are sealed. The remaining bytes are
  * handshakes.
  */
 import type { Crypto } from "../../crypto/crypto-port.ts";
 import type { ConnectionId } from "../../mesh/mesh-types.ts";
 import { Network } from "../simulation/network.ts";
 
-/** Of a sealed frame: its length, and the seal. */
+/** A sealed frame's length field and tag. */
 const frameOverhead = 20;
 
 /** Sums since the beginning, of all hosts. */
@@ -36,7 +36,7 @@ export class CountingNetwork extends Network {
 const sealedHead = 64;
 const sealLength = 16;
 
-/** Cryptography that tells of each sealed frame. */
+/** Cryptography that counts each sealed frame. */
 export class FrameCounter {
   readonly kinds = new Map<string, number>();
   readonly crypto: Crypto;
@@ -84,7 +84,7 @@ function channelIn(message: Uint8Array, channelField: number): string {
   for (const { field, bytes } of fieldsOf(message)) {
     if (field !== channelField) continue;
     const name = String.fromCharCode(...bytes.subarray(0, 32));
-    // Fields of a fixed width are not told apart, and may look like one.
+    // Fixed-width fields are not parsed, and may look like a channel's name.
     return /^[a-z-]+$/.test(name) ? name : "other";
   }
   return "other";

@@ -1,18 +1,18 @@
 /**
- * Weave Net's topology gossip, as its published source describes it, to compare with: no code of it, and only what costs
- * most. Each peer has a record of all its connections. Own changes go out after 1 s of batching, as the own record and those
- * of newly connected peers, to 2 log2(n) random neighbours; every 30 s the complete topology goes to as many; a link to a
- * peer that was out of reach carries it both ways; news is passed on, as the records that were new, to as many, without
- * the sender. Heartbeats every 30 s.
+ * Weave Net's topology gossip, as its published source describes it, to compare with: no code of it, and only the
+ * largest costs. Each peer has a record of all its connections. Own changes go out after 1 s of batching, as the own
+ * record and those of newly connected peers, to 2 log2(n) random neighbours; every 30 s the complete topology goes to
+ * as many; a link to a peer that was out of reach carries it both ways; news is passed on, as the records that were
+ * new, to as many, without the sender. Heartbeats every 30 s.
  *
- * Left out, in its favour: its other two channels, whose whole states are sent every 30 s as well, retries, and the frames
- * of encryption. A record's size is calibrated: the complete topology of 300 hosts in a full mesh has 8 MB.
+ * Left out, in its favour: its other two channels, whose whole states are sent every 30 s as well, retries, and the
+ * frames of encryption. A record's size is calibrated: the complete topology of 300 hosts in a full mesh has 8 MB.
  */
 import { type Random, randomBelow, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 
-/** Of a record, and of each connection in it: 8 MB for 300 records of 299. */
+/** The sizes of a record and of each connection in it: 8 MB for 300 records of 299. */
 const recordBytes = 100;
 const connectionBytes = 88;
 const heartbeatBytes = 30;
@@ -25,7 +25,7 @@ interface Peer {
   readonly neighbours: Set<number>;
   /** The known version of each host's record; 0: unknown. */
   readonly known: Int32Array;
-  /** What goes out with the own record at the end of the batch. */
+  /** The peers whose records are sent with its own at the end of the batch. */
   batch: Set<number> | undefined;
   running: boolean;
 }
@@ -76,7 +76,7 @@ export class WeaveModel {
     });
   }
 
-  /** A mesh that has settled: these connections stand, and all that run know of them. */
+  /** Sets up a settled mesh: these connections exist, and all running hosts know them. */
   settle(connections: readonly (readonly [number, number])[]): void {
     for (const [a, b] of connections) {
       this.#peer(a).neighbours.add(b);
@@ -127,7 +127,7 @@ export class WeaveModel {
     return this.#peer(by).known[peer] !== 0;
   }
 
-  /** Of the complete topology as `index` knows it. */
+  /** The size of the complete topology as `index` knows it. */
   messageBytes(index: number): number {
     const { known } = this.#peer(index);
     return known.reduce((sum, version, peer) => sum + this.#sizeOf(peer, version), 0);

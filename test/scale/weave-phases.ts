@@ -7,7 +7,7 @@ import type { Millis } from "../../base/time.ts";
 import type { PhaseName, PhaseReport, ScaleCall, ScaleReport } from "./phases.ts";
 import { WeaveModel } from "./weave-model.ts";
 
-/** What a complete topology of 300 hosts in a full mesh took: about 8 MB. The model counts only while it shows that. */
+/** A complete topology of 300 hosts in a full mesh took about 8 MB. The model is valid only while it reproduces that. */
 const calibration = { hosts: 300, leastBytes: 7.5e6, mostBytes: 8.5e6 };
 const limitMs: Millis = 300_000;
 const lookEveryMs: Millis = 100;

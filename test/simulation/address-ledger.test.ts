@@ -1,4 +1,4 @@
-/** The ledger tells containers by host and name, through everything that a router forgets. */
+/** The ledger identifies containers by host and name, even if a router forgets them. */
 import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { AddressLedger } from "./address-ledger.ts";

@@ -1,6 +1,6 @@
 /**
- * Who holds which address, as their containers see it: what routers answered, kept outside of every router. An address
- * is held from the answer that gave it until its release is asked for, through every crash; the same owner must get the
+ * The holder of each address, as containers see it: the routers' answers, kept outside of every router. An address is
+ * held from the answer that gave it until its release is asked for, through every crash; the same owner must get the
  * same address again. A host that was replaced or given away holds nothing.
  */
 import { type Cidr, cidrSize, formatIpv4, type Ipv4 } from "../../base/address.ts";
@@ -17,7 +17,7 @@ export interface Holder {
 
 /** A freed address rests 60 s before another container gets it, on any host; by a clock that may run a little fast. */
 const restMs: Millis = 58_000;
-/** In which the others hear of an address that was given: deltas are held back a little, and links take their time. */
+/** The time until other hosts learn of an allocation: deltas are delayed a little, and links have latency. */
 const toldWithinMs: Millis = 500;
 
 export class AddressLedger {
@@ -105,7 +105,7 @@ export class AddressLedger {
     this.#freedAt.set(address, { ...holder, at: now });
   }
 
-  /** Its router gave back what it remembered for a container that ran on unseen: so that one is gone. */
+  /** The router released the address of a container that ran on unseen, so that container counts as gone. */
   endUnseen(holder: Holder, address: Ipv4): void {
     if (this.#holders.get(address)?.orphan !== nameOf(holder)) return;
     this.#holders.delete(address);

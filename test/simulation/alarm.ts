@@ -8,7 +8,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { HostClock } from "./clock.ts";
 
 const idleWakesMax = 10_000;
-/** Larger than what rounding does to a clock that runs at a rate of its own. */
+/** Larger than the rounding error of a clock that runs at its own rate. */
 const clockSlackMs: Millis = 0.001;
 
 export class Alarm {

@@ -22,7 +22,7 @@ const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 const hosts = isFull ? 30 : 12;
 const bootMs: Millis = 15_000;
 const convergedMsMax: Millis = 30_000;
-/** What is bounded by it may take so long to be forgotten. */
+/** The time after which bounded leftovers must be forgotten. */
 const afterglowMs: Millis = 15_000;
 const lookEveryMs: Millis = 100;
 const seed = 7;
@@ -85,7 +85,7 @@ function strangersOf(world: World, wanted: readonly Host[] = world.runningHosts)
   });
 }
 
-/** By its own record, to which only its own judgement goes. */
+/** According to the host's own record, which reflects only its own view. */
 function isLinked(host: Host, to: Host): boolean {
   const own = host.router?.status().topology?.peers.get(host.identity.key);
   return own?.connections.some(({ peer }) => peer === to.identity.key) === true;
@@ -165,7 +165,7 @@ test("routers that stop for 25 s are not declared dead, and declare no other dea
   expect([...seen]).toEqual([]);
   const kept = still.filter((host) => isLinked(host, away));
   expect(kept.map(({ nickname }) => nickname)).toEqual(still.map(({ nickname }) => nickname));
-  // Others gave the connections to them up; those between them are not to blame for what was not read.
+  // Other hosts closed their connections to the stalled ones. Those must not close connections among themselves for unread data.
   const givenUp = still.length * (hosts - 1 - still.length);
   const down = (world.eventCounts.get("connection-down") ?? 0) - before - givenUp;
   expect(down).toBeLessThan((still.length * (still.length - 1)) / 2);

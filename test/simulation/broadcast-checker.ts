@@ -1,6 +1,6 @@
 /**
- * A rule of gossip, from outside: on a topology that rests, what each router publishes is delivered exactly once at each
- * other one, and no copy travels in vain. Read from the counters of `weave status gossip`, before and after a while of
+ * A rule of gossip, from outside: on a topology that rests, each broadcast is delivered exactly once at each other one,
+ * and no copy travels in vain. Read from the counters of `weave status gossip`, before and after a while of
  * publications; a repeat that was dropped counts as broken, too, for at rest every router derives the same trees.
  */
 import type { GossipChannelStatus } from "../../gossip/gossip-types.ts";
@@ -8,7 +8,7 @@ import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
-/** Of each host, by channel. */
+/** The counters of each host, by channel. */
 export type BroadcastCounts = ReadonlyMap<Host, ReadonlyMap<string, GossipChannelStatus>>;
 
 export function broadcastCounts(world: World): BroadcastCounts {
@@ -24,8 +24,8 @@ function countsIn(statuses: ReadonlyMap<Host, RouterStatus>): BroadcastCounts {
 }
 
 /**
- * Whatever the topology: in one life a router is delivered no more than all the others ever published. (That no single
- * broadcast is news twice is heard by `broadcast-tap.ts`.)
+ * On any topology, one launch of a router receives no more broadcasts than all others ever published.
+ * `broadcast-tap.ts` checks that no single one is delivered twice.
  */
 export function checkNothingTwice(world: World, statuses: ReadonlyMap<Host, RouterStatus>): void {
   const counts = countsIn(statuses);
@@ -44,7 +44,7 @@ export function checkNothingTwice(world: World, statuses: ReadonlyMap<Host, Rout
   }
 }
 
-/** Of all that was published since `before`; the caller waited until the last of them had arrived. */
+/** Checks all broadcasts since `before`. The caller has waited for the last of them to arrive. */
 export function checkDeliveries(world: World, before: BroadcastCounts): void {
   const after = broadcastCounts(world);
   const since = (host: Host, channel: string, counter: "published" | "broadcastsDelivered" | "repeats") =>

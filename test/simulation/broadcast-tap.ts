@@ -7,7 +7,7 @@ import { SeenMessages } from "../../gossip/seen-messages.ts";
 
 type Asked = Parameters<SeenMessages["admit"]>;
 
-/** Runs `body`; `twice` hears of each broadcast that a router takes for news again. */
+/** Runs `body`, and calls `twice` for each broadcast that a router accepts a second time. */
 export function tapped<T>(twice: (broadcast: string) => void, body: () => T): T {
   const seen = new WeakMap<SeenMessages, Set<string>>();
   const held = Object.getOwnPropertyDescriptor(SeenMessages.prototype, "admit");

@@ -1,4 +1,4 @@
-/** Copies of a host's store at moments that random scenarios seldom draw: what the rules excuse, and what they do not. */
+/** Copies of a host's store at moments that random scenarios seldom draw, and which violations are excused. */
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";

@@ -43,7 +43,7 @@ function nameOf(pair: readonly [FaultKind, FaultKind]): string {
   return pair.join(" + ");
 }
 
-/** What a scenario was drawn to suffer, without playing it. */
+/** Counts the faults of a scenario without playing it. */
 export function drawnFaults(scenario: Scenario): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {};
   for (const step of scenario.steps) {

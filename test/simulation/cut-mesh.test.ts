@@ -1,6 +1,6 @@
 /**
- * A mesh that stays cut for longer than any fault of a random scenario: each part finds its own truth (who is there, which
- * links stand, routes over relays, broadcasts), and the whole one when the cut ends.
+ * A mesh that stays cut for longer than any fault of a random scenario: each part converges by itself (peers, links,
+ * routes over relays, broadcasts), and the whole one when the cut ends.
  */
 import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
@@ -45,7 +45,7 @@ const shapes: readonly (readonly [name: string, isCut: (a: number, b: number) =>
   ["in three parts, one of them a single host", (a, b) => (a < 3 && b >= 3) || b === 6],
 ];
 
-/** Of a full mesh, and of one whose hosts hold fewer links than it has hosts; the star's middle takes all the headroom. */
+/** A full mesh, and one with fewer links a host than it has hosts. The star's centre uses all the headroom. */
 const limits = [0, 4];
 const cases = shapes.flatMap(([name, isCut], at) =>
   (isFull ? limits : [limits[at % 2] as number]).map((limit) => [name, limit, isCut] as const),

@@ -1,8 +1,8 @@
 /**
- * A small twin of the datapath process: it takes the same messages, keeps the same tables (peers, sessions, floods), and
- * moves frames over the simulated underlay, one call a frame instead of packets. It is strict where the real process is:
- * a datagram counts only when both ends hold the two halves of one session, a path is in use only while the peer answers,
- * a relay passes on what is not for itself. It outlives its router, as the real one does.
+ * A small twin of the datapath process: it takes the same messages, keeps the same tables (peers, sessions, floods),
+ * and moves frames over the simulated underlay, one call a frame instead of packets. It is strict where the real
+ * process is: a datagram counts only when both ends hold the two halves of one session, a path is in use only while the
+ * peer answers, a relay forwards frames for other hosts. It outlives its router, as the real one does.
  */
 import { assert } from "../../base/assert.ts";
 import type { Random } from "../../base/random.ts";
@@ -32,7 +32,7 @@ const broadcastsRemembered = 64;
 interface Session {
   readonly entry: SessionEntry;
   readonly expiresAt: Millis;
-  /** Of a peer's sessions the one with the highest number sends; 0 only receives. */
+  /** The peer's session with the highest number sends; 0 only receives. */
   sendingOrder: number;
   /** The remote used it. */
   confirmed: boolean;
@@ -76,7 +76,7 @@ export class DatapathTwin {
   #floods = new Map<number, readonly number[]>();
   #paths = new Map<number, Path>();
   #seen: Broadcast[] = [];
-  /** Of all sessions since the start: a hostile host would keep them. */
+  /** The keys of all sessions since the start: a hostile host would keep them. */
   readonly #sendKeys = new Set<SessionEntry["sendKey"]>();
   #ownership: OwnershipMessage | undefined;
   #life = 0;
@@ -172,7 +172,7 @@ export class DatapathTwin {
     return usersIn(this.#ownership, address);
   }
 
-  /** A frame to the peer with this short id: whether it arrives now, over whichever hops the tables say. */
+  /** Sends a frame to the peer with this short id along the tables' hops. Returns whether it arrives now. */
   send(destination: number): boolean {
     if (!this.running || this.asleep || this.shortId === 0) return false;
     if (!this.#sendingSession(destination)) {
@@ -271,7 +271,7 @@ export class DatapathTwin {
     this.#report({ kind: "session-confirmed", localIndex });
   }
 
-  /** Of an entry that is known only `sending` changes. */
+  /** For a known entry only `sending` changes. */
   #install(entry: SessionEntry): void {
     const known = this.#sessions.get(entry.localIndex);
     if (known) {

@@ -15,7 +15,7 @@ const commandsFromMs: Millis = 4_000;
 const longPartition = { share: 0.25, ms: 25_000 };
 const daySeconds = 86_400;
 
-/** From a stream of its own, so that other scenarios are what they were. `wished` replaces the draw whether it is closed. */
+/** Uses its own random stream, so that other scenarios do not change. `wished` overrides the draw whether the mesh is closed. */
 export function withMembers(scenario: Scenario, wished: boolean | undefined): Scenario {
   const hosts = scenario.launches.filter(({ spare }) => !spare).length;
   const random = seededRandom(Math.imul(scenario.seed, 0x165667b1) ^ hosts);

@@ -100,6 +100,6 @@ function drawRemoval(random: Random, hosts: number): Fault {
   const host = between(random, 2, hosts - 1);
   const by = between(random, 0, host - 1);
   const afterMs = between(random, 11_000, 14_000);
-  // Not drawn by itself, so that other scenarios stay what they were.
+  // Derived and not drawn, so that other scenarios do not change.
   return { kind: "remove", host, by, afterMs, leaves: afterMs % 3 === 0 };
 }

@@ -1,7 +1,7 @@
 /**
- * When hosts are up, as far as the faults drawn so far tell: one that strikes a host that is down, or ends it before
- * another could strike, is a fault that was drawn and never happens. Drawing asks here first. An estimate: what a fault
- * costs beyond its own time (a router that comes back late) is left out.
+ * Estimates when hosts are up from the faults drawn so far, to avoid drawing a fault that strikes a host that is down,
+ * or that ends a host before another fault can strike. Delays beyond a fault's own duration (a router that returns
+ * late) are ignored.
  */
 import type { Millis } from "../../base/time.ts";
 import type { Fault } from "./faults.ts";
@@ -43,7 +43,7 @@ interface Placed extends Interval {
   readonly host: number;
 }
 
-/** Who must be up for it to strike, and when. */
+/** The hosts that must be up for the fault to strike, and when. */
 function needs(fault: Fault, at: Millis): readonly Placed[] {
   switch (fault.kind) {
     case "kill":

@@ -1,6 +1,6 @@
 /**
  * A range with hardly more addresses than containers, in a part of the scenarios: space is asked of others all the time
- * and moves in small pieces, what one host freed is all that another could get, and now and then nothing is left.
+ * and moves in small pieces, a host may get only addresses that another just freed, and now and then nothing is left.
  */
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { seededRandom } from "../../base/random.ts";
@@ -16,7 +16,7 @@ const containersPerHost = 9;
 /** More than in other ranges. */
 const worksPerHost = 16;
 
-/** From a stream of its own, so that other scenarios are what they were. */
+/** Uses its own random stream, so that other scenarios do not change. */
 export function withTightRange(scenario: Scenario): Scenario {
   const hosts = scenario.launches.filter(({ spare }) => !spare).length;
   const random = seededRandom(Math.imul(scenario.seed, 0x27d4eb2f) ^ hosts);

@@ -1,4 +1,4 @@
-/** Draws what users do: containers come and go all the time, and press where a host is about to crash; operators name hosts. */
+/** Draws the workload: containers start and stop all the time, most often just before a crash; operators name hosts. */
 import { type Cidr, cidrSize } from "../../base/address.ts";
 import { type Random, randomBelow, randomFraction } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
@@ -7,7 +7,7 @@ import type { Step } from "./scenario.ts";
 import type { Work } from "./workload.ts";
 
 const containersPerHost = 6;
-/** A crash strikes so soon after a request: about what a sync takes. */
+/** A crash strikes this soon after a request: about the duration of a sync. */
 const crashWithinMs: Millis = 5;
 const crashedRequests = 3;
 const operatedShare = 0.25;
@@ -25,7 +25,10 @@ export function drawWork(random: Random, hosts: number, range: Cidr, containers:
   return { kind: "claim", host, container: `k${offset}`, address };
 }
 
-/** In a part of the scenarios, from a stream of their own: an operator connects hosts, and forgets what the launch did not name. */
+/**
+ * In a part of the scenarios, from a stream of their own: an operator connects hosts, and forgets targets that the launch did not
+ * name.
+ */
 export function drawOperators(random: Random, targets: readonly (readonly string[])[], until: Millis): Step[] {
   if (!chance(random, operatedShare)) return [];
   return Array.from({ length: between(random, 1, connectsMax) }, () => {

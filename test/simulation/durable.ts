@@ -15,7 +15,7 @@ export class Disk implements DurableState {
   #pending: (readonly DurableWrite[])[] = [];
   /** Batches that a crash took. */
   lostBatches = 0;
-  /** What is kept in place of a write: where thousands of disks hold the same, one copy serves them all. */
+  /** Maps a write to the object that is stored, so that thousands of disks can share one copy. */
   keep: (write: DurableWrite) => DurableWrite = (write) => write;
 
   get(key: string): Uint8Array | undefined {
@@ -36,7 +36,7 @@ export class Disk implements DurableState {
     if (batch) this.#apply(batch);
   }
 
-  /** What had not been synced is lost, but for a random prefix that had reached the disk; `random` undefined: all of it. */
+  /** Loses the unsynced writes except for a random prefix, or all of them if `random` is undefined. */
   crash(random: Random | undefined): void {
     const surviving = random ? randomBelow(random, this.#pending.length + 1) : 0;
     for (const batch of this.#pending.slice(0, surviving)) this.#apply(batch);
@@ -44,7 +44,7 @@ export class Disk implements DurableState {
     this.#pending = [];
   }
 
-  /** What a restart would find now. */
+  /** The state that a restart would find now. */
   copy(): ReadonlyMap<string, Uint8Array> {
     return new Map(this.#synced);
   }
@@ -108,7 +108,7 @@ export class OutputGate<Output extends { readonly kind: string }> {
     this.#drain();
   }
 
-  /** A process that stands still lets nothing out. */
+  /** A paused process outputs nothing. */
   pause(paused: boolean): void {
     this.#paused = paused;
     if (!paused) this.#drain();

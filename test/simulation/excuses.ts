@@ -1,9 +1,9 @@
 /**
- * Exceptions where the product promises nothing. A clone and its original own the same space until they meet and are
- * fenced. If they never meet, the original owns what the clone gave away until it receives the records. A host whose
- * snapshot was restored learns from a neighbour what it forgot; without such a neighbour (none answered, or one that knows
- * was out of reach) its old space is not safe. An admin takes the addresses of an ejected host without a vote, so it also
- * takes those that the host gave away without its knowledge. The ranges concerned are excused, and nothing else.
+ * Exceptions where the product promises nothing. A clone and its original own the same space until they meet and are fenced. If
+ * they never meet, the original owns the addresses that the clone gave away until it receives the records. A host whose snapshot
+ * was restored gets its lost records from a neighbour; without such a neighbour (none answered, or one that knows was out of
+ * reach) its old space is not safe. An admin takes the addresses of an ejected host without a vote, so it also takes those that
+ * the host gave away without its knowledge. The ranges concerned are excused, and nothing else.
  */
 import type { Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
@@ -33,7 +33,7 @@ export class Excuses {
     return this.#ranges.some((range) => contains(range, address));
   }
 
-  /** It wrote, or may have, what its own state did not know. */
+  /** Whether this identity may have written records that its own state did not know. */
   concerns(identity: PeerKey): boolean {
     return this.#identities.has(identity);
   }

@@ -1,6 +1,6 @@
 /**
- * What may go wrong, as data: a fault strikes at a moment, lasts, and is undone (`strike.ts`). Faults overlap freely; of
- * cuts of one link all must have ended before it heals, and afflictions of one link add up.
+ * Faults as data: a fault strikes at a moment, lasts, and is undone (`strike.ts`). Faults overlap freely; a link heals
+ * only when all its cuts have ended, and afflictions of one link add up.
  */
 import type { Millis } from "../../base/time.ts";
 import type { Affliction } from "./link.ts";
@@ -12,13 +12,13 @@ export type Links =
   /** Everything that a host sends and hears. */
   | { readonly around: number };
 
-/** Kinds that make links worse; each has the fields of `Affliction` that its name says. */
+/** Kinds that degrade links. Each has the fields of `Affliction` that match its name. */
 export type LinkFaultKind = "delay" | "jitter" | "loss" | "reorder" | "duplicate" | "bandwidth";
 
 export type Fault =
   | { readonly kind: LinkFaultKind; readonly links: Links; readonly affliction: Affliction; readonly forMs: Millis }
   | { readonly kind: "cut"; readonly from: number; readonly to: number; readonly forMs: Millis }
-  /** `to` does not receive what `from` sends; undefined: no host does. */
+  /** `to` receives nothing from `from`; undefined: no host does. */
   | { readonly kind: "one-way"; readonly from: number; readonly to: number | undefined; readonly forMs: Millis }
   /** Hosts of different groups cannot communicate. A host in no group communicates with all: a bridge. */
   | { readonly kind: "partition"; readonly groups: readonly (readonly number[])[]; readonly forMs: Millis }
@@ -48,7 +48,7 @@ export type Fault =
   | { readonly kind: "slow-peer"; readonly host: number; readonly stepMs: Millis; readonly forMs: Millis }
   /** A copy of the host's state comes up on the spare machine `onto`, under the same identity. */
   | { readonly kind: "clone"; readonly host: number; readonly onto: number; readonly forMs: Millis }
-  /** What the host is now comes back later: all that it did in between is forgotten. */
+  /** The host is later restored to its current state, and forgets everything in between. */
   | {
       readonly kind: "snapshot";
       readonly host: number;
@@ -57,8 +57,8 @@ export type Fault =
       readonly forMs: Millis;
     }
   /**
-   * The host is gone for good, without a word or after it handed its space over; what is left of that is taken over on
-   * another one's command, and a new machine takes its place.
+   * The host leaves permanently, silently or after handing its space over. A command on another host takes over the
+   * rest of its space, and a new machine takes its place.
    */
   | {
       readonly kind: "remove";
@@ -68,7 +68,7 @@ export type Fault =
       readonly leaves: boolean;
     };
 
-/** Of a host whose state is that of an earlier time: gone with it, found on the bridge at launch, or running unseen. */
+/** The containers of a host that was restored to an earlier state: gone, found on the bridge at launch, or running unseen. */
 export type Containers = "gone" | "found" | "hidden";
 
 export type FaultKind = Fault["kind"];

@@ -46,7 +46,7 @@ const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
   [3, 21, hostsMax],
 ];
 
-/** What is given instead of drawn. */
+/** Values that are given instead of drawn. */
 export interface Wished {
   readonly hosts?: number | undefined;
   /** As `--conn-limit`; 0: none. */
@@ -127,7 +127,7 @@ function drawStrike(
   }
 }
 
-/** A removal needs a majority without the one that is gone, and who is left must be found. */
+/** A removal needs a majority without the removed host, and the remaining hosts must find each other. */
 function mayStrike(kind: FaultKind, hosts: number): boolean {
   return kind !== "remove" || hosts >= 5;
 }
@@ -138,7 +138,7 @@ function drawMoment(random: Random, kind: FaultKind): Millis {
   return faultsFromMs + (healAtMs - faultsFromMs - 2_000) * randomFraction(random);
 }
 
-/** From a stream of its own, so that a scenario is otherwise what it is without. */
+/** Uses its own random stream, so that the rest of the scenario does not change. */
 function drawConnectionLimit(seed: number, hosts: number): number {
   const random = seededRandom(Math.imul(seed, 0x85ebca6b) ^ hosts);
   const most = Math.min(limits.most, hosts - 2);

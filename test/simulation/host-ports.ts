@@ -1,4 +1,4 @@
-/** What a simulated host launches with, and what it shares with its world. */
+/** A simulated host's launch options, and its interface to the world. */
 import type { Cidr, Ipv4 } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
@@ -11,7 +11,7 @@ import type { IpamInit, RouterOptions } from "../../router/core-types.ts";
 import type { Network } from "./network.ts";
 import type { Trace } from "./trace.ts";
 
-/** What all hosts of a world launch with. */
+/** The launch options of all hosts of a world. */
 export interface LaunchOptions {
   readonly range: Cidr;
   readonly init: IpamInit;
@@ -26,7 +26,7 @@ export interface LaunchOptions {
   readonly spare?: true;
 }
 
-/** What a host needs of the model of its datapath process. */
+/** The interface of a model of the datapath process. */
 export interface DatapathProcess {
   readonly running: boolean;
   /** Its host is suspended. */
@@ -47,8 +47,8 @@ export interface HostPorts<Process extends DatapathProcess> {
   readonly trace: Trace;
   readonly createRouter: typeof createRouterCore;
   onEvent(event: EventOutput): void;
-  /** What its containers hold. */
+  /** The addresses of its containers. */
   holdings(): readonly (readonly [Ipv4, { readonly container: string }])[];
-  /** What it owns may have changed, or whether it lives. */
+  /** Called when its owned space may have changed, or it started or stopped. */
   onRing(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * What reaches a process, when it has time for it: at once as a rule, one after another when each input takes it long,
- * and not at all while it stands still; then all that came meanwhile, in order.
+ * A process's input queue. Inputs are normally handled at once; one after another if the process is slow; and not at
+ * all while it is paused, after which the waiting ones follow in order.
  */
 
 import type { EventQueue } from "../../base/testing/event-queue.ts";

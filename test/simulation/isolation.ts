@@ -1,6 +1,6 @@
 /**
- * While a simulation runs, nothing may ask the machine for time, entropy or timers: what does throws, and the run says
- * who it was. So two runs of one seed cannot differ for that reason.
+ * While a simulation runs, any use of the real clock, entropy or timers throws, and the run names the caller. So two
+ * runs of one seed cannot differ for that reason.
  */
 
 const forbidden: readonly (readonly [owner: object, name: string])[] = [

@@ -1,6 +1,6 @@
 /**
- * Nothing grows without bound. While faults strike: queues, tables and records stay below bounds that are far above what
- * a mesh of this size needs. When all is quiet: nothing waits any more, and tables hold what the mesh is, not what it was.
+ * Nothing grows without bound. While faults strike: queues, tables and records stay below bounds that are far above the
+ * needs of a mesh of this size. When all is quiet: nothing waits any more, and tables hold no stale entries.
  */
 import type { Millis } from "../../base/time.ts";
 import type { RouterStatus } from "../../router/status/router-status.ts";
@@ -11,7 +11,7 @@ const outputsWaitingMax = 20_000;
 const inputsWaitingMax = 20_000;
 const connectionBytesMax = 8 * 1024 * 1024;
 const innerMessagesMax = 20_000;
-/** Up to this restart window the quiet act is long enough to forget who is gone. */
+/** Up to this restart window, the quiet act is long enough to forget departed hosts. */
 const forgottenWithin: Millis = 6_000;
 /** Lines of log of one host in a minute, from its first to its last. */
 const eventsInMinuteMax = 3_000;
@@ -54,7 +54,7 @@ export function checkLeftovers(world: World): void {
     for (const host of busy) if (host.waitingOutputs + host.waitingInputs === 0) busy.delete(host);
     if (world.time.now >= end) break;
   }
-  // A router keeps what its forerunner left in the datapath for longer than a scenario takes.
+  // A router keeps its predecessor's entries in the datapath for longer than a scenario takes.
   const gone = world.hosts.reduce((sum, { replaced, removed }) => sum + replaced + (removed ? 1 : 0), 0);
   const known = hosts.length + world.hosts.reduce((sum, host) => sum + remembered(host), 0);
   for (const host of hosts) {

@@ -5,7 +5,7 @@
  * connected, an unreachable neighbour is replaced by the next one, connections that no host needs are within the limit,
  * and the result is one graph where connections allow it.
  *
- * Who is needed is worked out here from who is there, not taken from what a router believes. Cost O(hosts^2).
+ * The needed peers are computed here from the running hosts, not taken from a router. Cost O(hosts^2).
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -20,7 +20,7 @@ const restWithinMs: Millis = 20_000;
 /** By peer: those that it is linked to, or hears, or reaches. */
 export type Graph = ReadonlyMap<PeerKey, ReadonlySet<PeerKey>>;
 
-/** Who runs, and hears each other in both directions. */
+/** The running hosts, and the pairs that can reach each other in both directions. */
 export function heard(world: World): Graph {
   const hears = (a: Host, b: Host) => {
     const { blocked, clogged } = world.network.link(a.index, b.index);
@@ -67,12 +67,12 @@ export function awaitRest(world: World): void {
   }
 }
 
-/** For so long that all have heard of the last change. */
+/** Whether all hosts have had time to learn of the last change. */
 export function areLinksAtRest(world: World): boolean {
   return world.time.now - world.linksChangedAt >= restMs;
 }
 
-/** What each host holds is what it needs, and no more than its limit lets it. */
+/** Each host has the connections that it needs, and no more than its limit allows. */
 export function checkLinks(world: World): void {
   const [truth, links] = [heard(world), linked(world)];
   const needs: Graph = new Map(world.runningHosts.map((host) => [host.identity.key, neededBy(host, truth)]));

@@ -1,5 +1,5 @@
 /**
- * The condition of one direction between two hosts, and what it does to a datagram. TCP hides loss and reordering from
+ * The condition of one direction between two hosts, and its effect on a datagram. TCP hides loss and reordering from
  * the control connections; they see delay, jitter, a bandwidth, silence, and loss as time that sending again takes.
  * Datagrams see everything. Afflictions add up: the longest delay, the least bandwidth, the greatest loss of all that
  * strike at once.
@@ -11,7 +11,7 @@ export interface Affliction {
   readonly delayMs?: Millis;
   readonly jitterMs?: Millis;
   readonly bytesPerMs?: number;
-  /** Probabilities; for datagrams only, but that TCP sends again what is lost. */
+  /** Probabilities. They apply to datagrams; for TCP, loss only causes retransmissions. */
   readonly loss?: number;
   readonly reorder?: number;
   readonly duplicate?: number;

@@ -1,7 +1,7 @@
 /**
  * Rules of a closed mesh. At any time: hosts with the same records show the same members, and a host that knows of an
- * ejection has no connection and no session with that key. When the mesh has settled: all hosts show what the operator
- * wanted. `ring-checker.ts` checks that the addresses of ejected hosts returned.
+ * ejection has no connection and no session with that key. When the mesh has settled: all hosts show the members that
+ * the operator wanted. `ring-checker.ts` checks that the addresses of ejected hosts returned.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -19,7 +19,7 @@ const operatorDoneWithinMs: Millis = 90_000;
 export class MembersChecker {
   readonly #world: World;
   readonly #operator: Operator;
-  /** Sessions with ejected hosts at the last look. */
+  /** Sessions with ejected hosts at the last check. */
   #lingering: ReadonlySet<string> = new Set();
 
   constructor(world: World, operator: Operator) {

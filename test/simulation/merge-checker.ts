@@ -1,7 +1,7 @@
 /**
- * The merge laws, on the records of this run instead of drawn ones: the ring's and the
- * peers' own, as disks held them all the while. In any order, some of them more than once, or in parts that are merged
- * with each other: one state comes of it (commutative, idempotent, associative).
+ * The merge laws, on the records of this run instead of drawn ones: the ring's and the peers' own, as disks held them
+ * all the while. In any order, some of them more than once, or in parts that are merged with each other: the result is
+ * the same (commutative, idempotent, associative).
  */
 import { toHex } from "../../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
@@ -49,7 +49,7 @@ function checkRingMerges(world: World, random: Random): void {
   world.violate("the records of the ring, merged in different orders, are different rings");
 }
 
-/** Whether `records` come to one state, in whatever order and by whatever parts they are merged. */
+/** Whether `records` give the same state in any order and grouping of merges. */
 function isLawful<Entry, State>(
   random: Random,
   records: readonly Entry[],

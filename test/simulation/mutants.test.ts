@@ -1,6 +1,6 @@
 /**
- * The simulator finds what it is for: each mutant of the product breaks a rule within 200 seeds. The lines that mutants
- * change are looked up each time; the seeds are played in `--full`.
+ * Tests the simulator: each mutant of the product breaks a rule within 200 seeds. The lines that mutants change are
+ * looked up each time; the seeds are played in `--full`.
  */
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -42,7 +42,7 @@ describe("a mutant", () => {
     const found = await firstFailure(mutant);
     console.log(`${mutant.name}: seed ${found?.seed}: ${found?.violations[0]}`);
     expect(found?.violations).not.toBeUndefined();
-    // What is broken there is the mutant's doing.
+    // The same seed passes without the mutant.
     const reports: SeedReport[] = [];
     await playSeeds([jobOf(mutant, found?.seed ?? 0)], 1, (report) => reports.push(report));
     expect(reports.flatMap(({ violations }) => violations)).toEqual([]);

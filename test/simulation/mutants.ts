@@ -1,12 +1,12 @@
 /**
  * The product with one line wrong, so that the simulator can be tested: each of these must be found within a few seeds.
- * A line is changed while its file is loaded (`mutant-worker.ts`), nothing on disk is. `find` occurs exactly once in the
- * file; when the product's line changes its test says so.
+ * A line is changed while its file is loaded (`mutant-worker.ts`), nothing on disk is. `find` occurs exactly once in
+ * the file; when the product's line changes its test fails.
  */
 import type { FaultKind } from "./faults.ts";
 
 export interface Mutant {
-  /** What is wrong, as a sentence about the product. */
+  /** The bug, as a sentence about the product. */
   readonly name: string;
   /** The first seed that showed the fault. If it no longer does, others are tried. */
   readonly seed: number;

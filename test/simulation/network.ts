@@ -93,7 +93,7 @@ export class Network {
     return link;
   }
 
-  /** Every link carries what is sent, sooner or later. */
+  /** Every link delivers all data, sooner or later. */
   get isSound(): boolean {
     return [...this.#links.values()].every(({ blocked, clogged }) => !blocked && !clogged);
   }
@@ -117,12 +117,12 @@ export class Network {
     machine.receiver = receiver;
   }
 
-  /** A host that sleeps takes no new connection; what comes on others waits in its kernel. */
+  /** A suspended host accepts no new connection; data on existing ones waits in its kernel. */
   setAsleep(host: number, asleep: boolean): void {
     this.#machine(host).asleep = asleep;
   }
 
-  /** Ends the host's process: a stopped host's kernel resets what comes, one that is off does not answer. */
+  /** Ends the host's process. A stopped host's kernel resets connections; a host that is off does not answer. */
   end(host: number, power: "stopped" | "off"): void {
     const machine = this.#machine(host);
     machine.power = power;
@@ -136,7 +136,7 @@ export class Network {
     for (let to = 0; to < this.#hosts.length; to++) this.#stalled.delete(this.#placeOf(host, to));
   }
 
-  /** Makes or ends a cut of one direction; what TCP held back follows after a retransmission timeout. */
+  /** Starts or ends a cut of one direction. Data that TCP held back follows after a retransmission timeout. */
   setBlocked(from: number, to: number, blocked: boolean): void {
     const link = this.link(from, to);
     if (link.blocked === blocked) return;
@@ -144,7 +144,7 @@ export class Network {
     if (!blocked && !link.clogged) this.#resumeAll(from, to, () => 200 + randomBelow(this.#random, 1800));
   }
 
-  /** Clogs or unclogs one direction; what waited in it comes at once. */
+  /** Clogs or unclogs one direction. Waiting data arrives at once. */
   setClogged(from: number, to: number, clogged: boolean): void {
     const link = this.link(from, to);
     if (link.clogged === clogged) return;
@@ -247,7 +247,7 @@ export class Network {
     this.#reportBacklog(socket);
   }
 
-  /** How long TCP takes to send once more, and again, what the link loses (RFC 6298: twice as long each time). */
+  /** The delay that TCP's retransmissions add on a lossy link (RFC 6298: twice as long each time). */
   #retransmissionMs(link: Link): Millis {
     let waits = 0;
     while (link.loss > 0 && waits < retransmissionsMax && randomFraction(this.#random) < link.loss) waits++;
@@ -296,7 +296,7 @@ export class Network {
     if (burst.final && receiving.open) this.#lose(receiving, burst.reason);
   }
 
-  /** The socket is gone at the receiving end; its owner is told. */
+  /** The socket is gone at the receiving end; its owner is notified. */
   #lose(socket: Socket, reason: string): void {
     const machine = this.#machine(socket.host);
     socket.open = false;

@@ -1,6 +1,6 @@
 /**
- * The person who runs a closed mesh: invites hosts, ejects them, and recovers the mesh when its admin is lost. A command
- * can be lost with its admin's disk, so the operator reads the status again and again, and repeats what is missing.
+ * The person who runs a closed mesh: invites hosts, ejects them, and recovers the mesh when its admin is lost. A command can be
+ * lost with its admin's disk, so the operator reads the status again and again, and repeats lost commands.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
@@ -120,7 +120,7 @@ export class Operator {
     this.#review();
   }
 
-  /** The host is gone for good: ejects it, and invites a new machine. `heir` becomes an admin if no other one is left. */
+  /** Ejects a host that is permanently gone, and invites a new machine. `heir` becomes an admin if no other one is left. */
   replace(gone: Host, heir: Host): void {
     this.#dismiss(gone.identity.key);
     if (this.#admins.size === 0) this.#admins.add(heir.identity.key);

@@ -1,6 +1,6 @@
 /**
- * After every event: what the running hosts would give addresses from does not overlap, and all are of one mesh. Only
- * hosts whose ring changed in the event are looked at again, so it costs O(hosts) such an event and nothing else.
+ * After every event: the spaces from which running hosts would allocate do not overlap, and all are of one mesh. Only
+ * hosts whose ring changed are checked again, so such an event costs O(hosts) and others cost nothing.
  */
 import { formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
@@ -33,7 +33,7 @@ export class OwnershipChecker {
   readonly #ports: OwnershipPorts;
   readonly #owned = new Map<Host, Owned>();
   readonly #changed = new Set<Host>();
-  /** What each owned before, oldest first. */
+  /** Each host's earlier spaces, oldest first. */
   readonly #before = new Map<Host, Owned[]>();
 
   constructor(ports: OwnershipPorts) {
@@ -64,7 +64,7 @@ export class OwnershipChecker {
   #note(host: Host, owned: Owned): void {
     const last = this.#owned.get(host);
     this.#owned.set(host, owned);
-    // The original owns the same space, now or when it gets the records, and may never learn what its clone does with it.
+    // The original owns the same space, now or when it gets the records, and may never learn how its clone uses it.
     if (host.launch.spare && host.running && owned.ranges !== last?.ranges)
       this.#ports.excuses.excuse(host, owned.ranges);
     if (last && last.ranges !== owned.ranges) this.#before.set(host, [...(this.#before.get(host) ?? []), last]);

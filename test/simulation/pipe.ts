@@ -2,7 +2,7 @@
 import { concatBytes } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
 
-/** What one moment wrote, and perhaps the end of the stream. */
+/** The data written at one instant, and perhaps the end of the stream. */
 export class Burst {
   arrivesAt: Millis = 0;
   bytes = 0;
@@ -28,10 +28,10 @@ export class Burst {
 export class Pipe {
   /** Bytes written and not arrived. */
   bytes = 0;
-  /** The end that comes is a reset. */
+  /** The stream ends with a reset. */
   resetting = false;
   reportedBacklog = 0;
-  /** Nothing arrives earlier: neither before the connection is there, nor before what was written earlier. */
+  /** The earliest arrival: after the connection is established, and after all earlier data. */
   notBefore: Millis = 0;
   #bursts: Burst[] = [];
 

@@ -1,6 +1,6 @@
 /**
- * Records of a run, read off the disks now and then, so that merges are tried with what was superseded meanwhile: of
- * peers' own records, as others remember them, a few of each host, the latest; of the ring's all that are met, up to a limit.
+ * Samples records from the disks during a run, so that merges are also tested with superseded ones. It keeps the latest
+ * few topology records of each host, and all ring records up to a limit.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import { rememberedPrefix } from "../../mesh/known-mesh.ts";

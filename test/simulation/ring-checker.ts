@@ -22,8 +22,8 @@ export function checkRings(world: World): void {
 }
 
 /**
- * The space of every host that is gone for good was taken over. If hosts are removed one at a time, a majority of the
- * voters remains when there are three.
+ * The space of every host that is permanently gone was taken over. If hosts are removed one at a time, a majority of
+ * the voters remains when there are three.
  */
 function checkTakeOvers(world: World): void {
   if (world.excuses.some || (world.faultCounts.get("remove") ?? 0) !== 1) return;
@@ -46,7 +46,7 @@ function checkDatapaths(world: World): void {
     }
 }
 
-/** What operators see at each host. */
+/** Checks the status that operators see at each host. */
 function checkShown(world: World): void {
   const shown = world.runningHosts.flatMap((host) => {
     const ipam = host.router?.status().ipam;
@@ -90,7 +90,7 @@ function ownersOf({ owners }: IpamStatus): string {
 
 type Owned = ReadonlyMap<PeerKey, readonly Range[]>;
 
-/** The rings on the disks are equal and whole; gives who owns what by each. */
+/** Checks that the rings on the disks are equal and whole. Returns the ownership according to each. */
 function checkDisks(world: World): ReadonlyMap<Host, Owned> {
   const owned = new Map<Host, Owned>();
   let model: { readonly digest: string; readonly nickname: string } | undefined;

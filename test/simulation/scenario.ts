@@ -1,6 +1,6 @@
 /**
- * A scenario is data: what the hosts launch with, and what happens when. Three acts: hosts launch; faults and work run
- * together; faults stop, and after a bounded time of quiet everything must have come together again.
+ * A scenario is data: the hosts' launch options, and timed steps. Three acts: hosts launch; faults and work run
+ * together; faults stop, and after a bounded time of quiet everything must have converged.
  */
 import { assert } from "../../base/assert.ts";
 import type { Millis } from "../../base/time.ts";
@@ -53,12 +53,12 @@ export interface Outcome {
   readonly eventsByName: Readonly<Record<string, number>>;
 }
 
-/** After the faults: enough for most hosts to tell something. */
+/** After the faults: enough time for most hosts to share a value. */
 const lastValuesMs: Millis = 20_000;
 /** Events between two looks at everything. */
 const checkEvery = 1000;
 
-/** What a run is given from outside of it. */
+/** The external dependencies of a run. */
 export interface PlayPorts {
   readonly crypto: Crypto;
   readonly log?: ((line: string) => void) | undefined;

@@ -61,7 +61,7 @@ export function showScenario(job: SeedJob): string {
     .join("\n");
 }
 
-/** Makes a failing seed small; gives the command that replays it and what it breaks. */
+/** Shrinks a failing seed. Returns the command that replays it, and the violation. */
 export function shrunk(job: SeedJob): string {
   const [first = ""] = playSeed(job).violations;
   const rule = ruleOf(first);

@@ -54,7 +54,7 @@ export async function playSeeds(
   await Promise.all(Array.from({ length: threads }, runThread));
 }
 
-/** The thread went down with its seed: out of memory, say. */
+/** The thread crashed while playing its seed, for example out of memory. */
 function deathOf(job: SeedJob, cause: unknown): SeedReport {
   const rule = `the thread died: ${cause instanceof Error ? (cause.stack ?? cause.message) : String(cause)}`;
   const none = {

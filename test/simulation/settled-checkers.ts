@@ -20,7 +20,7 @@ import type { World } from "./world.ts";
 const sendWithinMs: Millis = 10_000;
 const sendEveryMs: Millis = 500;
 const broadcastRounds = 3;
-/** Before it a router says why a removal cannot be. */
+/** Within this time a router answers a removal, at least with the reason for a refusal. */
 const removedWithinMs: Millis = 16_000;
 /** The slowest link several times, and as often as long as a router keeps deltas together (gossip/sender.ts). */
 const deliveredWithinMs: Millis = 2_000;
@@ -41,7 +41,7 @@ export function checkSettled(world: World): void {
   checkLeftovers(world);
 }
 
-/** Routers also publish by themselves: what one published a moment ago is still on its way. */
+/** Routers also publish by themselves, so a recent broadcast may still be in flight. */
 function awaitDeliveries(world: World): void {
   const published = () =>
     [...broadcastCounts(world).values()]
@@ -53,7 +53,7 @@ function awaitDeliveries(world: World): void {
   }
 }
 
-/** What holds of the parts of a mesh that is cut, too, when it has been so for a while. */
+/** Checks that also hold for the parts of a mesh that has been cut for a while. */
 export function checkReach(world: World): void {
   awaitRest(world);
   checkLinks(world);
@@ -63,7 +63,7 @@ export function checkReach(world: World): void {
   checkBroadcasts(world);
 }
 
-/** Every request to remove a host gets its answer in time, even if that says that there is no majority. */
+/** Every request to remove a host gets its answer in time, even if the answer is that there is no majority. */
 function awaitOperators(world: World): void {
   world.operatorsRest = true;
   const isAsked = () =>
@@ -110,8 +110,8 @@ function checkBroadcasts(world: World): void {
 }
 
 /**
- * The copies form a tree. A router that is not its host's first keeps for a while what its forerunner left in the
- * datapath, and may send more than that. The receivers drop it.
+ * The copies form a tree. A restarted router keeps its predecessor's entries in the datapath for a while, and may send
+ * extra copies, which the receivers drop.
  */
 function checkCopies(world: World, source: Host, broadcast: Broadcast): void {
   const parents = new Map<DatapathTwin, Host>();

@@ -19,8 +19,8 @@ const withdrawnOf = 4;
 export class SharedValuesChecker {
   readonly #world: World;
   /**
-   * What each host told last under its own name, and was told that it is done, since faults stopped. But for one whose disk was put
-   * back, or that was cloned: a value that its key signed without its knowledge can have a higher version, and comes back to it.
+   * Each host's last confirmed value under its own name since faults stopped. Restored and cloned hosts are left out: a
+   * value that their key signed without their knowledge can have a higher version, and returns to them.
    */
   readonly #last = new Map<PeerKey, string>();
   #told = 0;

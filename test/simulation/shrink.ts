@@ -1,8 +1,8 @@
 /**
  * Makes a failing scenario small: leaves out hosts, then faults, then work, in halves and then one by one (delta
- * debugging, Zeller and Hildebrandt 2002), as long as it breaks the same rule; then heals as early as it can. What is
- * left is named by the numbers of its steps, which the command that replays it carries (`--keep 0-3,7@9000`, the number
- * behind `@` is when faults stop).
+ * debugging, Zeller and Hildebrandt 2002), as long as it breaks the same rule; then heals as early as it can. The
+ * result is named by the numbers of its steps, which the command that replays it carries (`--keep 0-3,7@9000`, the
+ * number behind `@` is when faults stop).
  */
 import { assert } from "../../base/assert.ts";
 import { hostsOf as hostsOfFault } from "./faults.ts";

@@ -19,7 +19,7 @@ const drawn = full ? 2_000 : 400;
 const [kindMin, pairMin] = full ? [200, 20] : [40, 4];
 /** Those that are played. CI plays the others by `./test/simulate`. */
 const seeds = full ? drawn : 60;
-/** Of a small mesh in which two kinds of fault strike again and again: it comes to corners that mixed days seldom reach. */
+/** Seeds for a small mesh in which two kinds of fault strike repeatedly. They reach corners that mixed scenarios seldom do. */
 const seedsOfPair = 10;
 const realCryptoSeeds = full ? 50 : 5;
 const realCryptoHosts = 3;

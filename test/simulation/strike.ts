@@ -1,4 +1,4 @@
-/** Lets faults strike a world, and schedules their ends. What would end after the healing ends with it. */
+/** Applies faults to a world, and schedules their ends. The healing ends all faults that are still active. */
 import type { Millis } from "../../base/time.ts";
 import type { Fault, LinkFaultKind, Links } from "./faults.ts";
 import type { World } from "./world.ts";
@@ -6,7 +6,7 @@ import type { World } from "./world.ts";
 type FaultOf<Kind extends Fault["kind"]> = Extract<Fault, { readonly kind: Kind }>;
 type Direction = readonly [from: number, to: number];
 
-/** Of the time that a sync takes on a slow disk: the first one that began since is still under way. */
+/** A share of a sync's duration on a slow disk. After it, the first sync that began is still under way. */
 export const syncedShare = 0.9;
 /** A crash waits so long for a write that it can strike. */
 const writesWithinMs: Millis = 2_000;
@@ -14,7 +14,7 @@ const writesEveryMs: Millis = 10;
 /** Longer than a router waits for its heir's word; then the operator turns the host off all the same. */
 const leftWithinMs: Millis = 6_000;
 
-/** The fault strikes now, if there is anything to strike: what is down already cannot be killed. */
+/** Applies the fault now, if its target exists: a host that is down cannot be killed. */
 export function strike(world: World, fault: Fault): void {
   if (!finds(world, fault)) return;
   if (!strikesLater(fault)) world.struck(fault.kind);
@@ -76,7 +76,7 @@ export function strike(world: World, fault: Fault): void {
   }
 }
 
-/** Counted when it does, for it may come to nothing until then. */
+/** These are counted only when they strike, which may never happen. */
 function strikesLater({ kind }: Fault): boolean {
   return kind === "torn-write" || kind === "lost-sync" || kind === "snapshot";
 }

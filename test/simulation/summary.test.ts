@@ -1,4 +1,4 @@
-/** What a soak says in the end, of reports that it does not keep. */
+/** A soak's final summary, made without keeping the reports. */
 import { describe, expect, it } from "vitest";
 import type { SeedReport } from "./seed-worker.ts";
 import { Summary } from "./summary.ts";

@@ -1,4 +1,4 @@
-/** What a run of seeds comes to: how it went, how fast, and which faults struck. Its size does not grow with the run. */
+/** The summary of a run of seeds: its result, its speed, and which faults struck. Its size does not grow with the run. */
 import { Coverage } from "./coverage.ts";
 import type { SeedReport } from "./seed-worker.ts";
 
@@ -48,7 +48,7 @@ export class Summary {
     return `${went}: ${this.#hosts()}, ${virtual} virtual minutes, ${given}, ${looks}, ${each} ms a seed`;
   }
 
-  /** What only a long run is asked for. */
+  /** Additional figures for a long run. */
   soakText(elapsedMs: number): string {
     const rate = Math.round((this.seeds * 3_600_000) / Math.max(1, elapsedMs));
     const slowest = this.#slowest ? `, slowest seed ${this.#slowest.seed}: ${this.#slowest.milliseconds} ms` : "";

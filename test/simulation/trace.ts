@@ -1,6 +1,6 @@
 /**
- * What a run did, as one number: every input and output of every router is mixed in with its moment, so two runs of one
- * seed agree in it or something is not deterministic. FNV-1a over words; a few bytes of each payload stand for all.
+ * A run's fingerprint: every input and output of every router is mixed in with its moment, so two runs of one seed
+ * agree in it or something is not deterministic. FNV-1a over words; a few bytes of each payload represent it.
  */
 import type { Millis } from "../../base/time.ts";
 

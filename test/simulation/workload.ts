@@ -1,7 +1,7 @@
 /**
- * What users do meanwhile: containers come, ask again, claim an address of their own, and go; operators connect and
- * forget; containers send. Every answer passes the ledger. A container has one request under way at a time; one whose
- * router died before it answered may ask again, as a CNI plugin does.
+ * The workload: containers start, ask again, claim an address of their own, and go; operators connect and forget;
+ * containers send. Every answer passes the ledger. A container has one request under way at a time; one whose router
+ * died before it answered may ask again, as a CNI plugin does.
  */
 import type { Cidr } from "../../base/address.ts";
 import { randomBelow } from "../../base/random.ts";
@@ -117,7 +117,7 @@ export class Workload {
     else this.refused++;
     if (!reply.ok) world.log(`h${piece.host + 1} refused to ${piece.kind} ${piece.container}: ${reply.code}`);
     const host = world.host(piece.host);
-    // What was asked for before is given up with the container.
+    // Earlier requests are abandoned with the container.
     if (host.leaving) return;
     if (!reply.ok || !("addresses" in reply)) return;
     if (piece.kind === "detach") {

@@ -1,7 +1,7 @@
 /**
- * A whole mesh under virtual time: hosts with the real router core, the underlay between them, the ledger of what
- * containers hold, and the list of rules found broken. Everything random comes from the seed, in separate streams, so
- * that a change in one of them leaves the others alone.
+ * A whole mesh under virtual time: hosts with the real router core, the underlay between them, the ledger of
+ * containers' addresses, and the list of rules found broken. Everything random comes from the seed, in separate
+ * streams, so that a change in one of them leaves the others alone.
  */
 import type { Ipv4 } from "../../base/address.ts";
 import type { EventOutput } from "../../base/machine.ts";
@@ -144,7 +144,7 @@ export class World {
     return this.hosts.filter((host) => host.running && !host.ejected);
   }
 
-  /** The end of a fault: comes with the healing if that is earlier, which undoes everything. */
+  /** Schedules the end of a fault, unless the healing, which undoes everything, comes first. */
   afterUnlessHealed(delay: Millis, run: () => void): void {
     this.time.after(delay, () => {
       if (!this.healed) run();
@@ -199,9 +199,9 @@ export class World {
   }
 
   /**
-   * The space of a host that is gone for good goes to the others, on `by`'s command; then a new machine may come. An
-   * operator who is refused tries again: the peer still counts as seen, no majority is there, or this host has no vote,
-   * and then it is another's turn.
+   * The space of a host that is permanently gone goes to the others, on `by`'s command; then a new machine may come.
+   * After a refusal the operator tries again: the peer still counts as seen, no majority is there, or this host has no
+   * vote, and then it is another's turn.
    */
   takeOver(index: number, key: PeerKey, by: number): void {
     const gone = this.host(index);
@@ -219,7 +219,7 @@ export class World {
       return;
     }
     let answered = false;
-    // Who was asked may crash before it answers.
+    // The host that was asked may crash before it answers.
     this.time.after(takeOverPatienceMs, () => {
       if (!answered) this.takeOver(index, key, by);
     });
@@ -263,7 +263,7 @@ export class World {
     this.disturbed();
     copy.replace();
     this.#restartFenced(key);
-    // Who met both speaks late, perhaps of a twin that is gone.
+    // A host that met both may report late, perhaps about a twin that is gone.
     this.time.after(fencedAgainMs, () => this.#restartFenced(key));
   }
 
@@ -302,7 +302,7 @@ export class World {
     if (containers === "hidden") this.ledger.orphan(this.time.now, index);
     this.#copies.set(host, takenAt);
     const others = this.hosts.filter((other) => other !== host && other.launches > 0 && !other.launch.spare);
-    // Each may have been the other's witness, and confirm its store by what the other has left.
+    // Each may have been the other's witness, and may confirm its store by the other's old records.
     const alike = others.filter((other) => this.#copies.has(other) && other.ipam?.state !== "ready");
     for (const other of alike) this.#excuseSince(other, this.#copies.get(other) ?? takenAt);
     const isSound = this.network.isSound && this.#disturbedAt < takenAt && !others.some(isDown);
@@ -318,7 +318,7 @@ export class World {
     return this.#copies.has(host);
   }
 
-  /** What it gave away in between it may take for its own again. */
+  /** It may claim addresses again that it gave away in between. */
   #excuseSince(host: Host, takenAt: Millis): void {
     this.excuses.excuse(host, this.ownership.rangesSince(host, takenAt));
   }

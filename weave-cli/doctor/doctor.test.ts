@@ -1,4 +1,4 @@
-/** Findings from facts as real hosts have them: what each trouble is called, and that a sound host has none. */
+/** Findings from the facts of real hosts: each problem has its code, and a healthy host has none. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -82,7 +82,7 @@ const firewall: FirewallFacts = {
   amiss: false,
 };
 
-/** What rules do with packets that come in. */
+/** A judgement with these fates for incoming packets. */
 const fates = (...fate: readonly Fate[]): Judgement => ({
   fates: fate.flatMap((one) =>
     (["tcp", "udp"] as const).map((protocol) => ({

@@ -1,4 +1,4 @@
-/** What people type for lines, and what is refused. */
+/** Valid and invalid quantities for lines. */
 import { expect, test } from "vitest";
 import { parseDurationUs, parseMtu, parsePercentPpm, parseRateBps } from "./quantity.ts";
 

@@ -323,7 +323,7 @@ class FuzzGround {
       uint8_t innerType;
       const std::vector<uint8_t> inner = content(&innerType, false, max - 64);
       rest = record(source, innerType, inner, max - 64);
-      // As long as a datagram can be: what is passed on must fit what can be sent.
+      // The longest datagram: a relayed record must still fit into one.
       if (oneOf(40)) rest.resize(max);
     }
     bytes.insert(bytes.end(), rest.begin(), rest.end());
@@ -357,7 +357,7 @@ class FuzzGround {
     batch_.clear();
   }
 
-  // As `drainTap` does, with what a kernel would not say as well; or as if no slot had fitted, from memory of its size.
+  // Like `drainTap`, but also with headers that a kernel would not write, or from an exact buffer as if no slot had fitted.
   void sendFromTap() {
     const std::vector<uint8_t> bytes = frame(std::max<size_t>(ethernetBytes, frameLength()));
     VnetHeader vnet;
@@ -388,7 +388,7 @@ class FuzzGround {
     datapath_.forwarder.forward(network(), exact.get(), bodyHeaderBytes + bytes.size());
   }
 
-  // What is counted for all peers together is the sum of what each has.
+  // The totals must equal the sum over all peers.
   void checkSums() {
     size_t waiting = 0;
     for (const auto &entry : datapath_.peers.all()) {

@@ -41,7 +41,7 @@ const tellMax = 4_000;
 function output(program: "fuzz" | "pair" | "kernel"): string {
   const script = fileURLToPath(new URL("./run.sh", import.meta.url));
   const { status, signal, stdout, stderr } = spawnSync("sh", [script, program, String(seconds)], { encoding: "utf8" });
-  // The last lines have the seed, and what was wrong with it.
+  // The last lines have the seed and the failure.
   if (status !== 0) throw new Error(`${program} ended with ${signal ?? status}: ${(stdout + stderr).slice(-tellMax)}`);
   return stdout;
 }

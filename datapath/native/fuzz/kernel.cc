@@ -1,8 +1,8 @@
-// Holds segmentation, coalescing and recover against the kernel's own: the same packets must come out as went in. A TAP
-// that takes super-frames (X) and one that takes none (Y) are ports of a bridge in a network namespace of this process; what
-// is written to X comes out of Y as the kernel cuts and sums it. Random super-frames (TCP and UDP, IPv4 and IPv6, options,
-// flags, sizes) go there directly, and through the packet thread's code as the fragments that another one would send. Needs
-// root, and Linux 6.2 for UDP super-frames; prints the seed that repeats a fault.
+// Compares segmentation, coalescing and recovery with the kernel's own: the same packets must come out as went in. A TAP that
+// takes super-frames (X) and one that takes none (Y) are ports of a bridge in a network namespace of this process; the kernel
+// segments and checksums each frame on its way from X to Y. Random super-frames (TCP and UDP, IPv4 and IPv6, options, flags,
+// sizes) go there directly, and through the packet thread's code as the fragments that another one would send. Needs root, and
+// Linux 6.2 for UDP super-frames; prints the seed that repeats a fault.
 //
 //   kernel [SECONDS] [SEED]
 #include <fcntl.h>
@@ -66,7 +66,7 @@ class Wire {
     raise("br");
   }
 
-  // What comes out of Y.
+  // Reads the packets that come out of Y.
   Packets read() {
     Packets packets;
     uint8_t buffer[2048 + sizeof(VnetHeader)];
@@ -196,7 +196,7 @@ class FuzzGround {
   Bytes bodyOf(VnetHeader vnet, Bytes frame) {
     Offload offload;
     require(describeOffload(vnet, frame.data(), frame.size(), frame.size(), &offload), "the frame can be carried");
-    // What stands in the checksum's place is not looked at.
+    // The value in the checksum field is ignored.
     store16(&frame[transport_.start + transport_.checksumOffset], static_cast<uint16_t>(random_()));
     Bytes body(bodyHeaderBytes);
     storeOffload(offload, body.data());
@@ -219,7 +219,7 @@ class FuzzGround {
     datapath_.assembler.addUnicast(*datapath_.peers.find(2), defaultNetwork, fragment.data(), fragment.size());
   }
 
-  // In this order; what the TAP got, as the kernel passes it on.
+  // Delivers the fragments in this order. Returns the packets that the kernel makes of the TAP's input.
   Packets receive(const Bytes &body, size_t stride, const std::vector<size_t> &order) {
     Packets fragments;
     const uint32_t frame = nextFrame_++;
@@ -288,7 +288,7 @@ class FuzzGround {
     return sum;
   }
 
-  // Where "don't fragment" is set the identification says nothing, and joining may change it.
+  // With "don't fragment" the identification is meaningless, and joining may change it.
   std::map<uint32_t, Packets> byFlow(Packets packets) {
     std::map<uint32_t, Packets> flows;
     for (Bytes &packet : packets) {

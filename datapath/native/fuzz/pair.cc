@@ -1,9 +1,9 @@
-// Two ends without threads, devices or rights, that talk to each other over loopback: whatever one end's TAP hands over comes
-// out of the other's exactly once, as it was, and in order within its flow. Frames of every size go straight or the long
-// way, at once or after waiting, in fragments for any MTU, in every suite, over either family. With every other seed datagrams
-// are lost: then what comes out is what went in still, and a TCP flow never steps back. The TAPs are socket pairs that keep
-// messages apart, and cut what is longer than the room, as a TAP does. Built with sanitizers by run.sh; prints the seed that
-// repeats a fault. Two networks have the same MACs and addresses, and no frame changes its network.
+// Two ends without threads, devices or rights, that talk to each other over loopback: every frame from one end's TAP comes out of
+// the other's exactly once, as it was, and in order within its flow. Frames of every size go straight or the long way, at once or
+// after waiting, in fragments for any MTU, in every suite, over either family. With every other seed datagrams are lost: then the
+// output is still part of the input, and a TCP flow never steps back. The TAPs are socket pairs that keep messages apart, and
+// truncate those longer than the buffer, as a TAP does. Built with sanitizers by run.sh; prints the seed that repeats a fault.
+// Two networks have the same MACs and addresses, and no frame changes its network.
 //
 //   pair [SECONDS] [SEED]
 #include <sys/socket.h>
@@ -46,7 +46,7 @@ struct Flow {
   uint16_t identification;
   uint32_t sequence;
   uint32_t next;               // Where the TCP bytes that came out end.
-  std::vector<Bytes> in, out;  // Packets since the last look.
+  std::vector<Bytes> in, out;  // Packets since the last check.
 };
 
 class FuzzGround {
@@ -142,7 +142,7 @@ class FuzzGround {
     const Suite suite = suites[below(4)];
     uint8_t keys[2][keyBytes] = {};
     for (auto &key : keys) store64(key, ++keys_);
-    // Who only receives first, or what is sent at once would not be opened.
+    // Install the receiver's session first, or it could not open a frame that is sent at once.
     for (unsigned end : {1U, 0U}) {
       std::unique_ptr<Session> session(new Session);
       session->localIndex = session->remoteIndex = static_cast<uint32_t>(keys_);
@@ -164,7 +164,7 @@ class FuzzGround {
     for (size_t size : mtu.due({one_.now, true, 0, -1})) mtu.echoed(size, one_.now, one_.now);
   }
 
-  // Frames wait: for a session, or for a hop. Those that come next, come after them.
+  // Makes frames wait for a session or a hop. Later frames must not overtake them.
   void interrupt() {
     Peer &peer = *one_.peers.find(2);
     if (oneOf(2)) {
@@ -273,8 +273,8 @@ class FuzzGround {
     return static_cast<uint8_t>((sequence * 2654435761U >> 24) + 2 * flow.number + flow.side);
   }
 
-  // What a container would see, as far as it must not differ: checksums of UDP made, those of TCP left out, super-frames of
-  // UDP cut, without identifications that say nothing.
+  // Normalizes a frame to the packets that a container would see: UDP checksums computed, TCP checksums and meaningless
+  // identifications cleared, UDP super-frames segmented.
   static std::vector<Bytes> packetsOf(const VnetHeader &vnet, const Bytes &frame) {
     if (vnet.flags == 0) return {frame};
     Transport transport;

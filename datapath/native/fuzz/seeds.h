@@ -11,8 +11,7 @@
 
 namespace weave {
 
-// Calls `play(seed, isLast)`, the latter a function that tells whether another seed follows; 1 when libsodium does not
-// initialize.
+// Calls `play(seed, isLast)`; `isLast()` is true if no other seed follows. Returns 1 if libsodium does not initialize.
 template <typename Play>
 int playSeeds(int count, char **words, Play play) {
   const Micros seconds = count > 1 ? strtoull(words[1], nullptr, 10) : 5;

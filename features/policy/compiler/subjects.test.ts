@@ -1,4 +1,4 @@
-/** What may be said of one pod has a bound. */
+/** The rules for one pod have a limit. */
 import { expect, test } from "vitest";
 import type { PeerObject } from "../../../api/policy-types.ts";
 import { recordTag } from "../../../host/attachment.ts";

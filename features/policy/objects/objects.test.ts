@@ -1,4 +1,4 @@
-/** What is handed in beside what hangs on the bridge. */
+/** Combines the objects of the API with the interfaces on the bridge. */
 import { expect, test } from "vitest";
 import type { PodObject, PolicyObjects } from "../../../api/policy-types.ts";
 import { recordTag } from "../../../host/attachment.ts";

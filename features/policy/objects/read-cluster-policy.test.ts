@@ -1,4 +1,4 @@
-/** ClusterNetworkPolicies as the API server accepts and refuses them, and what becomes of rules that cannot be read. */
+/** ClusterNetworkPolicies as the API server accepts and refuses them, and the effect of invalid rules. */
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import type { ClusterPolicySpec } from "../../../api/policy-types.ts";

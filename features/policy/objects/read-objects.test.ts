@@ -1,4 +1,4 @@
-/** What the Kubernetes agent hands in. */
+/** Reads the objects that the Kubernetes agent sends. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { FieldError } from "./fields.ts";

@@ -143,7 +143,7 @@ test("what is read is valid by Kubernetes' own schema; what is not, is refused w
         return;
       }
       read++;
-      // The API server takes a field that is null for absent, which the schema does not say.
+      // The API server treats a null field as absent, which the schema does not express.
       const withoutNulls = JSON.parse(JSON.stringify(spec), (_, value) => value ?? undefined) as unknown;
       new NetworkPolicy(manifest(withoutNulls) as INetworkPolicy).validate();
     }),

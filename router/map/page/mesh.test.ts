@@ -1,4 +1,4 @@
-/** What the page makes of a router's answer. */
+/** The page's model of a router's answer. */
 import { describe, expect, test } from "vitest";
 import type { MapHostView, MapPathView, MapView } from "../../../api/mesh-map.ts";
 import { edgesOf, nodesOf } from "./graph-elements.ts";
