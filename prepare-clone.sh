@@ -62,6 +62,8 @@ dbus-daemon dbus-daemon
 cyclonedds-tools ddsperf
 musl-tools musl-gcc
 clang clang
+clang-format clang-format
+cppcheck cppcheck
 libbpf-dev /usr/include/bpf/libbpf.h
 groff-base groff
 strace strace
@@ -147,11 +149,8 @@ build_boringssl() {
 }
 
 build_native() {
-  for script in */native/build.sh weave-cli/lab/native/build.sh; do
-    [ -e "$script" ] || continue
-    say "building ${script%/build.sh} (only what changed)"
-    quietly sh "$script"
-  done
+  say "building the native parts (only what changed)"
+  if [ "$kind" = dev ]; then quietly make testing; else quietly make; fi
 }
 
 is_map_built() {

@@ -22,7 +22,6 @@ const { connect, createServer } = process.getBuiltinModule("node:net");
  * @property {(command: string) => void} apply
  * @property {() => string} prepare
  * @property {() => string} sandbox
- * @property {() => string} probe
  */
 
 const exitStopped = 0;
@@ -49,11 +48,8 @@ const options = {
   "underlay-mtu": "1500",
   log: "",
 };
-/**
- * `no-uso`: as on a kernel without UDP segmentation offload. `fast-path`: open a packet socket for the kernel's own path.
- * `self-test`: after giving up the rights, print what the process can still do, as JSON, and stop.
- */
-const switches = { "no-uso": false, "fast-path": false, "self-test": false };
+/** `fast-path`: open a packet socket for the kernel's own path. */
+const switches = { "fast-path": false };
 
 let logDescriptor = 2;
 let logMinute = 0;
@@ -195,7 +191,6 @@ function startThread() {
     tapSocket: `${path}.taps`,
     port: Number(options.port),
     underlayMtu: Number(options["underlay-mtu"]),
-    allowUso: !switches["no-uso"],
     fastPath: switches["fast-path"],
   };
   try {
@@ -222,9 +217,5 @@ server.listen(path, () => {
   globalThis.gc?.();
   const refused = addon.sandbox();
   if (refused !== "") stopAndEnd(exitFailed, `cannot give up its rights: ${refused}`);
-  if (switches["self-test"]) {
-    writeSync(1, `${addon.probe()}\n`);
-    stopAndEnd(exitStopped, "the self-test is over");
-  }
   log(`serves ${path}, TAP ${options.tap}, UDP port ${options.port}; all rights are given up`);
 });

@@ -1,5 +1,5 @@
 /**
- * BPF programs and their maps, through libbpf (`native/bpf.cc`). `native/build.sh` compiles each `native/NAME.bpf.c` to
+ * BPF programs and their maps, through libbpf (`host/native/bpf.cc`). The Makefile compiles each `NAME.bpf.c` to
  * `build/NAME.bpf.o`, which runs on both architectures. Nothing is pinned: programs, maps and links are descriptors, and the kernel
  * removes them when these are closed or the process ends.
  */

@@ -97,8 +97,6 @@ napi_value handOver(napi_env env, const Values &values) {
 
 napi_value sandbox(napi_env env, const Values &) { return toText(env, enterSandbox()); }
 
-napi_value probe(napi_env env, const Values &) { return toText(env, probeSandbox()); }
-
 }  // namespace
 }  // namespace weave
 
@@ -109,8 +107,6 @@ NAPI_MODULE_INIT() {
   define<apply, 1>(env, exports, "apply");
   define<prepare, 0>(env, exports, "prepare");
   define<sandbox, 0>(env, exports, "sandbox");
-  define<probe, 0>(env, exports, "probe");
   define<handOver, 3>(env, exports, "handOverTap");
-  defineTests(env, exports);
   return exports;
 }

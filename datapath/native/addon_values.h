@@ -41,6 +41,4 @@ void define(napi_env env, napi_value exports, const char *name) {
   napi_set_named_property(env, exports, name, value);
 }
 
-void defineTests(napi_env env, napi_value exports);  // addon_tests.cc
-
 }  // namespace weave

@@ -6,12 +6,10 @@ import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, it } from "vitest";
 import { aeadSuites, hasBoringSsl, loadAead, tagBytes } from "../testing/aead.ts";
+import { buildHooks } from "../testing/hooks.ts";
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
-const main = process.env["WEAVE_TEST_ADDON"] ?? pathOf("../../build/datapath.node");
-const addons = { BoringSSL: main, OpenSSL: main.replace(/\.node$/, "-openssl.node") };
-
-beforeAll(() => void execFileSync("sh", [pathOf("build.sh")]));
+const addons = { BoringSSL: buildHooks(), OpenSSL: buildHooks("hooks-openssl") };
 
 describe("every length and alignment agrees with node:crypto, and a forged record leaves no content", () => {
   const compare = (addon: string, environment = {}) =>

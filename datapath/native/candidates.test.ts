@@ -1,19 +1,13 @@
 /** How much goes to addresses that proved nothing: budgets that answers refill once, and that one peer cannot use up. */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   /** Of each step [peer, requests, echoes, ms], to a place of its own, how many requests were allowed. */
   probeCandidates(steps: readonly number[]): number[];
 }
 
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 240_000);
+const addon = loadHooks() as Addon;
 
 const ask = (...steps: readonly (readonly [peer: number, requests: number, echoes: number, ms: number])[]) =>
   addon.probeCandidates(steps.flat());

@@ -339,7 +339,6 @@ DatapathOptions parseOptions(const std::string &text) {
   options.tapSocket = weave::text(from, "tapSocket");
   options.port = static_cast<uint16_t>(number(from, "port", 1, 65535));
   options.underlayMtu = number(from, "underlayMtu", underlayMtuMin, underlayMtuMax);
-  options.allowUso = truth(from, "allowUso");
   options.fastPath = truth(from, "fastPath");
   return options;
 }

@@ -1,19 +1,13 @@
 /** Which addresses of the mesh the packet thread finds in a frame. ownership.test.ts and entrances.test.ts have real packets. */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
 import fc from "fast-check";
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   readFrame(frame: string): readonly number[];
 }
 
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 240_000);
+const addon = loadHooks() as Addon;
 
 const kinds = ["unreadable", "data", "solicitation", "announcement", "resolution"];
 

@@ -25,7 +25,7 @@ constexpr uint64_t burstFrames = 16;
 }  // namespace
 
 std::string Datapath::start() {
-  std::string problem = taps.open(options.tap, options.allowUso);
+  std::string problem = taps.open(options.tap);
   if (problem.empty()) problem = udp.open(options.port);
   // After the port, which a second process does not get.
   if (problem.empty()) problem = networks.open(options.tapSocket);

@@ -11,7 +11,6 @@ struct DatapathOptions {
   std::string tapSocket;
   uint16_t port = 0;
   size_t underlayMtu = 1500;
-  bool allowUso = true;
   // Whether the kernel's own path may be used, which needs a packet socket.
   bool fastPath = false;
 };

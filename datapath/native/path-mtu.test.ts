@@ -1,8 +1,7 @@
 /** The search for a path's MTU, driven in virtual time against a path of which the test knows what it lets through. */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
 import fc from "fast-check";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   searchMtu(ceiling: number, isNew: boolean): void;
@@ -16,12 +15,7 @@ interface Addon {
 const tickMs = 100;
 const heartbeatMs = 400;
 const precision = 8;
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 120_000);
+const addon = loadHooks() as Addon;
 
 /** A path: silent about what is too long for it; `device` refuses at once what is too long for the interface. */
 class Path {

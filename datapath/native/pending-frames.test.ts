@@ -1,8 +1,7 @@
 /** The queues of frames that wait for a session: bounded for each peer and for all, and no peer is kept out by others. */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
 import fc from "fast-check";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   /** Of each frame [peer, bytes], whether it was taken (1 or 0); then the bytes that wait of each peer, by its number. */
@@ -12,12 +11,7 @@ interface Addon {
 const framesMax = 64;
 const bytesMax = 1 << 20;
 const totalMax = 64 << 20;
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 120_000);
+const addon = loadHooks() as Addon;
 
 function wait(frames: readonly (readonly [peer: number, bytes: number])[]) {
   const results = addon.queueFrames(frames.flat());

@@ -1,14 +1,8 @@
 /** When the querier (querier.h) ends a membership after a leave. */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
-import { beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
-let addon: { followGroup(reports: readonly number[]): number[] };
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node");
-}, 120_000);
+const addon = loadHooks() as { followGroup(reports: readonly number[]): number[] };
 
 const leave = (atMs: number) => [atMs, 1];
 const report = (atMs: number) => [atMs, 0];

@@ -2,9 +2,8 @@
  * Which relay is taken, and how much one passes on: both driven in virtual time, the first against relays of which the
  * test knows how long the way behind them takes.
  */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   setRelays(hops: readonly number[], isNew: boolean, seed: number): void;
@@ -16,12 +15,7 @@ interface Addon {
 }
 
 const tickMs = 100;
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 240_000);
+const addon = loadHooks() as Addon;
 
 interface Relay {
   /** Of the whole way there and back; undefined: nothing comes back. */

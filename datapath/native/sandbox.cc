@@ -171,11 +171,6 @@ bool hasCapabilities() {
   return (sets[0].permitted | sets[0].effective | sets[1].permitted | sets[1].effective) != 0;
 }
 
-const char *outcome(long result) {
-  if (result >= 0) return "allowed";
-  return errno == EPERM ? "EPERM" : errno == EACCES ? "EACCES" : "other error";
-}
-
 }  // namespace
 
 std::string enterSandbox() {
@@ -209,29 +204,6 @@ std::string prepareSandbox() {
                   {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, __NR_io_uring_setup},
                   answer(SECCOMP_RET_ERRNO | ENOSYS),
                   answer(SECCOMP_RET_ALLOW)});
-}
-
-std::string probeSandbox() {
-  char *const arguments[] = {const_cast<char *>("/bin/true"), nullptr};
-  std::string json = "{";
-  const auto tell = [&json](const char *name, long result) {
-    json += std::string(json.size() > 1 ? "," : "") + "\"" + name + "\":\"" + outcome(result) + "\"";
-  };
-  tell("execve", syscall(__NR_execve, arguments[0], arguments, nullptr));
-  tell("openRead", syscall(__NR_openat, AT_FDCWD, "/etc/passwd", O_RDONLY));
-  tell("openWrite", syscall(__NR_openat, AT_FDCWD, "/tmp/weave-probe", O_WRONLY | O_CREAT, 0600));
-  tell("socket", syscall(__NR_socket, AF_INET, SOCK_DGRAM, 0));
-  tell("connect", syscall(__NR_connect, 0, nullptr, 0));
-  tell("setns", syscall(__NR_setns, 0, CLONE_NEWNET));
-  tell("unshare", syscall(__NR_unshare, CLONE_NEWUSER));
-  tell("ptrace", syscall(__NR_ptrace, 0, 0, nullptr, nullptr));
-  tell("fork", syscall(__NR_clone, SIGCHLD, nullptr, nullptr, nullptr, 0));
-  // Signals a process that does not exist, so that EPERM can only come from the filter.
-  tell("signalOthers", syscall(__NR_tgkill, 0x3fffffff, 0x3fffffff, 0));
-  tell("signalOwner", syscall(__NR_fcntl, 0, F_SETOWN, getppid()));
-  tell("setuid", syscall(__NR_setuid, 0));
-  tell("executableMemory", syscall(__NR_mmap, nullptr, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
-  return json + "}";
 }
 
 }  // namespace weave

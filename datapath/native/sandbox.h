@@ -13,7 +13,4 @@ std::string prepareSandbox();
 // The second step. Irreversible; call it on the main thread when all threads run. Returns an error message, or "".
 std::string enterSandbox();
 
-// Tries the calls that the sandbox must refuse, and returns the outcomes as JSON: {"execve":"EPERM", ...}.
-std::string probeSandbox();
-
 }  // namespace weave

@@ -1,10 +1,9 @@
 /** What only the packet thread uses, held against simple twins: the windows against a set, the sealing against tweetnacl and node:crypto. */
-import { execFileSync } from "node:child_process";
 import { createCipheriv } from "node:crypto";
-import { createRequire } from "node:module";
 import fc from "fast-check";
 import nacl from "tweetnacl";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   acceptAll(counters: readonly bigint[], isFlood: boolean): boolean[];
@@ -13,12 +12,7 @@ interface Addon {
 }
 
 const windowSpan = 511n * 64n;
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 120_000);
+const addon = loadHooks() as Addon;
 
 /** What a window must do, by remembering everything. */
 function acceptAllByMemory(counters: readonly bigint[]): boolean[] {

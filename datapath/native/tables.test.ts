@@ -1,8 +1,7 @@
 /** What the packet thread grows by others' frames: the table of MACs under claims of several hosts, and what may be flooded. */
-import { execFileSync } from "node:child_process";
-import { createRequire } from "node:module";
 import fc from "fast-check";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   learnMacs(frames: readonly number[]): number[];
@@ -18,12 +17,7 @@ interface Addon {
 }
 
 const outcomes = ["known", "fresh", "moved", "held", "damped", "full", "invalid"] as const;
-let addon: Addon;
-
-beforeAll(() => {
-  execFileSync("sh", [new URL("./build.sh", import.meta.url).pathname]);
-  addon = createRequire(import.meta.url)(process.env["WEAVE_TEST_ADDON"] ?? "../../build/datapath.node") as Addon;
-}, 120_000);
+const addon = loadHooks() as Addon;
 
 type Frame = readonly [owner: number, atMs: number];
 

@@ -57,7 +57,7 @@ void steerBySource(int fd) {
 
 }  // namespace
 
-std::string openTap(const std::string &name, unsigned queues, bool allowUso, OpenTap *tap) {
+std::string openTap(const std::string &name, unsigned queues, OpenTap *tap) {
   if (name.empty() || name.size() >= IFNAMSIZ) return "the TAP's name must have 1 to 15 characters";
   const int first = attach(name);
   if (first < 0) return failure("attach to the TAP device");
@@ -65,7 +65,7 @@ std::string openTap(const std::string &name, unsigned queues, bool allowUso, Ope
   int headerSize = sizeof(VnetHeader);
   if (ioctl(first, TUNSETVNETHDRSZ, &headerSize) < 0) return failure("set the TAP's offload header");
   const unsigned plain = TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6 | TUN_F_TSO_ECN;
-  tap->hasUso = allowUso && ioctl(first, TUNSETOFFLOAD, plain | tunUso4 | tunUso6) == 0;
+  tap->hasUso = ioctl(first, TUNSETOFFLOAD, plain | tunUso4 | tunUso6) == 0;
   if (!tap->hasUso && ioctl(first, TUNSETOFFLOAD, plain) < 0) return failure("set the TAP's offloads");
   if (ioctl(first, TUNSETPERSIST, 1) < 0) return failure("make the TAP persistent");
   steerBySource(first);

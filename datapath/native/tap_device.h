@@ -20,6 +20,6 @@ struct OpenTap {
 };
 
 // Returns an error message, or "".
-std::string openTap(const std::string &name, unsigned queues, bool allowUso, OpenTap *tap);
+std::string openTap(const std::string &name, unsigned queues, OpenTap *tap);
 
 }  // namespace weave

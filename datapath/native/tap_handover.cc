@@ -68,7 +68,7 @@ std::string handOverTap(const std::string &socketPath, const std::string &tap, u
   const int socket = socketAt(socketPath, connect);
   if (socket < 0) return failure("connect to " + socketPath);
   OpenTap opened;
-  std::string problem = openTap(tap, separateNetworkQueues, true, &opened);
+  std::string problem = openTap(tap, separateNetworkQueues, &opened);
   if (problem.empty()) problem = sendQueues(socket, network, opened.queues);
   for (int fd : opened.queues) close(fd);
   close(socket);

@@ -27,9 +27,9 @@ void closeInBackground(const std::vector<int> &queues) {
 
 }  // namespace
 
-std::string Taps::open(const std::string &name, bool allowUso) {
+std::string Taps::open(const std::string &name) {
   OpenTap tap;
-  const std::string problem = openTap(name, defaultNetworkQueues, allowUso, &tap);
+  const std::string problem = openTap(name, defaultNetworkQueues, &tap);
   uso_ = tap.hasUso;
   return problem.empty() ? add(defaultNetwork, tap.queues) : problem;
 }

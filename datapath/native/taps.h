@@ -20,7 +20,7 @@ class Taps {
   explicit Taps(Poller &poller) : poller_(&poller) {}
 
   // Opens the default network's device. Returns an error message, or "".
-  std::string open(const std::string &name, bool allowUso);
+  std::string open(const std::string &name);
   // Replaces the network's descriptors; `queues` must not be empty. Returns an error message, or "".
   std::string add(uint16_t network, const std::vector<int> &queues);
   void remove(uint16_t network);

@@ -73,7 +73,7 @@ class Udp {
   bool dualStack_ = true;
 
   std::unique_ptr<uint8_t[]> inbox_;
-  Arrival arrivals_[batch];
+  Arrival arrivals_[batch] = {};
   unsigned received_ = 0;
   unsigned wanted_ = batch;
 };

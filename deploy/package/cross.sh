@@ -23,7 +23,9 @@ exec aarch64-linux-gnu-g++ "\$@" -L/usr/aarch64-linux-gnu/lib -Llibraries/usr/li
 END
 chmod +x "$place/bin/g++"
 
-# Each script changes to the folder two above it, so these copies work in $place.
+# A copy of the sources builds into a folder build/ of its own. With the test hooks, tests can check the ciphers in an emulator.
 rm -rf "$place"/*/native "$place"/weave-cli
-tar -c ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
-for script in "$place"/datapath/native/boringssl.sh "$place"/*/native/build.sh "$place"/weave-cli/lab/native/build.sh; do PATH=$place/bin:$PATH sh "$script"; done
+tar -c Makefile ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
+export PATH="$place/bin:$PATH"
+sh "$place/datapath/native/boringssl.sh"
+make -C "$place" testing CXX=g++

@@ -62,7 +62,6 @@ function join3(suite: DataSuite): void {
 }
 
 beforeAll(async () => {
-  sh(`sh ${root}weave-cli/lab/native/build.sh`);
   writeFileSync(file, bytes);
   await testbed.open({ mtu: 1376 });
   line = await insertLine("wt-datapath-bulk-sw");

@@ -228,8 +228,9 @@ describe("the datapath process", () => {
   });
 
   it("cannot start, open or connect anything", () => {
-    const command = `${process.execPath} --jitless ${process.cwd()}/datapath/process.js`;
-    const flags = `--socket ${testbed.folder}/self.sock --tap wt-self --port 6999 --self-test`;
+    const folder = `${process.cwd()}/datapath`;
+    const command = `${process.execPath} --jitless --import ${folder}/testing/sandbox-probe.js ${folder}/process.js`;
+    const flags = `--socket ${testbed.folder}/self.sock --tap wt-self --port 6999`;
     const output = h1.inHost(`timeout 20 ${command} ${flags} 2>/dev/null`);
     const outcomes = Object.entries(JSON.parse(output) as Record<string, string>);
     expect(outcomes.length).toBeGreaterThan(8);

@@ -24,7 +24,7 @@ for word do
   set -- "$@" "$word"
 done
 `;
-/** Has the process load the addon that `datapath/native/build.sh sanitized` made: it dies at its first fault. */
+/** Has the process load the addon that `make sanitized` made: it dies at its first fault. */
 const sanitized = `${processIn(`${root}build/sanitized`)}
 LD_PRELOAD="$(g++ -print-file-name=libasan.so) $(g++ -print-file-name=libubsan.so)"
 ASAN_OPTIONS=detect_leaks=0
@@ -80,7 +80,7 @@ export class Host {
   }
 
   #writeNode(preparation: string): void {
-    const run = `exec nsenter --net=/run/netns/${this.namespace} ${process.execPath} "$@" $WT_DATAPATH_FLAGS\n`;
+    const run = `exec nsenter --net=/run/netns/${this.namespace} ${process.execPath} $WT_DATAPATH_FLAGS "$@"\n`;
     writeFileSync(this.#node, `#!/bin/sh\n${preparation}${run}`);
     chmodSync(this.#node, 0o755);
   }
@@ -88,7 +88,7 @@ export class Host {
   /** Call it before `start`: the process encrypts as in a clone without BoringSSL. */
   useOpenSsl(): void {
     const tree = `${this.#node}-openssl`;
-    cpSync(`${root}build/datapath-openssl.node`, `${tree}/build/datapath.node`);
+    cpSync(`${root}build/testing/datapath-openssl.node`, `${tree}/build/datapath.node`);
     for (const file of ["package.json", "datapath/process.js"]) cpSync(`${root}${file}`, `${tree}/${file}`);
     this.#writeNode(processIn(tree));
   }

@@ -155,8 +155,12 @@ describe("the datapath between two hosts, at the edges", () => {
   const h2 = testbed.host(2);
 
   // As on a kernel without UDP segmentation offload, on an underlay narrower than the process was told.
-  beforeAll(() => testbed.open({ flags: "--no-uso" }));
+  beforeAll(() => testbed.open({ flags: `--import ${process.cwd()}/datapath/testing/without-uso.js` }));
   afterAll(() => testbed.close());
+
+  it("does without UDP segmentation offload", () => {
+    expect(h1.inHost("ethtool -k weave-tap")).toMatch(/^tx-udp-segmentation: off/m);
+  });
 
   const grantsSlices = release().localeCompare("6.12", "en", { numeric: true }) >= 0 && existsSync("/proc/self/sched");
   it.runIf(grantsSlices)("gives the packet thread time slices of 0.1 ms", async () => {

@@ -54,7 +54,13 @@ export async function expectBoringSsl(tree: string, architecture: string = proce
   const addon = join(tree, "build/datapath.node");
   const fastCode = architecture === "arm64" ? "aes_gcm_enc_kernel" : "aes_gcm_enc_update_vaes_avx2";
   expect(readFileSync(addon).includes(fastCode), `${addon} contains ${fastCode}`).toBe(true);
-  const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), addon];
+  // The shipped addon does not export its ciphers. The test hooks are linked from the same objects.
+  const hooks = join(
+    clone,
+    architecture === "arm64" && process.arch !== "arm64" ? "build/arm64" : "",
+    "build/testing/hooks.node",
+  );
+  const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), hooks];
   expect((await run(program, words, { timeoutMs: 10 * minute })).stdout).toBe("BoringSSL\n");
 }
 

@@ -1,21 +1,21 @@
-// Functions for unit tests of parts of the packet thread, without a running thread: replay windows, sealed records, path
-// MTU discovery, the MAC table, the querier, rate limits, queues of pending frames, candidates and relay selection. The
-// product calls none of them.
+// build/testing/hooks.node: functions for unit tests of parts of the packet thread, without a running thread: replay windows,
+// sealed records, path MTU discovery, the MAC table, the querier, rate limits, pending frames, candidates and relay selection.
 #include <map>
 #include <memory>
 
-#include "addon_values.h"
-#include "candidates.h"
-#include "flood_rate_limit.h"
-#include "frame_addresses.h"
-#include "mac_table.h"
-#include "path_mtu.h"
-#include "pending_frames.h"
-#include "querier.h"
-#include "relay_choice.h"
-#include "relay_rate_limit.h"
-#include "seal.h"
-#include "window.h"
+#include "../addon_values.h"
+#include "../candidates.h"
+#include "../flood_rate_limit.h"
+#include "../frame_addresses.h"
+#include "../mac_table.h"
+#include "../path_mtu.h"
+#include "../pending_frames.h"
+#include "../querier.h"
+#include "../relay_choice.h"
+#include "../relay_rate_limit.h"
+#include "../seal.h"
+#include "../window.h"
+#include "process.h"
 
 namespace weave {
 namespace {
@@ -318,8 +318,10 @@ napi_value limitRelayed(napi_env env, const Values &values) {
 }
 
 }  // namespace
+}  // namespace weave
 
-void defineTests(napi_env env, napi_value exports) {
+NAPI_MODULE_INIT() {
+  using namespace weave;
   define<acceptAll, 2>(env, exports, "acceptAll");
   define<sealRecord, 3>(env, exports, "sealRecord");
   define<openRecord, 3>(env, exports, "openRecord");
@@ -344,6 +346,7 @@ void defineTests(napi_env env, napi_value exports) {
   define<relayAnswered, 4>(env, exports, "relayAnswered");
   define<chooseRelay, 0>(env, exports, "chooseRelay");
   define<limitRelayed, 2>(env, exports, "limitRelayed");
+  define<probeSandbox, 0>(env, exports, "probeSandbox");
+  define<refuseUso, 0>(env, exports, "refuseUso");
+  return exports;
 }
-
-}  // namespace weave

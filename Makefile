@@ -1,0 +1,120 @@
+# Builds the native parts into build/. `./weave` runs it when a source has changed.
+#
+#   make             the parts that ship, and build/compile_commands.json for clangd
+#   make testing     also the addons that only tests load, in build/testing
+#   make sanitized   the datapath's addons and fuzzers with AddressSanitizer and UndefinedBehaviorSanitizer, in build/sanitized
+#   make format      formats C and C++
+#   make lint        checks their format, and runs cppcheck
+
+ifndef locked
+# Tests that run side by side each call make, so every goal takes a lock first.
+.PHONY: with-lock $(MAKECMDGOALS)
+with-lock:
+	@mkdir -p build && flock build/make.lock $(MAKE) --no-print-directory -j$(shell nproc) locked=1 $(MAKECMDGOALS)
+$(MAKECMDGOALS): with-lock ; @:
+else
+
+MAKEFLAGS += --no-builtin-rules
+.DELETE_ON_ERROR:
+.PHONY: all testing sanitized datapath fuzzers format lint always
+
+out := build
+optimize := -O2 -fstack-protector-strong -D_FORTIFY_SOURCE=2
+sanitize :=
+
+sources := $(sort $(wildcard */native/*.cc */native/*/*.cc weave-cli/lab/native/*.cc))
+# $(call objects,FOLDER,EXCEPT): the objects of a folder's sources. The folder comes last, so that a deleted source links again.
+objects = $(patsubst %.cc,$(out)/objects/%.o,$(filter-out $(addprefix $1/,$2),$(sort $(wildcard $1/*.cc)))) $1
+object = $(out)/objects/$1.o
+
+# $(call flags,SOURCE)
+flags = -std=c++17 -Wall -Wextra -Werror $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
+  -isystem node_modules/node-api-headers/include $(flags.$(patsubst %/,%,$(dir $1))) $(flags.$1)
+flags.cni/native := -Os -fno-rtti -ffunction-sections -fdata-sections
+flags.datapath/native/aead_boringssl.cc := -isystem build/boringssl/include
+
+# $(call link,FLAGS). Replaces the file by a rename: a router that runs keeps the file that it has loaded.
+link = @echo "link $@" && mkdir -p $(@D) && \
+  $(CXX) $(sanitize) -Wl,-z,relro,-z,now -Wl,--gc-sections $(filter %.o,$^) $1 -o $@.new && mv $@.new $@
+
+all: $(addprefix $(out)/,datapath.node host.node weave-attach weave-cni weave-line compile_commands.json) ; @:
+testing: all datapath ; @:
+
+$(sources:%.cc=$(out)/objects/%.o): $(out)/objects/%.o: %.cc Makefile
+	@echo "compile $<" && mkdir -p $(@D) && $(CXX) $(call flags,$<) -MMD -MP -c $< -o $@
+-include $(sources:%.cc=$(out)/objects/%.d)
+
+# The datapath encrypts with BoringSSL if `./weave --install boringssl` has built it, and otherwise with the OpenSSL inside Node.
+thread := $(call objects,datapath/native,addon.cc aead_%.cc)
+openssl := $(call object,datapath/native/aead_openssl)
+cipher := $(openssl)
+ifneq ($(wildcard build/boringssl),)
+cipher := $(call object,datapath/native/aead_boringssl) build/boringssl/boringssl.o
+$(call object,datapath/native/aead_boringssl): build/boringssl/boringssl.o
+build/boringssl/boringssl.o: datapath/native/boringssl.sh
+	sh $< && touch $@
+else
+sources := $(filter-out %/aead_boringssl.cc,$(sources))
+endif
+# Changes when the choice changes, so that the addons link again.
+$(out)/objects/cipher: always
+	@mkdir -p $(@D) && { echo '$(cipher)' | cmp -s - $@ || echo '$(cipher)' >$@; }
+
+addons := $(addprefix $(out)/,datapath.node testing/datapath-openssl.node testing/hooks.node testing/hooks-openssl.node)
+datapath: $(addons) ; @:
+$(out)/datapath.node: $(call object,datapath/native/addon) $(cipher) $(out)/objects/cipher
+$(out)/testing/datapath-openssl.node: $(call object,datapath/native/addon) $(openssl)
+$(out)/testing/hooks.node: $(call objects,datapath/native/testing) $(cipher) $(out)/objects/cipher
+$(out)/testing/hooks-openssl.node: $(call objects,datapath/native/testing) $(openssl)
+# -Bsymbolic binds libsodium and BoringSSL inside the addon. Node has functions of the same names.
+addon_flags := -shared -Wl,-Bsymbolic -Wl,--exclude-libs,ALL -l:libsodium.a -lpthread
+$(addons): $(thread)
+	$(call link,$(addon_flags))
+
+$(out)/host.node: $(call objects,host/native,attach.cc bpf.cc)
+	$(call link,-shared)
+# Static: it starts in a third of the time.
+$(out)/weave-attach: $(call object,host/native/attach)
+	$(call link,-static)
+# Static: it runs in any mount namespace.
+$(out)/weave-cni: $(call objects,cni/native)
+	$(call link,-static -s)
+$(out)/weave-line: $(call objects,weave-cli/lab/native)
+	$(call link)
+
+# Only `weave launch --flood-filter` needs BPF, so a machine without clang or libbpf-dev skips it.
+ifneq ($(and $(shell command -v clang),$(wildcard /usr/include/bpf/libbpf.h)),)
+all: $(out)/bpf.node $(patsubst host/native/%.c,$(out)/%.o,$(wildcard host/native/*.bpf.c))
+endif
+$(out)/bpf.node: $(call object,host/native/bpf)
+	$(call link,-shared -lbpf)
+# libbpf reads the types of maps from the debug information, which must not contain the path of the clone.
+$(out)/%.bpf.o: host/native/%.bpf.c Makefile
+	@echo "compile $<" && clang -target bpf -O2 -g -fdebug-prefix-map="$$PWD"=. -Wall -Wextra -Werror \
+	  -idirafter /usr/include/$(shell uname -m)-linux-gnu -c $< -o $@.new && mv $@.new $@
+
+# process.js loads ../build/datapath.node, hence the layout. The check vptr makes system calls that the sandbox refuses.
+sanitized:
+	@mkdir -p build/sanitized/datapath && cp datapath/process.js build/sanitized/datapath/
+	@$(MAKE) datapath fuzzers out=build/sanitized/build optimize='-O1 -g -fno-omit-frame-pointer -D_GLIBCXX_ASSERTIONS' \
+	  sanitize='-fsanitize=address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all'
+fuzzers: $(patsubst datapath/native/%.cc,$(out)/%,$(wildcard datapath/native/fuzz/*.cc)) ; @:
+$(out)/fuzz/%: $(call object,datapath/native/fuzz/%) $(filter-out %/addon_values.o,$(thread)) $(openssl)
+	$(call link,-l:libsodium.a -lcrypto -lpthread)
+
+command = {"directory": "$(CURDIR)", "file": "$1", "command": "g++ $(call flags,$1) -c $1"}
+$(out)/compile_commands.json: Makefile $(sort $(dir $(sources)))
+	@printf '%s\n' $(foreach source,$(sources),'$(call command,$(source)),') | sed '1s/^/[/; $$s/,$$/]/' >$@
+
+formatted = $(wildcard $(shell git ls-files --cached --others --exclude-standard '*.cc' '*.h' '*.c'))
+format:
+	@clang-format -i $(formatted)
+# cppcheck 2.10 cannot parse literals such as 1_ms, so it reads a copy without their units.
+lint:
+	@clang-format --dry-run -Werror $(formatted)
+	@rm -rf build/lint && mkdir build/lint && cp --parents $(formatted) build/lint
+	@cd build/lint && sed -Ei 's/\b([0-9]+)_m?s\b/\1ULL/g' $(formatted) && \
+	  cppcheck -q -j$(shell nproc) --std=c++17 --library=posix --enable=warning,performance,portability --inline-suppr \
+	  --error-exitcode=1 --template=gcc -D__x86_64__ '-Dbpf_object__for_each_program(a,b)=' '-Dbpf_object__for_each_map(a,b)=' $(sources)
+
+endif
