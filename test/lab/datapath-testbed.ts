@@ -30,6 +30,7 @@ LD_PRELOAD="$(g++ -print-file-name=libasan.so) $(g++ -print-file-name=libubsan.s
 ASAN_OPTIONS=detect_leaks=0
 export LD_PRELOAD ASAN_OPTIONS
 `;
+const sanitizedIfAsked = process.env["WEAVE_TEST_SANITIZED"] === "1" ? sanitized : "";
 export const sleevePort = 6783;
 
 export function sh(script: string): string {
@@ -76,11 +77,16 @@ export class Host {
     this.overlay = `10.32.0.${number}`;
     this.#log = join(folder, `h${number}.log`);
     this.#node = join(folder, `node-h${number}`);
-    this.#writeNode(process.env["WEAVE_TEST_SANITIZED"] === "1" ? sanitized : "");
+    this.#writeNode(sanitizedIfAsked);
+  }
+
+  /** Call it before `start`: the process runs as on a kernel without UDP segmentation offload. */
+  refuseUso(): void {
+    this.#writeNode(`${sanitizedIfAsked}set -- --import ${root}datapath/testing/without-uso.js "$@"\n`);
   }
 
   #writeNode(preparation: string): void {
-    const run = `exec nsenter --net=/run/netns/${this.namespace} ${process.execPath} $WT_DATAPATH_FLAGS "$@"\n`;
+    const run = `exec nsenter --net=/run/netns/${this.namespace} ${process.execPath} "$@"\n`;
     writeFileSync(this.#node, `#!/bin/sh\n${preparation}${run}`);
     chmodSync(this.#node, 0o755);
   }
@@ -213,11 +219,10 @@ export class Testbed {
   }
 
   /** Switch, hosts, processes, bridges, containers. */
-  async open(options: { readonly mtu?: number; readonly flags?: string; readonly underlayMtu?: number } = {}) {
+  async open(options: { readonly mtu?: number; readonly underlayMtu?: number } = {}) {
     this.#removeNamespaces();
     const sw = `${prefix}${this.#name}-sw`;
     sh(`ip netns add ${sw}; ip -n ${sw} link add br0 type bridge; ip -n ${sw} link set br0 up`);
-    process.env["WT_DATAPATH_FLAGS"] = options.flags ?? "";
     for (const host of this.hosts) {
       const { namespace, number, underlay } = host;
       sh(`

@@ -155,7 +155,10 @@ describe("the datapath between two hosts, at the edges", () => {
   const h2 = testbed.host(2);
 
   // As on a kernel without UDP segmentation offload, on an underlay narrower than the process was told.
-  beforeAll(() => testbed.open({ flags: `--import ${process.cwd()}/datapath/testing/without-uso.js` }));
+  beforeAll(() => {
+    for (const host of testbed.hosts) host.refuseUso();
+    return testbed.open();
+  });
   afterAll(() => testbed.close());
 
   it("does without UDP segmentation offload", () => {
