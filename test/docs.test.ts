@@ -1,4 +1,4 @@
-/** What our Markdown names exists: targets of links, files, and commands of `weave` with their flags. */
+/** Everything that our Markdown names must exist: targets of links, files, and commands of `weave` with their flags. */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

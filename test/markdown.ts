@@ -1,7 +1,7 @@
-/** What tests read in our Markdown: fenced blocks, headings as links name them, links, and the commands of `weave`. */
+/** Parses our Markdown for tests: fenced blocks, anchors of headings, links, and the commands of `weave`. */
 
 export interface Block {
-  /** What stands behind the opening fence: `sh`, `json`, nothing. */
+  /** The word after the opening fence: `sh`, `json`, or empty. */
   readonly language: string;
   /** Without the fences. */
   readonly text: string;
@@ -35,7 +35,7 @@ export function linksOf(markdown: string): readonly string[] {
 }
 
 export interface Invocation {
-  /** Behind `weave`: names of commands and what is given to them. None of `weave --install`. */
+  /** The words after `weave`: commands and their arguments. Empty for `weave --install`. */
   readonly words: readonly string[];
   readonly flags: readonly string[];
 }
@@ -57,7 +57,7 @@ export function invocationsIn(markdown: string): readonly Invocation[] {
   );
 }
 
-/** What stands behind `--` or `#` is not for weave. */
+/** Words after `--` or `#` are not for weave. */
 function read(rest: string): Invocation {
   const [own = ""] = rest.split(/\s(?:--|#)(?:\s|$)/);
   const all = own.split(/[\s[\]]+/).filter((word) => word !== "");

@@ -29,7 +29,7 @@ for (const one of [program, ...commands]) one.configureOutput({ writeOut: () => 
 const status = commands.find((one) => one.name() === "status");
 status?.registeredArguments[0]?.choices(/VIEW is (.*?)\./.exec(status.description())?.[1]?.split(/, | or /) ?? []);
 
-/** Stands for `${...}`. */
+/** The placeholder for `${...}`. */
 const value = "VALUE";
 
 /** Words of the sentence that follow `weave` or a command with subcommands. Add yours if the test takes it for a command. */

@@ -174,7 +174,7 @@ function counted(bytes: Buffer): Buffer {
   return Buffer.concat([number(bytes.length), bytes]);
 }
 
-/** Behind its length in one byte, as CPace has what is shorter than 128. */
+/** Prefixes the length in one byte, as CPace encodes values shorter than 128. */
 function short(bytes: Uint8Array): Buffer {
   return Buffer.concat([Uint8Array.of(bytes.length), bytes]);
 }

@@ -35,7 +35,7 @@ const crypto: Crypto = {
   },
 };
 
-/** By what it is an example of, and by part: hex, unless it is text. */
+/** By example and by part: hex, unless it is text. */
 export type Vectors = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 const [one, two] = [identityOf(crypto, bytes(32, 1)), identityOf(crypto, bytes(32, 2))];

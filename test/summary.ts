@@ -1,7 +1,7 @@
 /**
  * Adds up vitest's JSON reports into the closing line `N passed, N failed`. A report that is missing or ran no test
- * counts as a failure: a green line must mean that tests ran. What failed is named before that line, because the end of a
- * long log may be all that is kept.
+ * counts as a failure: a green line must mean that tests ran. Failed tests are named before that line, because the end
+ * of a long log may be all that is kept.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";

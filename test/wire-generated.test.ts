@@ -1,4 +1,4 @@
-/** The committed protobuf code is what the `.proto` files beside it generate, so that both change together. */
+/** The committed protobuf code matches the `.proto` files beside it, so that both change together. */
 import { execFileSync } from "node:child_process";
 import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** `api/openapi.yaml`, as tests read it: its operations, and whether a value is as a schema says. */
+/** `api/openapi.yaml`, as tests read it: its operations, and validation against its schemas. */
 import { readFileSync } from "node:fs";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { parse } from "yaml";
@@ -45,7 +45,7 @@ interface Description {
 export const descriptionFile = new URL("../../api/openapi.yaml", import.meta.url);
 export const description = parse(readFileSync(descriptionFile, "utf8")) as Description;
 
-/** `GET /v1/status`, and what it is. */
+/** All operations, each with its method and path. */
 export const operations = Object.entries(description.paths).flatMap(([path, methods]) =>
   Object.entries(methods).map(([method, operation]) => ({ method: method.toUpperCase(), path, operation })),
 );
@@ -53,14 +53,14 @@ export const operations = Object.entries(description.paths).flatMap(([path, meth
 const ajv = new Ajv2020({ strict: false });
 const checks = new WeakMap<Schema, ReturnType<typeof ajv.compile>>();
 
-/** What is wrong with the value; undefined when nothing is. */
+/** The validation errors; undefined if the value is valid. */
 export function faultIn(schema: Schema, value: unknown): string | undefined {
   const check = checks.get(schema) ?? ajv.compile({ ...schema, components: description.components });
   checks.set(schema, check);
   return check(value) ? undefined : ajv.errorsText(check.errors);
 }
 
-/** What the description says of an answer with this status. */
+/** The description of an answer with this status. */
 export function answerOf({ responses }: Operation, status: number): Answer {
   return (responses[status] ?? responses["default"]) as Answer;
 }

@@ -99,7 +99,7 @@ function drawnParameters(parameters: readonly Parameter[]): fc.Arbitrary<Readonl
   });
 }
 
-/** Of a query: nothing where there must be something, an empty text, and a word that is none of its type. */
+/** Invalid values of a query parameter: missing if it is required, empty, and of the wrong type. */
 function wrongTexts({ required, schema }: Parameter): readonly (string | undefined)[] {
   const { type, minLength = 0 } = resolved(schema);
   return [

@@ -1,6 +1,6 @@
 /**
- * Schemathesis, which makes up requests from an OpenAPI document and judges the answers. It is written in Python and is no
- * package of npm: by name and version it goes into a folder of our own, the first time that it is wanted.
+ * Runs Schemathesis, which generates requests from an OpenAPI document and checks the answers. It is a Python package,
+ * so a pinned version is installed into our own folder on first use.
  */
 import { existsSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -10,11 +10,11 @@ const version = "4.32.5";
 const folder = fileURLToPath(new URL(`../../build/schemathesis-${version}`, import.meta.url));
 const installMsMax = 300_000;
 
-/** Exit status 0: nothing found; 1: the output says what. */
+/** Exit status 0: nothing found; 1: see the output. */
 export async function schemathesis(words: readonly string[], timeoutMs: number): Promise<RunResult> {
   if (!existsSync(folder)) await install();
   const environment = { PYTHONPATH: folder, LC_ALL: "C.UTF-8" };
-  // What it remembers of its runs it writes where it runs.
+  // It writes its cache into the working directory.
   const program = ["--chdir", folder, "python3", "bin/schemathesis"];
   return run("env", [...program, ...words], { environment, timeoutMs, acceptStatus: [0, 1] });
 }
@@ -24,7 +24,7 @@ async function install(): Promise<void> {
   try {
     await run("python3", words, { timeoutMs: installMsMax });
   } catch (error) {
-    // What is there of it must not pass for the whole.
+    // A partial installation must not be mistaken for a complete one.
     rmSync(folder, { recursive: true, force: true });
     const why = (error as Error).message;
     throw new Error(`schemathesis ${version} cannot be had from PyPI, and only --full needs it: ${why}`);

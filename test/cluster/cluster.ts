@@ -41,7 +41,7 @@ export type Families = "ipv4" | "ipv6" | "dual";
 
 /** Another IPv4 network between the hosts than the lab's one switch. */
 export interface Layout {
-  /** Of `weave lab up`. */
+  /** The arguments of `weave lab up`. */
   readonly words: readonly string[];
   /** The hosts that are nodes, each with its InternalIP. */
   readonly nodes: Readonly<Record<string, string>>;
@@ -53,7 +53,7 @@ export interface ClusterOptions {
   readonly layout?: Layout;
   /** Further flags, by program. */
   readonly flags?: Flags;
-  /** Of nodes and Services; "dual" when absent, with IPv4 as the primary family. */
+  /** The families of nodes and Services. Default: "dual", with IPv4 as the primary family. */
   readonly families?: Families;
   /** Makes docker archives in the cluster's folder. Each node has them, beside busybox and weave. */
   readonly images?: (folder: string) => Promise<readonly string[]>;
@@ -104,12 +104,12 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     const [ipv4, ipv6] = [addressOf(host), ipv6Of(host)];
     return { ipv4: [ipv4], ipv6: [ipv6], dual: [ipv4, ipv6] }[families];
   };
-  /** What a machine's network configuration does at each boot. */
+  /** Imitates a machine's network configuration at each boot. */
   const configureNetwork = async (host: string) => {
     if (layout) return;
     const settings = families === "ipv4" ? ["all.disable_ipv6", "default.disable_ipv6"] : ["all.forwarding"];
     await lab.ok(host, "sysctl", "-qw", ...settings.map((name) => `net.ipv6.conf.${name}=1`));
-    // What pods dial by kube-proxy's addresses needs a route before it is led elsewhere.
+    // Packets to kube-proxy's addresses need a route before they are translated.
     for (const gateway of addressesOf(outside)) await lab.ok(host, "ip", "route", "add", "default", "via", gateway);
   };
 
@@ -119,7 +119,7 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
     await run("sh", [join(root, "deploy/helm/clients.sh")], longBuild);
     await makeBusyboxImage(folder);
     const images = [join(folder, "busybox.tar"), await weaveImage(folder), ...((await options.images?.(folder)) ?? [])];
-    // The lab's own mesh ends; what follows is what pods do.
+    // End the lab's own mesh: from here on the pods run weave.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
     await layout?.connect(lab);
     controlPlane = await startControlPlane(lab, outside, { folder, programs, flags, addresses: addressesOf(outside) });

@@ -17,7 +17,7 @@ const token = "of-the-cluster-s-own-programs";
 export interface ControlPlane {
   /** For kubelet, kube-proxy and kubectl. */
   readonly kubeconfig: string;
-  /** Ends it and starts it anew: what happened before, it no longer tells. */
+  /** Restarts the API server, which then no longer serves earlier watch events. */
   restartApiServer(): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** A program that runs for as long as the cluster does. What it prints is in a file, whose end is in the error when it fails. */
+/** A program that runs as long as the cluster. Its output goes to a file, whose end is in the error if it fails. */
 import { readFile } from "node:fs/promises";
 import { type MeshLab, until } from "../lab/mesh-lab.ts";
 
@@ -8,7 +8,7 @@ export type Flags = Readonly<Record<string, readonly string[]>>;
 export interface Daemon {
   readonly ended: Promise<unknown>;
   stop(): Promise<void>;
-  /** Waits for what its start brings about. @throws with the end of its log, at once when it ended */
+  /** Waits until `holds` is true. @throws with the end of its log, at once if the program has ended */
   brings(what: string, holds: () => Promise<boolean>): Promise<void>;
 }
 

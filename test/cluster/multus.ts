@@ -37,8 +37,8 @@ export function multusConfiguration(kubeconfig: string, subnet: string): object 
 }
 
 /**
- * Sends its name to a group and to everyone on `net1`, and answers each of these by unicast. Prints "SENDER KIND" once for what
- * it hears from others. It chooses no interface for multicast, as most programs do not.
+ * Sends its name to a group and to everyone on `net1`, and answers each of these by unicast. Prints "SENDER KIND" once
+ * for each kind of message from another host. It chooses no interface for multicast, as most programs do not.
  */
 const talk = `
 const [name, group, port, heard] = [os.hostname(), "239.1.2.3", 5000, new Set()];

@@ -1,7 +1,7 @@
 /**
- * A node: a lab's host with containerd, kubelet and kube-proxy, as a machine has them. What these and the pods write to the
- * places that manifests name is the node's own: /run is empty at each boot, /etc/cni at the first, and /opt and /var are
- * layers over the machine's.
+ * A node: a lab's host with containerd, kubelet and kube-proxy, as a machine has them. The paths that manifests name
+ * are private to the node: /run is empty at each boot, /etc/cni at the first, and /opt and /var are layers over the
+ * machine's.
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -35,13 +35,13 @@ export interface Node {
   importImage(archive: string): Promise<void>;
   /** Ends it, if it runs, and starts it anew, as the machine's init would. */
   restartKubelet(): Promise<void>;
-  /** Cuts its power, calls `meanwhile`, and starts it again with what its disk holds. */
+  /** Cuts its power, calls `meanwhile`, and starts it again from its disk. */
   reboot(meanwhile: () => Promise<void>): Promise<void>;
   /** Ends its pods, whose processes would outlive it. */
   end(): Promise<void>;
 }
 
-/** What kubelet would set for the whole machine: it is shown that it is so. */
+/** kubelet would set these for the whole machine, so it is shown files that already have these values. */
 const kernelSettings = { "vm/overcommit_memory": 1, "kernel/panic": 10, "kernel/panic_on_oops": 1 };
 
 const mounts = `set -e; own=$1; plugins=$2
@@ -132,7 +132,7 @@ async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<O
   };
 }
 
-/** Without what belongs to the whole machine: its control groups, its disk, its memory. */
+/** Turns off the management of the whole machine's control groups, disk and memory. */
 function kubeletConfiguration(own: string, socket: string): object {
   return {
     apiVersion: "kubelet.config.k8s.io/v1beta1",

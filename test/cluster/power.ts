@@ -45,7 +45,7 @@ async function withDescendants(pids: readonly number[]): Promise<readonly number
     parents.set(pid, Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]));
   }
   const found = new Set(pids);
-  // The loop also visits what it adds.
+  // The loop also visits the entries that it adds.
   for (const pid of found) for (const [child, parent] of parents) if (parent === pid) found.add(child);
   return [...found];
 }

@@ -34,7 +34,7 @@ const { webPods, ask, askAll } = webClient(across);
 const all = [...nodes, outside];
 const patient = { timeoutMs: 240_000, everyMs: 2_000 };
 
-/** @returns what the script printed as errors */
+/** @returns the script's standard error */
 async function follow(script: string): Promise<string> {
   const path = `PATH=${join(root, "build/kubernetes-clients")}:${process.env["PATH"]}`;
   const environment = [path, `KUBECONFIG=${across.kubeconfig()}`, `KUBECACHEDIR=${join(across.folder(), "kubectl")}`];

@@ -8,7 +8,7 @@ import { type Cluster, type List, outside, type Pod } from "./cluster.ts";
 
 export const servicePort = 80;
 export const hostPort = 8_080;
-/** By which pods answer: those of any node, or only those of the node that was asked. */
+/** NodePorts by the pods that answer: those of any node, or only those of the node that was asked. */
 export const nodePorts = { anyNode: 30_080, ownNode: 30_081, single: 30_082 };
 
 const labels = { app: "web" };

@@ -1,4 +1,4 @@
-/** What happens to every cluster: the DaemonSet is updated, and a node reboots. */
+/** Disruptions that every cluster meets: the DaemonSet is updated, and a node reboots. */
 import { expect } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
 import type { MembersView } from "../../api/members.ts";

@@ -58,7 +58,7 @@ async function routeApiServerToPods({ lab, addressOf }: Cluster): Promise<void> 
 }
 
 export interface UpstreamRun {
-  /** Of the suite in the table. */
+  /** The suite's name in the table. */
   readonly name: string;
   /** Chooses tests by name. */
   readonly focus: RegExp;

@@ -1,7 +1,7 @@
 /**
- * Containers that come and go on a host all the while: network namespaces, attached and detached through the router's API
- * as a runtime does it. A call without an answer is repeated until there is one, so routers may be killed under it; what a
- * host without power had is gone, and is attached again or given back when it boots.
+ * Containers that come and go on a host all the while: network namespaces, attached and detached through the router's
+ * API as a runtime does it. A call without an answer is repeated until there is one, so routers may be killed under it;
+ * containers of a host that lost power are attached again or released when it boots.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveError } from "../../base/error.ts";
@@ -13,7 +13,7 @@ import type { FaultyHost } from "./faulty-host.ts";
 import type { FaultContainer, Ledger } from "./ledger.ts";
 
 export interface ContainerLoad {
-  /** Ends when `isEnding` says so, with all calls answered. */
+  /** Ends when `isEnding` returns true and all calls are answered. */
   run(isEnding: () => boolean): Promise<void>;
   /** The one that is there all the time; attaches it. */
   attachWitness(): Promise<FaultContainer | undefined>;
@@ -21,9 +21,9 @@ export interface ContainerLoad {
   trim(): Promise<void>;
   /** One of them ends without a word to the router, which finds out. */
   loseOne(): Promise<void>;
-  /** The host has no power any more: its containers are gone. Returns what they were. */
+  /** The host lost power, so its containers are gone. Returns them. */
   loseAll(): Promise<readonly LostContainer[]>;
-  /** What a runtime does after a boot: some it starts again, of the others it says that they are gone. */
+  /** Like a runtime after a boot: restarts some of the containers, and detaches the others. */
   recover(lost: readonly LostContainer[]): Promise<void>;
 }
 
@@ -35,7 +35,7 @@ export interface LostContainer {
 export const networkInterface = "ethwe";
 const atOnceMax = 4;
 const pauseMs = [300, 1_100] as const;
-/** What a killed or ending router makes of a call. */
+/** The errors of a call to a router that was killed or is stopping. */
 const unanswered = /^API_(UNREACHABLE|TIMEOUT|ROUTER_ENDING|TOO_MANY_REQUESTS)$/;
 /** No space here, and no reachable host can give some. */
 const refused = /^IPAM_(NO_SPACE|UNREACHABLE_OWNERS|TIMEOUT|BUSY)$/;

@@ -1,7 +1,7 @@
 /**
  * One host of a lab under faults: starting, killing and stopping its processes, with a record of which of them must be
- * alive. One that is found dead without having been struck died by itself, and that is a violation. A router's process is
- * recorded when it answers, the datapath's when the router tells it.
+ * alive. One that is found dead without having been struck died by itself, and that is a violation. A router's process
+ * is recorded when it answers, the datapath's when the router reports it.
  */
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -27,7 +27,7 @@ export class FaultyHost {
   readonly #expected: Record<ProcessKind, ProcessRecord | undefined> = { router: undefined, datapath: undefined };
   /** Kinds whose processes are not to be recorded now, since they are struck. */
   readonly #struck = new Set<ProcessKind>();
-  /** Grows with each loss of power: what was under way before is of another life. */
+  /** Grows with each loss of power, so that calls from before it can be recognized. */
   life = 1;
   /** Has power. Its router may be dead. */
   isUp = false;
@@ -87,7 +87,7 @@ export class FaultyHost {
     while ((await processesOf(this.host, "router")).length > 0) await sleep(50);
   }
 
-  /** SIGSTOP, and what undoes it. */
+  /** Sends SIGSTOP. Returns a function that resumes the processes. */
   async suspend(kind: ProcessKind): Promise<() => Promise<void>> {
     // A router ends a datapath process that does not answer, and starts another.
     if (kind === "datapath") this.#strike(kind);
@@ -118,7 +118,7 @@ export class FaultyHost {
     await rm(join(this.host.folder, "machine-id"), { force: true });
   }
 
-  /** Whether what must live does, and how much memory it takes. */
+  /** Checks that the expected processes are alive, and records their memory. */
   async look(): Promise<void> {
     for (const kind of ["router", "datapath"] as const) {
       const expected = this.#expected[kind];

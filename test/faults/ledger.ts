@@ -15,7 +15,7 @@ export interface FaultContainer {
   readonly name: string;
   /** Number of its host, from 1. */
   readonly host: number;
-  /** Of the containers that are there all the time, and watch what arrives. */
+  /** A permanent container that watches the arriving frames. */
   readonly isWitness: boolean;
   /** Undefined while an answer is awaited: then the address is unknown. */
   held: HeldAddress | undefined;
@@ -38,7 +38,7 @@ export class Ledger {
   /** Calls that were refused for want of space. */
   refusals = 0;
 
-  /** `what` comes with the time. */
+  /** Adds a line with the time to the journal. */
   note(what: string): void {
     this.journal.push(`${this.#clock()} ${what}`);
   }

@@ -6,7 +6,9 @@
  */
 import { type Random, randomBelow, seededRandom, shuffled } from "../../base/random.ts";
 
-/** `end-weave` is `weave stop`; a lost container is one that ends without a word to its router; what is stopped otherwise gets SIGSTOP, what is killed SIGKILL. */
+/**
+ * `end-weave` is `weave stop`. A lost container ends without notifying its router. Other stops use SIGSTOP, and kills SIGKILL.
+ */
 const strikeKinds = [
   "replace-host",
   "cut-power",
@@ -30,7 +32,7 @@ export interface Strike {
   readonly kind: StrikeKind;
   /** Numbers of hosts from 1: the victim, the two ends of a link, or one side of a split. */
   readonly hosts: readonly number[];
-  /** Until it is undone; what a host needs to come back is not counted. */
+  /** The time until it is undone, without the host's recovery. */
   readonly forMs: number;
 }
 
@@ -78,7 +80,7 @@ const weights: Readonly<Record<StrikeKind, number>> = {
 };
 const firstAtMs = 1_000;
 const gapMs = [400, 3_400] as const;
-/** What a host needs after its strike is over, before it may be struck again. */
+/** A host's recovery time after a strike, before it may be struck again. */
 const recoveryMs = 4_000;
 const replacingMs = 25_000;
 /** A router takes a minute and more to believe that a container is gone, and the quiet act waits for it: not in a short run. */

@@ -36,7 +36,7 @@ export interface FaultReport {
 }
 
 export interface FaultRunOptions {
-  /** Of the lab. */
+  /** The lab's name. */
   readonly name: string;
   /** `--conn-limit` of all hosts: with fewer than there are, not all are connected. The product's own when absent. */
   readonly connectionLimit?: number | undefined;
@@ -49,7 +49,7 @@ const startsAtOnce = 4;
 const lookEveryMs = 1_000;
 const kernelEveryMs = 3_000;
 const arpEveryMs = 8_000;
-/** Of any process, in MB: what leaks shows in an hour. */
+/** The limit for each process, in MB. A leak exceeds it within an hour. */
 const memoryMbMax = { router: 250, datapath: 200 } as const;
 /** A strike that is not undone by then never is. */
 const undoneMsMax = 150_000;
@@ -206,7 +206,7 @@ async function every(periodMs: number, isOver: () => boolean, ledger: Ledger, ac
   for (; !isOver(); await sleep(periodMs)) await guarded(act(), ledger);
 }
 
-/** What the lab itself cannot do is told like a violation: nothing may pass for good because a strike failed. */
+/** Reports a failure of the lab itself as a violation, so that a run cannot pass because a strike failed. */
 async function guarded(work: Promise<void>, ledger: Ledger): Promise<void> {
   try {
     await work;

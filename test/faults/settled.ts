@@ -1,8 +1,8 @@
 /**
- * The liveness phase: faults have stopped, and within a bounded time every router is connected to every other, all tell
- * the same ring and nothing of it is disputed, what routers say is used equals what containers hold, and two containers
- * of each host reach each other by IPv4 and IPv6 (more would be more neighbours than a kernel keeps for all its
- * namespaces together). What is missing at the deadline is told, not only that something is.
+ * The liveness phase: faults have stopped, and within a bounded time every router is connected to every other, all show
+ * the same ring without disputes, the routers' allocations equal the containers' addresses, and two containers of each
+ * host reach each other by IPv4 and IPv6 (more would be more neighbours than a kernel keeps for all its namespaces
+ * together). At the deadline it reports each missing condition.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ContainerLoad, withoutPrefix } from "./containers.ts";
@@ -17,7 +17,7 @@ export interface SettledTimes {
   readonly reachedMs: number;
 }
 
-/** For all of it; a machine that others use takes three times what a quiet one does. */
+/** For all checks together. A shared machine takes three times as long as a quiet one. */
 const settledMsMax = 60_000;
 /** A router that was started last thing needs so much longer to believe that a container is gone. */
 const forgottenMsMax = 90_000;
@@ -25,7 +25,7 @@ const everyMs = 300;
 const reachAtOnce = 8;
 const reachSeconds = 4;
 
-/** What is not as it should be is a violation; the times are of what was. */
+/** Each failed check is a violation. The times are those of the checks that passed. */
 export async function checkSettled(
   hosts: readonly FaultyHost[],
   loads: readonly ContainerLoad[],
@@ -44,7 +44,7 @@ export async function checkSettled(
   return { connectedMs, agreedMs, reachedMs: elapsed() };
 }
 
-/** `probe` returns what is missing, a sentence each. */
+/** `probe` returns a sentence for each unmet condition. */
 async function becomesTrue(
   what: string,
   probe: () => Promise<readonly string[]>,
@@ -116,7 +116,7 @@ async function notAgreed(hosts: readonly FaultyHost[], ledger: Ledger): Promise<
   return missing;
 }
 
-/** What a router lists against what its containers were given. */
+/** Compares a router's list with the addresses that its containers were given. */
 function leaksOf(
   host: FaultyHost,
   ledger: Ledger,

@@ -1,7 +1,7 @@
 /**
- * Carries strikes out on a lab, and undoes each when its time is over. Several cuts may take the same link: it heals with
- * the last of them. A host that is replaced is dead first, then removed by an operator on another host, who tries again
- * while the others still see it, and comes back without state under the same address.
+ * Carries strikes out on a lab, and undoes each when its time is over. Several cuts may take the same link: it heals
+ * with the last of them. A host that is replaced is dead first, then removed by an operator on another host, with
+ * retries while the others still see it, and comes back without state under the same address.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveError } from "../../base/error.ts";
@@ -24,7 +24,7 @@ export interface StrikePorts {
 
 /** Others see a dead host for as long as its restart window, and a majority may be apart until all is healed. */
 const removalMsMax = 120_000;
-/** What a removal may be answered with while the others do not agree yet. */
+/** Errors of a removal while the other hosts do not agree yet. */
 const notYet = /^(API_|IPAM_(PEER_SEEN|NO_MAJORITY|NO_VOTER|NO_RING|BUSY|TIMEOUT)|PEER_UNKNOWN)/;
 
 export class Strikes {
@@ -98,7 +98,7 @@ export class Strikes {
     const load = loads[host.number - 1] as ContainerLoad;
     const before = host.peerName;
     const power = host.losePower();
-    // Without a wait before `loseAll`: an attach that fails now would drop its container, and the router would never be told.
+    // Do not wait before `loseAll`: an attach that fails now would drop its container without notifying the router.
     const [, lost] = await Promise.all([witnesses.end(host.number), load.loseAll()]);
     await power;
     await sleep(forMs);

@@ -6,7 +6,7 @@
  * host.
  */
 
-/** What a line of its output says. */
+/** One line of its output. */
 export type WitnessLine =
   | { readonly kind: "ready" }
   /** One of its own frames came back; the first bytes of it in hex. */
@@ -89,8 +89,8 @@ while True:
 }
 
 /**
- * Reads what the kernel has of interfaces' addresses in many namespaces, by one process. Standard input: their names, a
- * line of JSON. Prints `{name: [addresses]}` with those on global scope of any interface; a namespace that is gone has none.
+ * Reads the interfaces' addresses in many namespaces, by one process. Standard input: their names, a line of JSON.
+ * Prints `{name: [addresses]}` with those on global scope of any interface; a namespace that is gone has none.
  */
 export const addressesProgram = `
 import ctypes, json, os, re, socket, sys
@@ -115,8 +115,9 @@ print(json.dumps(found))
 `;
 
 /**
- * Asks from one container for many addresses at once, until all answered or time is up. Standard input: a line of JSON,
- * `{"own": "10.32.0.1", "ipv4": [...], "ipv6": [...], "seconds": 5}`. Prints `{"silent": [addresses], "macs": {address: [macs that said so]}}`.
+ * Asks from one container for many addresses at once, until all answered or time is up. Standard input: a line of JSON, `{"own":
+ * "10.32.0.1", "ipv4": [...], "ipv6": [...], "seconds": 5}`. Prints `{"silent": [addresses], "macs": {address: [macs that
+ * answered]}}`.
  */
 export function reachProgram(networkInterface: string): string {
   return `

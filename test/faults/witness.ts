@@ -1,6 +1,6 @@
 /**
- * What containers see, asked of the kernel and of the network and never of a router: addresses on interfaces, answers to
- * ARP and pings, and by a program in one container of each host what arrives that never should.
+ * The containers' view, taken from the kernel and the network and never from a router: addresses on interfaces, answers
+ * to ARP and pings, and forbidden frames, which a program in one container of each host watches for.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -82,7 +82,7 @@ export class Witnesses {
   }
 }
 
-/** Reads the addresses of all living containers: none is on two of them, and each has what its router said. */
+/** Reads the addresses of all living containers: none is on two of them, and each has those that its router returned. */
 export async function checkKernel(ledger: Ledger): Promise<void> {
   const before = [...ledger.containers.values()].map((container) => ({ container, held: container.held }));
   const { stdout } = await run("python3", ["-c", addressesProgram], {

@@ -1,7 +1,7 @@
 /**
- * A small Kubernetes API server for tests: any object at any path, lists by page, watches with bookmarks, versions that are
- * too old, conflicts, and faults on demand. As strict as the real one in what our client relies on: `conformance.test.ts`
- * runs against either.
+ * A small Kubernetes API server for tests: any object at any path, lists by page, watches with bookmarks, versions that
+ * are too old, conflicts, and faults on demand. As strict as the real one wherever our client relies on it:
+ * `conformance.test.ts` runs against either.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -20,7 +20,7 @@ export interface TestApiServer {
   drop(): void;
   /** Ends every watch as if its time were up. */
   endWatches(): void;
-  /** Breaks off connections, and refuses new requests until told otherwise. */
+  /** While away, it breaks off connections and refuses new requests. */
   setAway(isAway: boolean): void;
   close(): Promise<void>;
 }

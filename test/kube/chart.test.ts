@@ -1,6 +1,6 @@
 /**
- * The Helm chart without Helm: its schema knows the router's options and takes what the router takes, and the manifests are
- * what it makes. `helm.test.ts` has it from the real programs.
+ * The Helm chart without Helm: its schema has the router's options and accepts the same values, and the manifests match
+ * its output. `helm.test.ts` checks this with the real programs.
  */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -73,7 +73,7 @@ test("all options of a launch can be values, but for those that the pods decide"
   expect(Object.keys(optionSchemas).toSorted()).toEqual(others.toSorted());
 });
 
-/** Values at the edges of what the schema allows. */
+/** Values at the edges of the schema's ranges. */
 function edgesOf(option: OptionSchema): readonly (string | number | boolean | undefined)[] {
   if (option.type === "boolean") return [true, false];
   return (

@@ -53,7 +53,7 @@ async function create(data: Record<string, string> = {}): Promise<string> {
   return name;
 }
 
-/** What the listener knows: by name, the data's `value`. */
+/** The listener's state: each ConfigMap's `value`, by name. */
 class View implements Listener<ConfigMap> {
   readonly known = new Map<string, string | undefined>();
   lists = 0;
@@ -181,7 +181,7 @@ describe("a watch", () => {
       }
       return undefined;
     })();
-    // Some servers say so before the stream begins.
+    // Some servers report this before the stream begins.
     expect(await seen.catch((error: WeaveError) => (error.code === "KUBE_VERSION_GONE" ? 410 : error))).toBe(410);
   });
 });

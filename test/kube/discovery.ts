@@ -1,4 +1,4 @@
-/** What kinds of objects there are, as kubectl asks before it sends any: those that our manifests make. */
+/** API discovery, which kubectl needs before it sends objects. It lists the kinds that our manifests create. */
 
 const admission = ["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"];
 const kinds: Readonly<Record<string, readonly string[]>> = {

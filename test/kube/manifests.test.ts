@@ -1,4 +1,4 @@
-/** The manifests of `deploy/kubernetes` are valid, and allow the agent what it does, and nothing else. */
+/** The manifests of `deploy/kubernetes` are valid, and grant the agent exactly the rights that it uses. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

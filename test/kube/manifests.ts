@@ -31,7 +31,7 @@ export function manifestsIn(text: string): readonly Manifest[] {
   });
 }
 
-/** Throws what is wrong. */
+/** Throws if a value is invalid. */
 export async function checkValues(manifest: Manifest): Promise<void> {
   const models = (await import(
     /* @vite-ignore */ `kubernetes-models/${manifest.apiVersion}/${manifest.kind}`
@@ -40,7 +40,7 @@ export async function checkValues(manifest: Manifest): Promise<void> {
   new Kind(manifest).validate();
 }
 
-/** What the compiler says of them; empty: Kubernetes knows all their fields. */
+/** The compiler's errors; empty if Kubernetes knows all their fields. */
 export async function unknownFields(manifests: readonly Manifest[]): Promise<string> {
   const folder = mkdtempSync(fileURLToPath(new URL("../../build/manifests-", import.meta.url)));
   const lines = manifests.flatMap((manifest, at) => [

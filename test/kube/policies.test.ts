@@ -1,6 +1,6 @@
 /**
- * The agent between an API server and a router, both of which fail in every way: in the end the router has what there is.
- * What there is the tests say themselves, beside the objects that they make.
+ * The agent between an API server and a router, both of which fail in every way: in the end the router has all objects.
+ * The tests state the expected objects themselves, beside those that they create.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -36,7 +36,7 @@ let running: Promise<unknown> | undefined;
 let said: Said[];
 /** By `pods shop/web`, as the router has to have it. */
 let there: Map<string, object>;
-/** Of each object in the API server, by its path, what it is in `there`. */
+/** Maps the path of each object in the API server to its key in `there`. */
 let keys: Map<string, string>;
 
 beforeEach(async () => {
@@ -78,11 +78,11 @@ async function eventually(what: string, holds: () => boolean): Promise<void> {
     if (performance.now() > deadline) throw new Error(`waited in vain for ${what}`);
 }
 
-/** Others only ask whether the router still has what it was told. */
+/** Other requests only check the router's revision. */
 const isNews = (request: string) => request !== "PATCH 0";
 const untilSame = () => eventually("the router to have what there is", () => isDeepStrictEqual(router.known, there));
 
-/** `key` and `expected`: what the router has to know of it; `expected` undefined: nothing. */
+/** `key` and `expected`: the entry that the router must get; `expected` undefined: none. */
 function put(collection: string, object: StoredObject, key: string, expected: object | undefined): void {
   const path = `${collection}/${object.metadata.name}`;
   if (keys.has(path)) server.store.replace(path, object);

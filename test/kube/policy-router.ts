@@ -1,4 +1,4 @@
-/** A router's API as far as it takes policy: keeps what it is told, restarts from an older copy, and fails on demand. */
+/** The policy part of a router's API: stores the objects, restarts from an older copy, and fails on demand. */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { problemOf } from "../../api/error.ts";
 import type { PolicyRevisionView } from "../../api/policy.ts";
@@ -33,7 +33,7 @@ export class PolicyRouter {
     return this.#states.at(-1) as ReadonlyMap<string, AnyObject>;
   }
 
-  /** With what it knew so many changes ago. */
+  /** Restarts with the state of so many changes ago. */
   restart(changesAgo: number): void {
     this.#server.closeAllConnections();
     this.#states.push(this.#states.at(-1 - changesAgo) ?? new Map());

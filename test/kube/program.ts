@@ -1,4 +1,6 @@
-/** The API server of the tests as a program: `program.ts HOST PORT [KEY CERT]`, files for HTTPS. Says `ready` when it listens. */
+/**
+ * The API server of the tests as a program: `program.ts HOST PORT [KEY CERT]`, files for HTTPS. Prints `ready` when it listens.
+ */
 import { readFileSync } from "node:fs";
 import { startApiServer } from "./api-server.ts";
 

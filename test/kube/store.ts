@@ -1,6 +1,6 @@
 /**
- * What a Kubernetes API server keeps: objects by path, one count of versions for all of them, and the changes since the last
- * compaction. Knows no kinds; a node's conditions are merged by type, as its schema asks for.
+ * The store of a Kubernetes API server: objects by path, one count of versions for all of them, and the changes since
+ * the last compaction. Knows no kinds; a node's conditions are merged by type, as its schema asks for.
  */
 export interface StoredObject {
   readonly metadata: { readonly name: string; readonly resourceVersion?: string; readonly [key: string]: unknown };
@@ -10,7 +10,7 @@ export interface StoredObject {
 export interface Change {
   readonly version: number;
   readonly type: "ADDED" | "MODIFIED" | "DELETED";
-  /** Of the collection. */
+  /** The collection's path. */
   readonly path: string;
   readonly object: StoredObject;
 }
@@ -88,7 +88,7 @@ export class ObjectStore {
     this.#changes = [];
   }
 
-  /** @returns what ends it */
+  /** @returns a function that removes the listener */
   listen(listener: (change: Change) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);

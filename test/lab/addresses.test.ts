@@ -22,14 +22,14 @@ import { follow } from "./remedy.ts";
 /** Slow machines reconnect late. */
 const patienceMs = 60_000;
 
-/** What a host's router says of the ring: whose is how much, and that nothing is in dispute. */
+/** A router's view of the ring: the mesh id, the owners' shares, and the disputes. */
 async function ringOf(lab: Lab, host: string): Promise<string> {
   const { owners, disputed, meshId } = (await clientOf(hostNamed(lab, host)).call("GET /v1/status")).ipam;
   const shares = owners.map(({ name, addresses, share }) => `${name} ${addresses} ${share}`).toSorted();
   return JSON.stringify({ meshId, shares, disputed });
 }
 
-/** Waits until all say the same, and returns the shares' sum. */
+/** Waits until all hosts show the same ring. */
 async function agreement(lab: Lab, hosts: readonly string[]): Promise<void> {
   await until(
     async () => {
@@ -164,12 +164,12 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
     expect(removed).toEqual([{ peer: "h4", takenOver: before }]);
     await agreement(lab, ["h1", "h2", "h3"]);
     expect(await share("h2", "h4")).toBe(0);
-    // h4 is still a target of the others, and doctor says how to end that.
+    // h4 is still a target of the others, and doctor shows the remedy.
     const remedies = async () => (await weave("h2", "doctor")).stdout.match(/(?<=gone for good: ).*/g) ?? [];
     await follow(mesh, "h2", (await remedies()).join("\n"));
     expect(await remedies()).toEqual([]);
 
-    // Alone of three that were: no majority can confirm it, which shows after 15 s, so the next tests come first.
+    // h1 is the only one left of three, so no majority can confirm the removal. That takes 15 s, so the next tests run meanwhile.
     await Promise.all(["h2", "h3"].map((host) => weave(host, "stop")));
     withoutMajority = until(
       async () => {

@@ -1,8 +1,8 @@
 /**
- * Allocations through the API of several hosts at once, as fast as their routers answer, and the ledger of what was
- * answered: who holds which address by the routers' own word. A call that gets no answer is repeated until it gets one,
- * as a container runtime does, so that routers may be killed under it. What contradicts the ledger becomes a violation,
- * a sentence: two holders of one address, an owner with another address than before, or one given again too soon.
+ * Allocations through the API of several hosts at once, as fast as their routers answer, and a ledger of the holder of
+ * each address according to their answers. A call that gets no answer is repeated until it gets one, as a container
+ * runtime does, so that routers may be killed under it. An answer that contradicts the ledger is a violation: two
+ * holders of one address, an owner with another address than before, or one given again too soon.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
@@ -26,7 +26,7 @@ export interface Holder {
 export const interfaceName = "eth0";
 /** A freed address rests for 60 s; some less, for clocks that start at different moments. */
 const restMs = 55_000;
-/** What a killed or ending router makes of a call. */
+/** The errors of a call to a router that was killed or is stopping. */
 const unanswered = /^API_(UNREACHABLE|TIMEOUT|ROUTER_ENDING|TOO_MANY_REQUESTS)$/;
 
 export class AllocationLoad {
@@ -54,13 +54,13 @@ export class AllocationLoad {
     return new Map(this.#held);
   }
 
-  /** Lets the calls under way come to their end, and starts no other. */
+  /** Waits for the calls under way, and starts no others. */
   async end(): Promise<void> {
     this.#isEnding = true;
     await Promise.all(this.#workers);
   }
 
-  /** Everything that a host's router answered before, it still says. Other things may be going on meanwhile. */
+  /** Checks that a router still lists all its earlier allocations. Other calls may run meanwhile. */
   async check(host: string): Promise<void> {
     const before = this.held();
     const client = this.#options.clients.get(host) as WeaveClient;
@@ -75,7 +75,7 @@ export class AllocationLoad {
     }
   }
 
-  /** Asks again for some of what a host gave: the answers are the same. */
+  /** Repeats some of a host's allocations: the answers must be the same. */
   async repeat(host: string, count: number): Promise<void> {
     const client = this.#options.clients.get(host) as WeaveClient;
     const own = [...this.held()].filter(([, holder]) => holder.host === host);

@@ -1,6 +1,6 @@
 /**
- * A real router held against `api/openapi.yaml`: whatever the description allows is answered as it says, whatever it forbids
- * is refused, and nothing is a fault. In `--full` by schemathesis too, which thinks of other things.
+ * Tests a real router against `api/openapi.yaml`: valid requests get the described answers, invalid ones are refused,
+ * and none causes an internal error. `--full` also runs schemathesis, which generates other cases.
  */
 import { request as ask } from "node:http";
 import { connect, createServer } from "node:net";
@@ -91,7 +91,7 @@ describe.runIf(isFull)("schemathesis", () => {
   test("finds nothing that is not as described", { timeout: 1_300_000 }, async () => {
     const { port } = bridge.address() as { readonly port: number };
     const words = ["run", fileURLToPath(descriptionFile), "--url", `http://127.0.0.1:${port}`, ...excluded];
-    // Where it would have no text refused that names nothing: that one does, no schema says.
+    // This check expects every valid text to be accepted, but no schema can require that a name exists.
     words.push(
       "--exclude-checks",
       "positive_data_acceptance",

@@ -1,4 +1,4 @@
-/** Where a program inside a container sends what all of its subnet shall get. */
+/** The broadcast address of a container's subnet. */
 import { networkInterfaces } from "node:os";
 
 /** The IPv4 broadcast address of the interface that weave gave the container; empty when it has no address. */

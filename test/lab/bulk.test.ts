@@ -1,9 +1,9 @@
 /**
  * Bulk TCP through the packet threads, both ways, over IPv4 and IPv6, for each suite, directly and over a relay, on an
- * underlay that loses, reorders and repeats single datagrams (`weave-cli/lab/native/line.cc` between h2 and the switch; the cables at
- * it take no segments, so that it sees each); then over an underlay of IPv6, and with the containers' offloads switched off.
- * What arrives is judged by its hash: neither fragments and loss recovery nor the joining of frames may change a
- * byte. The full run sends more.
+ * underlay that loses, reorders and repeats single datagrams (`weave-cli/lab/native/line.cc` between h2 and the switch;
+ * the cables at it take no segments, so that it sees each); then over an underlay of IPv6, and with the containers'
+ * offloads switched off. The received data is checked by its hash: neither fragments and loss recovery nor the joining
+ * of frames may change a byte. The full run sends more.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
@@ -131,7 +131,7 @@ async function untilConfigured(pair: Pair): Promise<void> {
   }
 }
 
-/** Bytes that the host received over IPv6. The kernel joins packets (GRO), so their number says little. */
+/** Bytes that the host received over IPv6. The kernel joins packets (GRO), so their number means little. */
 function ipv6BytesTo(host: Host): number {
   return Number(/Ip6InOctets\s+(\d+)/.exec(host.inHost("nstat -az Ip6InOctets"))?.[1]);
 }

@@ -1,6 +1,6 @@
 /**
  * Ciphers between 2 hosts, encrypted: the automatic one; one host that is started again under a running session to take
- * another one only; and two that have none in common, which carry nothing and say why at both ends.
+ * another one only; and two that have none in common, which carry nothing and report why at both ends.
  */
 import { expect, test } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
@@ -49,7 +49,7 @@ test(
     expect(await lab.ok("h2", "weave", "status", "datapath")).toMatch(new RegExp(`Crypto: +${library}$`, "m"));
 
     await restart("h2", "--cipher=nacl");
-    // What stands is used meanwhile.
+    // The existing session is used meanwhile.
     expect(await pings()).toBe(true);
     await suitesAre("nacl");
     expect(await pings()).toBe(true);

@@ -38,14 +38,14 @@ describe("iperf3", () => {
   ])("TCP between $from and $to, $words", async ({ from, to, words }) => {
     const bytes = 50_000_000;
     const report = await measure(from, to, [`--bytes=${bytes}`, ...words]);
-    // What is under way when the sender has sent enough is not counted.
+    // Data in flight when the sender finishes is not counted.
     expect(report.end.sum_received.bytes).toBeGreaterThan(bytes * 0.8);
   });
 
   test("UDP at 10 Mbit/s", async () => {
     const report = await measure("h1c1", "h2c1", ["--udp", "--bitrate=10M", "--length=1200", "--bytes=2500000"]);
     expect(report.end.sum.packets).toBeGreaterThan(2_000);
-    // The receiver's socket holds what comes within 150 ms: more is lost when the receiver does not run for longer.
+    // The receiver's socket buffers 150 ms of traffic. More is lost if the receiver does not run for longer.
     expect(report.end.sum.lost_packets / report.end.sum.packets).toBeLessThan(0.2);
   });
 

@@ -1,4 +1,4 @@
-/** What goes wrong around the CNI plugins: they and the router are killed, runtimes forget containers, others meddle. */
+/** Faults around the CNI plugins: they and the router are killed, runtimes forget containers, other programs interfere. */
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,7 +11,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 const lab = meshLab({ hosts: 2, containers: 1 });
 const { call, folder, ids, newPod } = cniGround(lab);
 
-/** What a runtime hands to GC when it knows these containers. */
+/** The GC call of a runtime that knows these containers. */
 const collecting = (config: object, ...containers: readonly string[]) => ({
   command: "GC",
   config: {
@@ -19,7 +19,7 @@ const collecting = (config: object, ...containers: readonly string[]) => ({
     "cni.dev/valid-attachments": containers.map((containerID) => ({ containerID, ifname: "eth0" })),
   },
 });
-/** A killed plugin's router has seen it go by then, and taken back what it made. */
+/** By then the router has noticed that the plugin was killed, and has undone its work. */
 const noticedMs = 300;
 
 /** Ports, addresses and anti-spoofing entries of containers that are no more. */

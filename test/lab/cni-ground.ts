@@ -17,7 +17,7 @@ export interface CniGround {
   readonly call: (request: CniRequest) => Promise<CniOutcome>;
   /** A namespace that is gone after the file's tests. */
   readonly newPod: () => Promise<ScratchNamespace>;
-  /** Who holds addresses, but for the host itself and the lab's containers. */
+  /** The holders of addresses, except the host itself and the lab's containers. */
   readonly ids: () => Promise<readonly string[]>;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The CNI specification, as a table: each command, each error, each version, through the real executable and a real router.
- * What runtimes do beyond it (a second DEL without namespace, another list's result) is from logs of containerd and podman.
+ * Runtimes' behaviour beyond it (a second DEL without namespace, another list's result) is from logs of containerd and podman.
  */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -200,7 +200,7 @@ describe("what a runtime asks for", () => {
     expect(output?.interfaces?.map(({ name }) => name)).toEqual(["lo", "weave", expect.any(String), "eth0"]);
     expect(output?.ips?.[0]).toEqual({ address: "127.0.0.1/8", interface: 0 });
     expect(output?.ips?.[1]?.interface).toBe(3);
-    // And DEL with what another list left.
+    // DEL works with another list's result, too.
     expect((await call({ command: "DEL", ...of })).status).toBe(0);
   });
 });

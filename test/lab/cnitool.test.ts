@@ -54,7 +54,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("cnitool", () => {
     await call("del");
     await call("add");
     expect(await pods()).toHaveLength(1);
-    // It says that no container is left.
+    // cnitool lists no valid attachments.
     await call("gc");
     expect(await pods()).toEqual([]);
   });

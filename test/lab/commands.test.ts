@@ -1,6 +1,6 @@
 /**
- * Every command of `weave` on a lab of 2 hosts, as users type it: what it does, what it prints for people and as JSON, and
- * its exit status. h1's router is launched by the command itself, so it has the supervisor that a host without systemd has.
+ * Every command of `weave` on a lab of 2 hosts, as users type it: its effect, its output as text and as JSON, and its
+ * exit status. h1's router is launched by the command itself, so it has the supervisor that a host without systemd has.
  */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -33,7 +33,7 @@ afterAll(() => run("ip", ["netns", "del", blue], { acceptStatus: [0, 1] }));
 const inside = (member: string, command: string, ...args: string[]) =>
   labRun({ lab: mesh.name, member, command, args }, { timeoutMs: 90_000 });
 const on = (host: string, ...words: string[]): Promise<RunResult> => inside(host, "weave", ...words);
-/** Standard output of a command that must succeed, and say nothing on standard error. */
+/** Standard output of a command that must succeed with an empty standard error. */
 const done = async (...words: string[]) => {
   const { status, stdout, stderr } = await on("h1", ...words);
   expect({ words, status, stderr }).toEqual({ words, status: 0, stderr: "" });
@@ -213,7 +213,7 @@ describe("attach, ps and detach", () => {
     expect(ofRange).toMatch(/^10\.\d+\.\d+\.\d+\/12$/);
     const inContainer = (await run("ip", ["-n", blue, "-brief", "-4", "address", "show", "dev", "mesh0"])).stdout;
     for (const address of attached.addresses) expect(inContainer).toContain(address);
-    // Another host is refused what is taken.
+    // Another host cannot take an address that is in use.
     const taken = await on("h2", "attach", "10.33.7.7/24", mesh.view().hosts[1]?.containers[0]?.netns ?? "");
     expect({ status: taken.status, said: taken.stderr }).toEqual({
       status: 5,
@@ -368,7 +368,7 @@ describe("stop, launch and reset", () => {
     expect(await done("stop")).toBe("weave was not running\n");
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
 
-    // From the configuration file what no flag says.
+    // The configuration file supplies the options that no flag sets.
     await inside(
       "h1",
       "sh",
@@ -390,7 +390,7 @@ describe("stop, launch and reset", () => {
     expect(await hangs(blue)).toBe(false);
     expect((await inside("h1", "nft", "list", "ruleset")).stdout.trim()).toBe("");
     expect((await inside("h1", "ls", "-A", "/var/lib/weave")).stdout).toBe("");
-    // What launches lock stays, or two of them could lock two files.
+    // The lock file stays, or two launches could lock two different files.
     expect((await inside("h1", "ls", "-A", "/run/weave")).stdout).toBe("launch.lock\n");
     const heir = await until(
       async () => {

@@ -42,7 +42,7 @@ beforeAll(async () => {
   await Promise.all(
     hosts.map(async (host) => {
       await lab.ok(host, "weave", "reset", "--force");
-      // Whatever the machine's own servers are.
+      // Independent of the machine's own DNS servers.
       await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
       await startDocker(lab, host, folder);
       await lab.ok(host, dockerClient, "load", "--quiet", "--input", join(folder, "busybox.tar"));

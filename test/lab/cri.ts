@@ -88,7 +88,7 @@ export class CriClient {
     return [status.network.ip, ...status.network.additionalIps.map(({ ip }) => ip)];
   }
 
-  /** Starts a container in the pod and returns what runs a shell's line in it. */
+  /** Starts a container in the pod, and returns a function that runs a shell command in it. */
   async startContainer(
     podSandboxId: string,
     sandboxConfig: PodConfig,

@@ -36,7 +36,7 @@ test("a host whose containers are cut off is not called healthy, and its links a
 
 test("a host whose overlay device was taken out of the bridge puts it back", async () => {
   await lab.ok("h3", "ip", "link", "set", "weave-tap", "nomaster");
-  // What is known already would go by the kernel's own path; ARP needs the device.
+  // Known neighbours would use the kernel's own path; ARP needs the device.
   await lab.ok("h3c1", "ip", "neigh", "flush", "all");
   await until(() => passes("h3c1", "h1c1"), { what: "packets to pass again", timeoutMs: 60_000 });
 });

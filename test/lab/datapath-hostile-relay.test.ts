@@ -1,4 +1,4 @@
-/** A neighbour without our code against a real datapath process: as its relay, and as one who has it relay. */
+/** A neighbour without our code against a real datapath process: as its relay, and as a sender that uses it as a relay. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import {
   directPieces,

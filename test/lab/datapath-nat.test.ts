@@ -194,7 +194,7 @@ describe("a NAT that forgets after 4 s of silence", () => {
 /** The next port for each address that is sent to. */
 const counting = `numgen inc mod 1024 map { ${Array.from({ length: 1_024 }, (_, at) => `${at} : ${40_000 + at}`).join(", ")} }`;
 
-/** Two hosts behind NATs, who know each other by a third one that is not. Only who was sent to may answer. */
+/** Two hosts behind NATs that meet through a public third one. The NATs admit only endpoints that the host sent to. */
 async function meetBy({ hosts }: Testbed, ports: readonly [string, string], relays: boolean): Promise<void> {
   const [h1, h2, h3] = hosts as [Host, Host, Host];
   putBehindNat(h1, ports[0]);
@@ -320,7 +320,7 @@ describe("a datagram that comes from elsewhere", () => {
     testbed.close();
   });
 
-  /** Answers what came to the socket since it was asked last. */
+  /** Returns a function that answers the datagrams that arrived since its last call. */
   function answering(socket: SocketIn, peer: StrangePeer, from: SocketIn = socket) {
     const answerer = new StrangePeer(socket, pair, h1.underlay);
     let seen = 0;
@@ -360,7 +360,7 @@ describe("a datagram that comes from elsewhere", () => {
     await run(1_500, answerHome);
     expect(elsewhere.received.length).toBeGreaterThan(0);
     expect(await endpoint()).toBeUndefined();
-    // He passes the questions on to the peer and back.
+    // The attacker forwards the probes to the peer and back.
     raced();
     await run(2_500, answerHome, answerElsewhere);
     expect(await endpoint()).toBeUndefined();
@@ -368,7 +368,7 @@ describe("a datagram that comes from elsewhere", () => {
     raced();
     await run(1_500, answerElsewhere);
     expect(await endpoint()).toEqual({ host: h2.underlay, port: 7001 });
-    // It answers where the router says that it is, too, so that is returned to while there is traffic.
+    // The peer also answers at the configured address, so traffic returns there.
     const deadline = performance.now() + 60_000;
     while ((await endpoint()) !== undefined) {
       expect(performance.now()).toBeLessThan(deadline);

@@ -46,7 +46,7 @@ async function giveSourceTo(owner: number): Promise<void> {
   await h1.counters();
 }
 
-/** Sends a frame from a new MAC. Returns a function that says whether the process has delivered it. */
+/** Sends a frame from a new MAC. Returns a function that checks whether the process has delivered it. */
 function send(toMac: string, to: string, wrap: (direct: Buffer) => Buffer = (direct) => direct) {
   const mac = `02:00:00:00:09:${(++frames).toString(16).padStart(2, "0")}`;
   const [direct] = directPieces(udpFrame(mac, toMac, to, port, Buffer.alloc(20)), frames, 1_000) as [Buffer];

@@ -32,7 +32,7 @@ const sinkPort = 4001;
 describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that is not ours, suite %s", (suite) => {
   const testbed = new Testbed(`strange-${suite}`, 2);
   const h1 = testbed.host(1);
-  // The second host's own process is not told of anything; its namespace is where the stranger sits.
+  // The second host's own process gets no tables; the stranger uses its namespace.
   const h2 = testbed.host(2);
   let pair: SessionPair;
   let peer: StrangePeer;

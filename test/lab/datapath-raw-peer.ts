@@ -136,7 +136,7 @@ export class StrangePeer {
   readonly #target: string;
   #counter: number;
 
-  /** `counter`: of what was sent on the session before. */
+  /** `counter`: the number of records already sent on the session. */
   constructor(socket: SocketIn, pair: SessionPair, target: string, counter = 0) {
     this.#counter = counter;
     this.socket = socket;
@@ -154,7 +154,7 @@ export class StrangePeer {
     this.socket.send(this.#target, sleevePort, bytes);
   }
 
-  /** What came sealed for us, opened: type and content. */
+  /** The records that were sealed for us, opened: type and content. */
   heard(): { readonly type: number; readonly content: Uint8Array }[] {
     return this.socket.received.flatMap(({ bytes }) => {
       if (Buffer.from(bytes).readUInt32BE(4) !== this.#pair.indexes[1]) return [];

@@ -143,7 +143,7 @@ describe("a line of three hosts", () => {
     expect(performance.now() - healed).toBeLessThan(5_000);
   });
 
-  // h1 lost sight of h3 for a moment and forgot all of it; h3 did not, and sends on what it has.
+  // h1 lost h3 for a moment and forgot its session; h3 did not, and still sends on it.
   it("asks for a session with a peer when only the other end has one, though it has nothing to send", async () => {
     expect(ping(h3, h1)).toContain(" 0% packet loss");
     h1.send({ kind: "peers", set: [], remove: [3] });
@@ -153,7 +153,7 @@ describe("a line of three hosts", () => {
     expect(ping(h3, h1)).toContain("100% packet loss");
     const wanted = () => h1.messages.slice(seen).filter((one) => one.kind === "session-wanted");
     await until("h1 to want a session", () => wanted().length > 0);
-    // Again each second, since h3 goes on asking how the way is.
+    // Repeated each second, because h3 keeps probing the path.
     expect(new Set(wanted().map(({ peer }) => peer))).toEqual(new Set([3]));
     joinSession(h1, h3, "nacl");
     await until("pings", () => ping(h3, h1, 1).includes(" 0% packet loss"));
@@ -164,7 +164,7 @@ describe("a line of three hosts", () => {
     const [here, there] = near.indexes;
     h1.send({ kind: "sessions", set: [], remove: [here] });
     h2.send({ kind: "sessions", set: [], remove: [there] });
-    // Where h3 is has been heard, and no control connection leads there.
+    // h3's address is known, but there is no control connection to it.
     setPeer(h1, h3, [3, 2]);
     const again = sessionPair("nacl");
     h2.send({ kind: "sessions", set: [sessionEntry(again, 1, 1)], remove: [] });

@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Host, joinSession, setFlood, setPeer, Testbed } from "./datapath-testbed.ts";
 
-/** Hands over what the processes give to their routers, until it is called. */
+/** Forwards the records that the processes give to their routers. Returns a function that stops it. */
 function carryAmong(hosts: readonly Host[]): () => void {
   const seen = new Map(hosts.map((host) => [host, host.messages.length]));
   const timer = setInterval(() => {

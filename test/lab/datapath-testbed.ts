@@ -39,7 +39,7 @@ export function sh(script: string): string {
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Waits until `check` answers something true; fails with `what` after `patienceMs`. */
+/** Waits until `check` returns a true value; fails with `what` after `patienceMs`. */
 export async function until<T>(what: string, check: () => T | undefined | false, patienceMs = 30_000): Promise<T> {
   const deadline = performance.now() + patienceMs;
   for (;;) {
@@ -310,7 +310,7 @@ export function joinSession(a: Host, b: Host, suite: DataSuite): SessionPair {
 
 export const keyOf = (host: number): string => host.toString(16).padStart(64, "0");
 
-/** Tells `host` of a peer; `hops` by host number, the peer itself by default. */
+/** Adds a peer to `host`'s table; `hops` by host number, the peer itself by default. */
 export function setPeer(
   host: Host,
   peer: Host,

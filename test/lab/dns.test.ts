@@ -18,7 +18,7 @@ import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 const lab = meshLab({ hosts: 3 });
 const folder = mkdtempSync(join(tmpdir(), "weave-dns-"));
 const server = linkLocalAddress;
-/** Of h1, after `weave expose`. */
+/** h1's address after `weave expose`. */
 let gateway = "";
 
 const dig = async (...words: string[]) => {

@@ -34,7 +34,9 @@ echo $$ >"$2/cgroup.procs"
 rm -f /run/docker/containerd/containerd.pid
 exec dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storage-driver overlay2 >>"$own/log" 2>&1`;
 
-/** Starts it, again with what an earlier one left, and waits until it answers. `folder` is removed by the caller. */
+/**
+ * Starts Docker, with the state of an earlier daemon if there is one, and waits until it answers. The caller removes `folder`.
+ */
 export async function startDocker(lab: MeshLab, host: string, folder: string): Promise<LabProgram> {
   const own = join(folder, host);
   await mkdir(own, { recursive: true });
@@ -45,7 +47,7 @@ export async function startDocker(lab: MeshLab, host: string, folder: string): P
   return daemon;
 }
 
-/** Ends what outlives a daemon that died: containers, and who looks after them. For when the lab is down. */
+/** Ends the containers and shims that outlive a dead daemon. Call it when the lab is down. */
 export async function endContainers(folder: string): Promise<void> {
   for (const pid of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
     const mounts = await readFile(`/proc/${pid}/mountinfo`, "utf8").catch(() => "");

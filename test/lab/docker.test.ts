@@ -202,7 +202,7 @@ test.each(["SIGTERM", "SIGKILL"])(
 
 test("a container is back on the mesh after its Docker was killed, and nothing is left when all are gone", async () => {
   await runDetached("h1", "four", "--restart", "always");
-  // Docker starts it before its API can tell the network's name.
+  // Docker starts it before its API can report the network's name.
   await docker("h1", "network", "create", "--driver", "weave", "--ipam-driver", "null", "apart");
   await docker("h1", "run", "--detach", "--name", "five", "--network", "apart", "--restart", "always", busyboxImage);
   await lab.ok("h1", "sh", "-c", "kill -KILL $(cat /run/docker.pid)");

@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import type { Finding } from "../../weave-cli/doctor/finding.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
-/** What is wrong, as `level code`, each once, by the alphabet; and that each says why and what to do. */
+/** The problems as `level code`, sorted and unique. Also checks that each has a reason and a remedy. */
 export async function troublesAt(lab: MeshLab, host: string): Promise<readonly string[]> {
   const { status, stdout } = await lab.exec(host, "weave", "doctor", "--json");
   const { findings } = JSON.parse(stdout) as { readonly findings: readonly Finding[] };

@@ -1,6 +1,6 @@
 /**
- * `weave doctor` in an encrypted mesh of 4 hosts with running routers: the way between two hosts, or a host's part in the mesh, is
- * broken, found by its code, and mended.
+ * `weave doctor` in an encrypted mesh of 4 hosts with running routers: the path between two hosts, or a host's part in
+ * the mesh, is broken, found by its code, and repaired.
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -13,7 +13,7 @@ import { meshLab, until, weave } from "./mesh-lab.ts";
 const lab = meshLab({ hosts: 4, encrypt: true });
 const shell = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 
-/** Waits until a host finds these, and maybe what follows from them. */
+/** Waits until a host finds these problems, and perhaps their consequences. */
 const finds = (host: string, ...troubles: readonly string[]) =>
   until(
     async () => {
@@ -39,7 +39,7 @@ describe.concurrent("between two hosts", () => {
     await lab.lab("mtu", "h1", "h2", "0");
     await isWell("h1");
 
-    // Of both families.
+    // Matching the MAC covers both families.
     const { mac } = hostNamed(await readLab(lab.name), "h2");
     await dropAt("h1", `ether saddr ${mac} udp dport 6783`);
     expect(await finds("h2", "warn udp")).toEqual(["warn udp"]);
@@ -78,7 +78,7 @@ describe.concurrent("between two hosts", () => {
        sysctl -qw net.ipv4.conf.all.rp_filter=1`,
     );
     await finds("h4", "fail rp-filter");
-    // As it says.
+    // Apply doctor's remedy.
     await shell("h4", "sysctl -qw net.ipv4.conf.eth0.rp_filter=2");
     await isWell("h4");
   });

@@ -1,6 +1,6 @@
 /**
- * What of an underlay may fail between two hosts of three while their containers talk: UDP, one direction of it, TCP, and
- * at last the address of a host. Traffic goes by the third host, or on as it was, and comes back to the direct path.
+ * Failures of the underlay between two hosts of three while their containers talk: UDP, one direction of it, TCP, and
+ * finally a host's address. Traffic uses the third host or continues unchanged, and returns to the direct path.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { longestGapMs, type PingCount, type PingStream, startPing, stopPings } from "./ping-stream.ts";
 
 const lab = meshLab({ hosts: 3, encrypt: true, words: ["--flag=--restart-window=5"] });
-/** Three times what DESIGN promises for traffic over a relay. */
+/** Three times the promised outage for traffic over a relay. */
 const outageMsMax = 3 * 5_000;
 
 // Asked often, so not through the command.
@@ -29,13 +29,13 @@ const pathBecomes = (path: string) =>
 const connectionTo = async (host: string, peer: string) =>
   (await lab.client(host).call("GET /v1/status")).connections.filter(({ nickname }) => nickname === peer);
 
-/** What `weave trace PEER` says of the direct path. */
+/** The reason that `weave trace PEER` gives for the direct path's state. */
 async function whyOf(host: string, peer: string): Promise<string> {
   const { candidates } = await lab.client(host).call("GET /v1/trace", { to: peer });
   return candidates.find(({ path }) => path === "sleeve")?.why ?? "";
 }
 
-/** Who has left an address looks there again after 30 s. */
+/** A host probes an address that it has left again after 30 s. */
 const bothSay = (atH1: RegExp, atH2: RegExp) =>
   until(async () => atH1.test(await whyOf("h1", "h2")) && atH2.test(await whyOf("h2", "h1")), {
     what: `weave trace to say ${atH1} at h1 and ${atH2} at h2`,
@@ -43,7 +43,7 @@ const bothSay = (atH1: RegExp, atH2: RegExp) =>
     everyMs: 200,
   });
 
-/** Whether `host` still tells the mesh of its connection to `peer`. */
+/** Whether `host` still announces its connection to `peer`. */
 async function isLinked(host: string, peer: string): Promise<boolean> {
   const peers = (await lab.client(host).call("GET /v1/status")).peers;
   return peers.some(({ self, connections }) => self && connections.some(({ nickname }) => nickname === peer));

@@ -1,6 +1,6 @@
 /**
- * Bulk TCP over the kernel's own path, both ways, over IPv4 and IPv6, while the underlay loses, reorders and repeats
- * datagrams, and while the path is cut in the middle and the sleeve stands in. What arrives is judged by its hash.
+ * Bulk TCP over the kernel's own path, both ways, over IPv4 and IPv6, while the underlay loses, reorders and repeats datagrams,
+ * and while the path is cut in the middle and the sleeve takes over. The received data is checked by its hash.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { rm, writeFile } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** What the fast path's lab tests look at and do in hosts' namespaces, without the cost of a command of ours. */
+/** Checks and actions of the fast path's lab tests in hosts' namespaces, without the cost of starting `weave`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";
@@ -9,7 +9,7 @@ import type { Outcome } from "./numbered-datagrams.ts";
 export const vxlanPort = 6784;
 export const sleevePort = 6783;
 
-/** Three times what DESIGN promises for traffic to be back, and for a path that healed to be used again. */
+/** Three times the promised time for traffic to resume, and for a healed path to be used again. */
 export const backMsMax = 3 * 3_000;
 
 export function netnsOf(lab: MeshLab, host: string): string {
@@ -36,7 +36,7 @@ export async function sentTo(lab: MeshLab, host: string, address: string): Promi
 }
 
 const everyMs = 250;
-/** Of a hundred datagrams a second, so many pass in that time even on a slow machine; of probes never. */
+/** At a hundred datagrams a second this many pass in that time even on a slow machine. Probes alone never reach it. */
 const manyMin = 8;
 
 /**
@@ -66,7 +66,7 @@ export async function awaitCarried(
   return performance.now() - began;
 }
 
-/** Drops at a host what comes from, or goes to, another one's address by a UDP port. Returns what heals it. */
+/** Drops a UDP port's packets from or to another host. Returns a function that heals the cut. */
 export async function cut(
   lab: MeshLab,
   [host, other]: readonly [string, string],
@@ -116,7 +116,7 @@ export function expectClean({ sent, repeated, broughtBack }: Outcome): void {
   expect(broughtBack).toBe(0);
 }
 
-/** Sends what looks like a VXLAN datagram; a rule may refuse it. */
+/** Sends a datagram that looks like VXLAN; a rule may refuse it. */
 export const vxlanSender = (from: string, to: string, port: number) => `
 import socket
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)

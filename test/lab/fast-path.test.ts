@@ -1,7 +1,7 @@
 /**
- * The kernel's own path between hosts: used where nothing is encrypted, left and taken again when VXLAN, the sleeve or one
- * direction fails, also while a router is away, and closed to strangers. Streams of numbered
- * datagrams tell that nothing arrives twice or comes back, and how long nothing arrived.
+ * The kernel's own path between hosts: used where nothing is encrypted, left and taken again when VXLAN, the sleeve or
+ * one direction fails, also while a router is away, and closed to strangers. Streams of numbered datagrams show that
+ * nothing arrives twice or comes back, and how long nothing arrived.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -206,7 +206,7 @@ describe("a mesh without encryption", () => {
     expect(await connects("h1", other)).toBe(true);
     for (const address of [other, gateway, addressOf(lab, "h1")]) expect(await connects("h1c1", address)).toBe(false);
 
-    // A host that has another number: the router tells the kernel.
+    // A host with another port: the router updates the kernel.
     await lab.ok("h4", "weave", "stop");
     const launch = ["launch", "--open", "--foreground", "--port=7000", "--nickname=h4", `${addressOf(lab, "h1")}:6783`];
     const router = lab.start("h4", "weave", ...launch);

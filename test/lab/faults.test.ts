@@ -1,6 +1,6 @@
 /**
- * 12 real routers under random faults, with containers that come and go all the while; what is looked at, and how, stands
- * in `test/faults/`. A minute of faults, ten in the full run; longer and with other seeds by `./test/soak-faults`.
+ * 12 real routers under random faults, with containers that come and go all the while; the checks are in
+ * `test/faults/`. A minute of faults, ten in the full run; longer and with other seeds by `./test/soak-faults`.
  */
 import { expect, test } from "vitest";
 import { drawPlan, strikeKindsIn } from "../faults/plan.ts";

@@ -1,6 +1,6 @@
 /**
- * firewalld, which rejects what is forwarded unless its zone is trusted: containers' traffic goes on when it comes, reloads
- * and restarts. Only with WEAVE_TEST_FULL=1, since its packages have to be fetched.
+ * firewalld, which rejects forwarded packets unless their zone is trusted: containers' traffic continues when it
+ * starts, reloads and restarts. Only with WEAVE_TEST_FULL=1, since its packages have to be fetched.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { longestGapMs, startPing, stopPings } from "./ping-stream.ts";
 
 const installMsMax = 600_000;
-/** It drops what is new to it while it loads its rules: some 300 ms at a reload, a second at a start. */
+/** It drops new connections while it loads its rules: about 300 ms at a reload, a second at a start. */
 const gapMsMax = 5_000;
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("firewalld", () => {
@@ -30,7 +30,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("firewalld", () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** New ones: what is established passes anyway. */
+  /** Uses new connections, because established ones pass anyway. */
   async function connectionsPass(): Promise<void> {
     await lab.ok("h1c1", "ping", "-c1", "-W5", lab.address("h2c1"));
     await lab.ok("h2c1", "ping", "-c1", "-W5", lab.address("h1c1"));
@@ -40,7 +40,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("firewalld", () => {
     const daemon = await startFirewalld(lab, "h1", folder);
     const closed = ["fail firewall-tcp-input", "fail firewall-udp-input"];
     expect(await troublesAt(lab, "h1")).toEqual(expect.arrayContaining(closed));
-    // What must pass between hosts is the operator's to open.
+    // The operator must open the ports between hosts.
     const ports = ["6783/tcp", "6783/udp", "6784/udp"].map((port) => `--add-port=${port}`);
     for (const where of [[], ["--permanent"]]) await lab.ok("h1", "firewall-cmd", ...where, ...ports);
     const found = await troublesAt(lab, "h1");

@@ -20,7 +20,7 @@ const packetBytes = bytes + 28;
 const nameOf = async (lab: MeshLab, host: string) =>
   (await lab.json<readonly PeerView[]>(host, "status", "peers")).find(({ self }) => self)?.name;
 
-/** As a host tells it, once it has counted what `isWhole` waits for. */
+/** The flow as a host reports it, once `isWhole` is true. */
 function flowTo(lab: MeshLab, host: string, address: string, port: number, isWhole: (flow: FlowView) => boolean) {
   return until(
     async () => {

@@ -1,6 +1,6 @@
 /**
- * Two hosts behind NATs that forget soon, in a mesh without a password, where frames travel unsealed and what holds the way
- * open does not. Only with WEAVE_TEST_FULL=1; nat-mesh.test.ts has every kind of NAT in a mesh with a password.
+ * Two hosts behind NATs that forget soon, in a mesh without a password, where frames travel unsealed and keepalives do
+ * not. Only with WEAVE_TEST_FULL=1; nat-mesh.test.ts has every kind of NAT in a mesh with a password.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";

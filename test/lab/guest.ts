@@ -7,7 +7,7 @@ import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 
-/** What a pod's `eth0` had. */
+/** The configuration of a pod's `eth0`. */
 export interface PodNetwork {
   readonly mac: string;
   /** With prefix length, IPv4 first. */
@@ -19,7 +19,7 @@ export interface Guest extends AsyncDisposable {
   readonly namespace: ScratchNamespace;
   /** Takes the addresses and the MAC from the pod's `eth0`, and puts it into a bridge. `pod`: the path of its namespace. */
   prepare(pod: string): Promise<PodNetwork>;
-  /** Starts in a prepared pod, with what that pod had. */
+  /** Starts in a prepared pod, with that pod's configuration. */
   boot(pod: string, network: PodNetwork): Promise<void>;
   /** Continues in another prepared pod. */
   moveTo(pod: string): Promise<void>;

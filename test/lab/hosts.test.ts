@@ -1,6 +1,6 @@
 /**
- * A lab of 3 hosts with routers: it comes up whole, parts of a host die and come back, and nothing is left after it. What
- * the mesh itself promises is tested elsewhere.
+ * A lab of 3 hosts with routers: it comes up whole, parts of a host die and come back, and nothing is left after it.
+ * The mesh's own guarantees are tested elsewhere.
  */
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";

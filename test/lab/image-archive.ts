@@ -5,13 +5,13 @@ import { run } from "../../host/run.ts";
 
 const options = { timeoutMs: 300_000 };
 
-/** What an image runs by default. */
+/** An image's default command. */
 export interface ImageCommand {
   readonly Entrypoint?: readonly string[];
   readonly Cmd?: readonly string[];
 }
 
-/** Packs the folder `root` into `folder/NAME.tar`; the file's path. `images`: by name, what runs when nothing else is said. */
+/** Packs the folder `root` into `folder/NAME.tar`, and returns that path. `images`: the default command of each image. */
 export async function archiveImages(
   folder: string,
   name: string,

@@ -1,8 +1,8 @@
 /**
- * What users see of address management beyond one host and one mesh, with real routers and containers: both families for
- * every address, also for users' own and after a restart; addresses of containers that outlived their router's state; other
- * ranges and other meshes refused with the way out named at both ends; and `weave ipam`. A lab of 4 hosts; most of
- * it is of the full run.
+ * Address management across hosts and meshes, with real routers and containers: both families for every address, also
+ * for users' own and after a restart; addresses of containers that outlived their router's state; other ranges and
+ * other meshes refused with the way out named at both ends; and `weave ipam`. A lab of 4 hosts; most of it is of the
+ * full run.
  */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -49,7 +49,7 @@ describe.runIf(isFull)("addresses of both families", () => {
     const second = (await lab.json<readonly ContainerView[]>("h2", "ps"))[0];
     for (const address of [...(second?.addresses ?? []), ...(second?.ipv6 ?? [])])
       expect(await reaches("h1c1", withoutPrefix(address)), address).toBe(true);
-    // Who is in another subnet knows no way there.
+    // A container in another subnet has no route there.
     expect(await reaches("h3c1", "192.168.77.1")).toBe(false);
     // Recorded, so that a second container of the host does not get it.
     const taken = await lab.exec("h1", "weave", "attach", "192.168.77.1/24", "--interface", "second", netnsOf("h1c1"));

@@ -40,7 +40,7 @@ test("hosts connect, containers talk over the sleeve and a relay, and nothing ha
     await lab.ok("h1c1", "ping", "-c3", "-i0.1", "-W3", lab.ipv6(peer));
   }
   expect((await connection("h1", "h2"))?.path).toBe("sleeve");
-  // The packet thread tells its ways once a second.
+  // The packet thread reports its paths once a second.
   const wayToH3 = async () => {
     const { peers } = (await lab.client("h1").call("GET /v1/status")).datapath;
     return peers.find(({ nickname }) => nickname === "h3")?.path;
@@ -52,7 +52,7 @@ test("a path that is narrower than the interfaces is found, and what is longer a
   const pings = lab.start("h1c1", "ping", "-n", "-i0.05", lab.address("h2c1"));
   await mtuBecomes(1_500);
   await lab.lab("mtu", "h1", "h2", "1400");
-  // The line drops it, and says nothing.
+  // The line drops it silently.
   const control = (size: number) => lab.exec("h1", "ping", "-6", "-c1", "-W1", "-M", "do", `-s${size - 48}`, "fd99::2");
   expect((await control(1_400)).status).toBe(0);
   expect((await control(1_401)).status).toBe(1);

@@ -1,7 +1,7 @@
 /**
- * How soon a host that joins is of use: from `weave launch` on a machine without state to the first ping from a container
- * of it to a container of another host, in a mesh of 3, encrypted. The better of two joins counts, and time is measured in
- * what the machine takes to start Node just then, so that one with busy processors does not fail it.
+ * How soon a host that joins is of use: from `weave launch` on a machine without state to the first ping from a container of it
+ * to a container of another host, in a mesh of 3, encrypted. The better of two joins counts, and time is measured in units of the
+ * machine's time to start Node just then, so that one with busy processors does not fail it.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { netnsOfName } from "../../host/netns.ts";

@@ -9,7 +9,7 @@ export interface Service {
   readonly nodePort: number;
   /** The pod behind it. */
   readonly endpoint: string;
-  /** `externalTrafficPolicy: Local`: who comes by the NodePort keeps its address. */
+  /** `externalTrafficPolicy: Local`: a client of the NodePort keeps its address. */
   readonly isLocal: boolean;
 }
 

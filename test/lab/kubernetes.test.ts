@@ -77,7 +77,7 @@ async function startRouter(host: string): Promise<void> {
   await soon(`the router of ${host}`, async () => / ready /.test(router.stderr()));
 }
 
-/** Of all keys that the host had, as h1 knows them. */
+/** The states of all keys that the host had, as h1 knows them. */
 async function statesOf(host: string): Promise<readonly string[]> {
   const { members } = await lab.json<MembersView>("h1", "status", "members");
   return members.filter(({ nickname }) => nickname === host).map(({ state }) => state);
@@ -101,7 +101,7 @@ beforeAll(async () => {
   await ask("POST", own, { metadata: { name: "weave-mesh" } });
   await ask("POST", "/apis/coordination.k8s.io/v1/namespaces/weave/leases", { metadata: { name: "weave-controller" } });
   await writeFile(join(folder, "secret"), "x".repeat(32));
-  // The lab's own mesh ends; what follows is what the pods do.
+  // End the lab's own mesh: from here on the pods run weave.
   for (const host of hosts) await lab.ok(host, "weave", "reset", "--force");
   controller = startController("h1");
   await soon("the mesh's key", async () => {

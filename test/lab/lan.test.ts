@@ -1,4 +1,4 @@
-/** One host's LAN port: what is refused, what its devices can and cannot do, restarts, and undoing. */
+/** One host's LAN port: refusals, the rights of its devices, restarts, and removal. */
 import { beforeAll, expect, test } from "vitest";
 import { arrivals, type Device, flows, lanLab } from "./lan-lab.ts";
 import { meshLab, until } from "./mesh-lab.ts";

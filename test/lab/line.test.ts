@@ -11,7 +11,7 @@ import type { ConnectionView, DatapathView } from "../../api/status.ts";
 import { type LabProgram, type MeshLab, meshLab, until } from "./mesh-lab.ts";
 
 const program = fileURLToPath(new URL("broadcast-program.ts", import.meta.url));
-/** Three times what is promised. */
+/** Three times the promised time. */
 const restoredMsMax = 15_000;
 
 describe("a line of 3 hosts", () => {
@@ -37,7 +37,7 @@ describe("a line of 3 hosts", () => {
     await lab.ok("h1c1", execPath, program, "send", "200", "5");
     const all = Array.from({ length: 200 }, (_, number) => number);
     await until(async () => receivers.every((one) => numbersOf(one).includes(199)), { what: "the last broadcast" });
-    // What comes late, comes twice.
+    // A duplicate would arrive late.
     await sleep(500);
     for (const receiver of receivers) expect(inOrder(numbersOf(receiver))).toEqual(all);
     await Promise.all(receivers.map((one) => one.stop()));
@@ -78,7 +78,7 @@ describe("a line of 3 hosts", () => {
 describe("a triangle of 3 hosts", () => {
   const lab = meshLab({ hosts: 3, encrypt: true });
 
-  // One way only, so that h3 still hears h1 itself when h2 begins to pass on: then both bring it what h1 sends.
+  // Cut one way only, so that h3 still hears h1 directly when h2 begins to relay: then both paths carry h1's frames.
   test("while the ways around change a broadcast never arrives twice", async () => {
     const connectionToH3 = async () => {
       const connections = await lab.json<ConnectionView[]>("h1", "status", "connections");
@@ -132,7 +132,7 @@ async function neverTwice(
   await arriving("at first");
   await disturb(arriving);
   await sender.stop();
-  // What comes late, comes twice.
+  // A duplicate would arrive late.
   await sleep(500);
   for (const receiver of receivers) expect(twice(numbersOf(receiver))).toEqual([]);
   await Promise.all(receivers.map((one) => one.stop()));

@@ -14,7 +14,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test("what happens is told as it happens", async () => {
   const events = lab.start("h1", "weave", "events", "connection", "--json");
-  // It says nothing until something happens, so something happens until it does.
+  // It prints nothing until something happens, so cause events until it does.
   await until(
     async () => {
       await lab.lab("kill", "h2");

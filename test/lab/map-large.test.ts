@@ -64,7 +64,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the map of a large mesh"
   });
 });
 
-/** What the page's JavaScript holds, in bytes. */
+/** The size of the page's JavaScript heap, in bytes. */
 async function heapOf(page: Page): Promise<number> {
   const { usedSize } = await (await page.context().newCDPSession(page)).send("Runtime.getHeapUsage");
   return usedSize;

@@ -20,12 +20,12 @@ beforeAll(async () => {
 });
 afterAll(() => browser?.close());
 
-/** Waits for text in one of the page's parts, by the name that a screen reader says. */
+/** Waits for text in one of the page's parts, found by its accessible name. */
 const shows = (part: string, text: string | RegExp) =>
   page.getByLabel(part, { exact: true }).getByText(text).first().waitFor();
 
 test("any host's page has the whole mesh: hosts, their containers, and the reason of every path", async () => {
-  // Ways without traffic say that they have none.
+  // Paths without traffic are shown as idle.
   for (const to of ["h2c1", "h3c1"]) lab.start("h1c1", "ping", "-i0.2", lab.address(to));
   await page.getByRole("link", { name: "h2 1 container" }).click();
   await shows("Host", lab.address("h2c1"));

@@ -1,4 +1,4 @@
-/** Any host shows the whole mesh: its own part at once, and that of the others as soon as they have said what they are. */
+/** Any host shows the whole mesh: its own part at once, and the others as soon as their descriptions arrive. */
 import { expect, test } from "vitest";
 import type { MapHostView, MapView } from "../../api/mesh-map.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";

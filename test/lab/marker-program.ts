@@ -1,7 +1,7 @@
 /**
- * Runs in containers. `receive PORT` takes datagrams and streams, keeps what came last, and prints `udp` and `tcp` when
- * the first of each came. `send ADDRESS PORT MARKER...` sends the markers (hex) there until it is ended: each again and
- * again in datagrams, of one piece and of several, and in a TCP stream; to a broadcast address in datagrams only.
+ * Runs in containers. `receive PORT` takes datagrams and streams, keeps the latest data, and prints `udp` and `tcp` when the
+ * first of each came. `send ADDRESS PORT MARKER...` sends the markers (hex) there until it is ended: each again and again in
+ * datagrams, of one piece and of several, and in a TCP stream; to a broadcast address in datagrams only.
  */
 import { createSocket } from "node:dgram";
 import { connect, createServer } from "node:net";

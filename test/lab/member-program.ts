@@ -1,10 +1,10 @@
 /**
- * Runs in a host: what a member that follows no rule can do to a router.
+ * Runs in a host: attacks a router as a hostile member.
  *
  *   nested ADDRESS PASSWORD_FILE         sends a value with 50,000 lists inside each other
- *   fence ADDRESS PASSWORD_FILE          says without proof that the router's identity was met twice
+ *   fence ADDRESS PASSWORD_FILE          claims without proof that the router's identity was met twice
  *   share ADDRESS PASSWORD_FILE SECONDS NAME=VALUE ...   shares values below its own key, as a host that is connected
- *   fuzz ADDRESS PASSWORD_FILE SECONDS   sends nonsense on all channels, and prints how much
+ *   fuzz ADDRESS PASSWORD_FILE SECONDS   sends invalid messages on all channels, and prints how much
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";

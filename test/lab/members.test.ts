@@ -145,7 +145,7 @@ test("a confined host has containers and names in its network, and refuses all o
 
 test("a confined host can send no frame into another network, and gets none from it", async () => {
   const [received, overheard] = [await capture(lab, "h2", "udp port 5300"), await capture(lab, "h4", "udp port 5300")];
-  // No host owns the source address, so only the confinement can stop these. The port tells the senders apart.
+  // No host owns the source address, so only the confinement can stop these. The port identifies the sender.
   const targets = [
     { toMac: await macOf(lab, "h2c1"), address: lab.address("h2c1") },
     { toMac: "ff:ff:ff:ff:ff:ff", address: "255.255.255.255" },

@@ -30,14 +30,14 @@ export interface MeshLabOptions {
   readonly password?: boolean;
   /** Further words of `weave lab up`. */
   readonly words?: readonly string[];
-  /** Instead of these, when the command cannot say it: by host, the `weave` that it runs, and flags of `weave launch`. */
+  /** For options that the command lacks: by host, the `weave` that it runs; and flags of `weave launch`. */
   readonly launchers?: () => Readonly<Record<string, string>>;
   readonly launchFlags?: readonly string[];
 }
 
 /** A program in the background inside a host or container. */
 export interface LabProgram {
-  /** What it has printed so far. */
+  /** Its output so far. */
   stdout(): string;
   stderr(): string;
   /** Resolves with its exit status, whatever that is. */
@@ -62,10 +62,10 @@ export interface MeshLab {
   exec(member: string, ...command: string[]): Promise<RunResult>;
   /** The same, and its standard output; throws when its exit status is not 0. */
   ok(member: string, ...command: string[]): Promise<string>;
-  /** `weave WORDS --json` of a host, parsed. The caller says what it is, as in the API's types. */
+  /** `weave WORDS --json` of a host, parsed. The caller supplies the type, as in the API. */
   json<Answer>(host: string, ...words: string[]): Promise<Answer>;
   start(member: string, ...command: string[]): LabProgram;
-  /** A host's router, asked without a command in between: for what is asked often. */
+  /** A client of a host's router. Faster than a command, for frequent requests. */
   client(host: string): WeaveClient;
 }
 
@@ -76,7 +76,7 @@ const commandMsMax = 110_000;
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 let labsMade = 0;
 
-/** Who runs the steps of start and end: vitest, or a program that is not a test. */
+/** The runner of the setup and teardown steps: vitest, or a program that is not a test. */
 export type Hooks = Record<"beforeAll" | "afterAll", (step: () => Promise<void>, timeoutMs: number) => void>;
 
 /** To be called at the top of a test file (or in a `describe`). */
@@ -199,8 +199,8 @@ export function programOf(starting: ChildProcess | Promise<ChildProcess>, what: 
 }
 
 /**
- * Asks again and again until the answer is neither false nor undefined, and returns that. Throws at the deadline with
- * what was waited for. An exception of `probe` ends the waiting.
+ * Polls until the answer is neither false nor undefined, and returns it. At the deadline it throws an error that names
+ * `what`. An exception of `probe` ends the waiting.
  */
 export async function until<Answer>(
   probe: () => Promise<Answer | false | undefined>,

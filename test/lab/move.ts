@@ -1,4 +1,4 @@
-/** A host that moves while one container pings another: for how long no ping is answered, beside what is promised. */
+/** A host that moves while one container pings another: measures the outage and compares it with the promised time. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import type { MeshLab } from "./mesh-lab.ts";

@@ -1,4 +1,4 @@
-/** Senders and listeners of multicast groups in a lab, and counters of what each host gets on the underlay. */
+/** Senders and listeners of multicast groups in a lab, and counters of each host's packets on the underlay. */
 import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 
 /** No other datagram between hosts has about this size. */
@@ -108,11 +108,11 @@ export async function listen(lab: MeshLab, member: string, group: string, device
 export interface UnderlayCount {
   /** Datagrams that have the size of a stream's. */
   readonly stream: number;
-  /** Of all packets. */
+  /** The bytes of all packets. */
   readonly bytes: number;
 }
 
-/** Counts from now on what arrives at these hosts' own addresses. The result reads the counters. */
+/** Starts counting the packets to these hosts' own addresses. The returned function reads the counters. */
 export async function countUnderlay(
   lab: MeshLab,
   hosts: readonly string[],

@@ -1,7 +1,7 @@
 /**
  * Meshes across NATs of every kind, with one public host that may die: every two containers reach each other, directly
- * within 5 s where the two NATs let them, and who moves goes on. A sample; with WEAVE_TEST_FULL=1 every kind with every kind,
- * and a table of the ways and times (docs/network.md has one).
+ * within 5 s where the two NATs let them, and a host that moves stays connected. A sample; with WEAVE_TEST_FULL=1 every
+ * kind with every kind, and a table of the ways and times (docs/network.md has one).
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
@@ -21,7 +21,7 @@ const lab = meshLab({ hosts: hosts.length, encrypt: true, words: [`--nat=${nats.
 type Host = (typeof hosts)[number];
 
 const promisedMs = 5_000;
-/** Three times what is promised, as everywhere in labs. */
+/** Three times the promised time, as everywhere in labs. */
 const directWithinMs = 3 * promisedMs;
 const silenceMsMax = 3 * 3_000;
 

@@ -1,7 +1,7 @@
 /**
- * What kubelet makes of our DaemonSets and our Deployment, by podman on a lab's host: each container with the mounts, environment and rights that
- * the manifests give it, from the image's file system. Where a runtime looks for plugins and networks is a folder of the test,
- * since a lab's hosts share the machine's.
+ * Runs our DaemonSets and our Deployment as kubelet would, with podman on a lab's host: each container with the mounts,
+ * environment and rights that the manifests give it, from the image's file system. Where a runtime looks for plugins
+ * and networks is a folder of the test, since a lab's hosts share the machine's.
  */
 import { readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -59,7 +59,7 @@ export interface Node {
   readonly folder: string;
   /** The file system that `rootfs.sh` made. */
   readonly image: string;
-  /** What the controller wrote into its ConfigMap. */
+  /** The data that the controller wrote into its ConfigMap. */
   readonly mesh: string;
   readonly apiServer: { readonly address: string; readonly port: string };
 }

@@ -1,7 +1,7 @@
 /**
- * Numbered UDP datagrams from one container to another, a hundred a second until they are stopped, and what became of
- * each. A gap is told by the sender's clock, so a receiver that had to wait for a processor counts for nothing. Python
- * starts in a tenth of Node's time, and many of them run side by side.
+ * Numbered UDP datagrams from one container to another, a hundred a second until they are stopped, and the fate of
+ * each. Gaps are measured by the sender's clock, so a receiver that had to wait for a processor counts for nothing.
+ * Python starts in a tenth of Node's time, and many of them run side by side.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
@@ -16,7 +16,7 @@ export interface Outcome {
   readonly lost: number;
   /** The longest time, in the sender's clock, of which nothing arrived. */
   readonly gapMs: number;
-  /** Of its datagrams those that were handed to the sender's own container. */
+  /** The number of its datagrams that were delivered to the sender's own container. */
   readonly broughtBack: number;
 }
 
@@ -26,7 +26,7 @@ export interface Stream {
 }
 
 const intervalSeconds = 0.01;
-/** What is under way at the end arrives in this time. */
+/** The time for the last datagrams to arrive. */
 const underWayMs = 500;
 
 const sender = (address: string, port: number, bytes: number) => `
@@ -105,7 +105,7 @@ async function outcomeOf(
   return { sent, received, repeated, lost, gapMs, broughtBack: await broughtBack() };
 }
 
-/** Returns what ends the counting and tells. */
+/** Returns a function that stops counting and gives the count. */
 async function countBroughtBack(lab: MeshLab, container: string, port: number): Promise<() => Promise<number>> {
   const netns = netnsOfName(lab.containers().find(({ name }) => name === container)?.netns ?? "");
   const [link] = JSON.parse(await lab.ok(container, "ip", "-j", "link", "show", "dev", "ethwe")) as {

@@ -1,6 +1,6 @@
 /**
- * Path MTUs between two hosts, while traffic flows: the switch silently drops what is too long. The
- * hosts do not hand over segments to be cut later, which would hide that, and a datagram of the test's own proves the drop.
+ * Path MTUs between two hosts, while traffic flows: the switch silently drops oversized packets. The hosts do not hand
+ * over segments to be cut later, which would hide that, and a datagram of the test's own proves the drop.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Host, joinAll, sessionEntry, sessionPair, sh, sleep, Testbed, until } from "./datapath-testbed.ts";
@@ -10,7 +10,7 @@ const h1 = testbed.host(1);
 const h2 = testbed.host(2);
 const inSwitch = "nsenter --net=/run/netns/wt-datapath-mtu-sw";
 
-/** The switch drops what is longer, in this direction only; undefined: nothing. */
+/** The switch drops longer packets, in this direction only; undefined: no limit. */
 function narrow(from: Host, to: Host, mtu: number | undefined): void {
   const rule = `iifname p${from.number} oifname p${to.number} ether type ip ip length > ${mtu} drop`;
   const table = "table bridge narrow";
@@ -107,10 +107,10 @@ describe("path MTUs between two hosts", () => {
     expect(ping(1_252, "fd00::2")).toContain(" 0% packet loss");
     expect(ping(1_253, "fd00::2")).toMatch(/mtu ?[=:] ?1300/);
     const { dropTooBig, tooBigAnswered } = await h1.counters();
-    // What was left of an earlier connection may have been told first.
+    // Leftovers of an earlier connection may have been counted first.
     expect(dropTooBig).toBeGreaterThanOrEqual(1);
     expect(tooBigAnswered).toBe(dropTooBig);
-    // By what the kernel learned from the answers a TCP connection goes on.
+    // TCP continues with the MTU that the kernel learned from the answers.
     const tcp = await stream(h1, h2);
     await until("the stream", () => tcp.received() > 200_000, 9_000);
     tcp.end();

@@ -1,6 +1,6 @@
 /**
- * Pings from one container to another, a hundred a second unless told otherwise, until it is stopped, and which of them were
- * never answered. What is under way when it stops is not counted as lost.
+ * Pings from one container to another, a hundred a second by default, until it is stopped, and which of them were never
+ * answered. Pings in flight at the end are not counted as lost.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LabProgram, MeshLab } from "./mesh-lab.ts";

@@ -34,7 +34,7 @@ export async function podmanConfigure(lab: MeshLab, host: string, folder: string
   await lab.ok(host, "mount", "--bind", configuration, "/etc/containers");
 }
 
-/** Removes a host's containers and what is mounted for them, as far as there are any. */
+/** Removes a host's containers and their mounts, if there are any. */
 export async function podmanClear(lab: MeshLab, host: string): Promise<void> {
   await lab.exec(host, "podman", "rm", "--all", "--force", "--time", "0");
 }

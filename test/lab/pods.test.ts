@@ -26,7 +26,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the pods of our manifest
   const lab = meshLab({ hosts: 2, containers: 1 });
   let folder: string;
   let nodes: readonly Node[];
-  /** Of the containers that CNI attached. */
+  /** The addresses of the containers that CNI attached. */
   const addresses: Record<string, string> = {};
   const attached: MeshLab = { ...lab, address: (container) => addresses[container] ?? "" };
 
@@ -37,7 +37,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the pods of our manifest
     await run("sh", [`${root}deploy/helm/clients.sh`], { timeoutMs: imageMsMax });
     nodes = hosts.map((host) => ({ host, folder, image, mesh: "", apiServer }));
     for (const { host } of nodes) {
-      // The lab's own mesh ends; what follows is what the pods do.
+      // End the lab's own mesh: from here on the pods run weave.
       await lab.ok(host, "weave", "reset", "--force");
       await podmanConfigure(lab, host, folder);
     }

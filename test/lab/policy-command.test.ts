@@ -1,4 +1,4 @@
-/** What `weave policy` and the metrics say of two pods on two hosts, held against what becomes of their packets. */
+/** Compares `weave policy` and the metrics for two pods on two hosts with the fate of their packets. */
 import { expect, test } from "vitest";
 import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";

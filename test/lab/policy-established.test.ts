@@ -1,4 +1,4 @@
-/** What becomes of a connection that a new policy forbids: `weave launch --policy-established`. */
+/** Connections that a new policy forbids: `weave launch --policy-established`. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import type { PolicyObjects } from "../../api/policy-types.ts";
@@ -33,7 +33,7 @@ describe.each(["keep", "cut"])("%s", (how) => {
     const { policies } = await lab.client("h1").call("GET /v1/policy");
     expect(policies[0]?.rules).toEqual([{ rule: "ingress 1", connections: 1 }]);
     await ground.handIn({ ...objects, policies: [{ metadata: { namespace: "n", name: "some" }, spec: denied }] });
-    // What was under way.
+    // Wait for the packets in flight.
     await sleep(200);
     const before = conversation.answers();
     await sleep(1_000);

@@ -36,7 +36,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Who reaches the database by ping. */
+/** The containers that reach the database by ping. */
 async function welcome(): Promise<readonly string[]> {
   const db = made.get("db")!;
   const names = ["web", "other", "free"];
@@ -69,7 +69,7 @@ test("a policy applied on one host holds on all, until it is deleted on any", as
   const seen = await lab.json<PolicyStatusView>("h1", "policy", "list");
   expect(seen.policies).toMatchObject([{ namespace: "shop", name: "db", pods: [`shop/${made.get("db")!.name}`] }]);
 
-  // Who is attached later is known at once; a router that starts again still knows.
+  // A container that is attached later is known at once, and still after a restart of the router.
   await attach("h2", "late", "--label", "app=web", "--namespace", "shop");
   expect((await made.get("late")!.run("ping", "-c3", "-i0.2", "-W1", made.get("db")!.address)).status).toBe(0);
   await labKill(lab.name, "h1", "router");

@@ -1,20 +1,20 @@
 /**
- * One process that is in all containers of a lab at once, for `python3 -c`: it enters each network namespace to open sockets,
- * and sockets stay where they were opened. It serves ports over TCP, UDP and SCTP on both families, and asks them from other
- * containers. A line of standard input is questions, `[[from, to, protocol, port], ...]`; when all are decided, a line comes back
- * with 1 (answered) or 0 for each. Where the kernel does not speak SCTP, a raw socket does: an INIT is made by hand, and who
- * sees one answers with an INIT ACK (RFC 9260, section 5.1).
+ * One process that is in all containers of a lab at once, for `python3 -c`: it enters each network namespace to open
+ * sockets, and sockets stay where they were opened. It serves ports over TCP, UDP and SCTP on both families, and asks
+ * them from other containers. A line of standard input is questions, `[[from, to, protocol, port], ...]`; when all are
+ * decided, a line comes back with 1 (answered) or 0 for each. Where the kernel does not speak SCTP, a raw socket does:
+ * an INIT is made by hand, and its receiver answers with an INIT ACK (RFC 9260, section 5.1).
  */
 
 /** Questions that are under way at once. */
 const underWayMax = 800;
-/** Of the first attempt and of the second: a "no" may have been a lost packet. */
+/** The timeouts of the first and second attempt: a "no" may have been a lost packet. */
 const attemptSeconds = [0.3, 1];
 /** An attempt takes at least so many turns of the loop: when the process has to wait for a processor, answers do too. */
 const attemptTurns = 5;
 /**
  * Connection tracking remembers the ports of an answered datagram for 30 s, and lets the next one pass. So ports are taken in
- * turn, and who starts later begins further on. Their number is a prime: the same questions again have other ports.
+ * turn, and a prober that starts later begins further on. Their number is a prime: the same questions again have other ports.
  */
 const sourcePorts = { first: 10_000, count: 49_999, perSecond: 1_000 } as const;
 

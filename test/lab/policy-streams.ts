@@ -73,7 +73,7 @@ export interface Counts {
   readonly received: number;
 }
 
-/** `from` need not have a network yet. Returns what ends it and counts. */
+/** `from` need not have a network yet. Returns a function that stops it and gives the counts. */
 export async function startConnections(
   from: ScratchNamespace,
   to: ScratchNamespace,
@@ -84,7 +84,7 @@ export async function startConnections(
   const sending = await started(from, sender(address, port));
   return async () => {
     const sent = await countOf(sending);
-    // What is under way arrives by then.
+    // Packets in flight arrive by then.
     await sleep(300);
     return { sent, received: await countOf(receiving) };
   };

@@ -1,6 +1,6 @@
 /**
- * Policies of all tiers by real packets between pods on two hosts: thousands of questions under random policies, each held against what
- * the API's text says; and no open window where there could be one.
+ * Policies of all tiers by real packets between pods on two hosts: thousands of questions under random policies, each
+ * compared with the API's specification; and no open window where there could be one.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
@@ -52,7 +52,7 @@ test(`${rounds * probesARound} connections are allowed and refused as the API's 
     let objects = drawObjects(random, { namespaces: 3, pods: places.length, policies: 6 }, places);
     for (let change = 0; change < round % 4; change++) {
       const next = drawChange(random, objects, places);
-      // A pod without an object is no outsider to the host that it is on.
+      // A pod without an object does not count as external on its own host.
       if (next.pods.length === objects.pods.length) objects = next;
     }
     if (round % 2 === 1) objects = withTiers(random, objects, places);

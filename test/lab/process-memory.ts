@@ -1,4 +1,4 @@
-/** What a process has in its memory: everything that it may read itself, from outside, a piece at a time. */
+/** Reads all readable memory of a process from outside, a piece at a time. */
 import { open, readFile } from "node:fs/promises";
 
 const pieceBytes = 4 * 1_048_576;

@@ -1,7 +1,7 @@
 /**
- * What tests run inside hosts: `receive ADDRESS PORT QUIET_MS` prints the numbers of the datagrams that arrived, as JSON,
- * once none came for that long; `send ADDRESS PORT COUNT BYTES`; `stream-receive ADDRESS PORT` prints how many bytes one
- * TCP connection brought; `stream-send ADDRESS PORT BYTES`; `exec LAB MEMBER COMMAND...` is what `weave lab exec` does.
+ * A program that tests run inside hosts: `receive ADDRESS PORT QUIET_MS` prints the numbers of the datagrams that arrived, as
+ * JSON, once none came for that long; `send ADDRESS PORT COUNT BYTES`; `stream-receive ADDRESS PORT` prints how many bytes one
+ * TCP connection brought; `stream-send ADDRESS PORT BYTES`; `exec LAB MEMBER COMMAND...` works like `weave lab exec`.
  */
 import { createSocket } from "node:dgram";
 import { connect, createServer } from "node:net";

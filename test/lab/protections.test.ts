@@ -1,4 +1,4 @@
-/** A host whose kernel refuses a protection is not ready, says why, and attaches no container. */
+/** A host whose kernel refuses a protection is not ready, reports why, and attaches no container. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

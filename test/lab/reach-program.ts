@@ -9,7 +9,7 @@ import { connect, createServer } from "node:net";
 import { argv, stdout } from "node:process";
 import { broadcastAddress } from "./broadcast-address.ts";
 
-/** Whose name came, by which way. */
+/** The names received by each way. */
 export type Heard = Readonly<Record<"broadcast" | "allNodes" | "group" | "tcp", readonly string[]>>;
 
 const networkInterface = "ethwe";

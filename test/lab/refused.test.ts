@@ -1,6 +1,6 @@
 /**
- * Who is refused by a running, encrypted mesh of 3 hosts, and what both ends say of it: a host with another password, one
- * with none, and a copy of h3's state directory on another machine. Pings between the three run all the time and are not disturbed.
+ * Hosts that a running, encrypted mesh of 3 hosts refuses, and the reasons at both ends: a host with another password, one with
+ * none, and a copy of h3's state directory on another machine. Pings between the three run all the time and are not disturbed.
  */
 import { cp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ beforeAll(async () => {
 
 const connectionsOf = (host: string) => lab.json<readonly ConnectionView[]>(host, "status", "connections");
 
-/** Waits until a host shows this about another: who says so, and the code. */
+/** Waits until a host shows a refusal of another one with this code. */
 async function showsRefusal(host: string, other: string, code: string): Promise<ConnectionView> {
   const refusal = async () =>
     (await connectionsOf(host)).find(

@@ -72,7 +72,7 @@ test("the best relay is taken, another one when it is better or the first is dea
   await receiver.printed("tcp");
 
   await relayBecomes("h3");
-  // Measured from end to end: the line's delay is in it twice, as soon as what was measured before the line has faded.
+  // Measured from end to end, so it includes the line's delay twice, once earlier measurements have faded.
   await until(
     async () => {
       const ways = (await peerOf("h1", "h4"))?.candidates.filter(({ path }) => path === "relay") ?? [];

@@ -1,4 +1,4 @@
-/** Does what a message advises, as a user would. */
+/** Follows the advice in a message, as a user would. */
 import { expect } from "vitest";
 import type { MeshLab } from "./mesh-lab.ts";
 

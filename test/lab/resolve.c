@@ -1,4 +1,4 @@
-/* What a program's C library finds for a name: prints its addresses, one a line. Exit status 1: none. */
+/* Resolves a name with the C library and prints its addresses, one a line. Exit status 1: none. */
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /**
  * A router's death is not its host's: 3 hosts, encrypted, 100 packets a second of ping between all pairs of containers
  * while each router in turn is killed and started again 10 s later; none is lost on any side. The datapath process's
- * death is one: its router mends it, with a loss that is bounded and printed.
+ * death does interrupt traffic: its router restarts it, with a loss that is bounded and printed.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
@@ -11,10 +11,10 @@ import { longestGapMs, pingAllPairs, stopPings } from "./ping-stream.ts";
 const lab = meshLab({ hosts: 3, encrypt: true });
 const hosts = ["h1", "h2", "h3"];
 const downMs = 10_000;
-/** Three times what DESIGN promises for traffic to be back. */
+/** Three times the promised time for traffic to resume. */
 const outageMsMax = 3 * 3_000;
 
-// Asked often, so not through the command: starting it again and again would take the processor from what is tested.
+// Uses the API: starting the command again and again would take the processor from the routers under test.
 const datapathOf = async (host: string) =>
   lab
     .client(host)
@@ -43,7 +43,7 @@ test("no ping is lost while each of 3 routers is killed and started again 10 s l
     const other = lab.client(host === "h1" ? "h2" : "h1");
     const killedAt = performance.now();
     await lab.lab("kill", host);
-    // Its peers know, and keep what they have of it.
+    // Its peers notice, and keep their state for it.
     const isStale = async () =>
       (await other.call("GET /v1/status")).peers.some(({ nickname, stale }) => nickname === host && stale);
     await until(isStale, { what: `${host} to be stale` });

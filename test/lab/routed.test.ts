@@ -1,6 +1,6 @@
 /**
  * A mesh that routes, with real packets: containers' own packets on the underlay and no tunnel around them, a tunnel or the
- * sleeve for a host whose segment drops them, and back; and in a mesh with a password none of them, whatever the routes say.
+ * sleeve for a host whose segment drops them, and back; and in a mesh with a password none of them, regardless of the routes.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

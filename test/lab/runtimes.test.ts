@@ -46,15 +46,15 @@ function podConfig(name: string, portMappings: PodConfig["portMappings"] = []): 
   return { metadata, hostname: name, logDirectory: join(folder, "logs"), portMappings, linux: {} };
 }
 
-/** Who holds addresses of the first host, but for itself. */
+/** The holders of the first host's addresses, except the host itself. */
 async function holders(): Promise<readonly string[]> {
   return (await lab.json<ContainerView[]>("h1", "ps")).map(({ id }) => id).filter((id) => id !== "weave:gateway");
 }
 
-/** What else the first host has of pods: interfaces, anti-spoofing entries, mapped ports. */
+/** Other traces of pods on the first host: interfaces, anti-spoofing entries, mapped ports. */
 async function traces(): Promise<readonly string[]> {
   const table = await lab.ok("h1", "nft", "list", "table", "bridge", "weave");
-  // The counts of broadcasts, and what was refused, age by themselves.
+  // The sets that count broadcasts and refusals expire by themselves.
   const allowed = table.match(/set (?!storms)\w+ \{.*?\n\t\}/gs) ?? [];
   const mapped = (await lab.ok("h1", "iptables", "-t", "nat", "-S")).match(/CNI-DN-\w+/g) ?? [];
   return [...new Set([...(await interfaces()), ...(allowed.join().match(/vethwepl\w+/g) ?? []), ...mapped])];

@@ -1,8 +1,8 @@
 /**
- * What a listener on the underlay, and a relay, see of an encrypted mesh: in a capture of every port of the switch, from
- * before the routers' launch and over deaths of a router and of a datapath process, no 8 bytes of what a container sends, no
- * container's MAC, no container's address; in the memory of a relay nothing of the unicast that it carries. Controls
- * show that the same search finds all of that in a plain mesh, and what is flooded in the relay.
+ * An encrypted mesh hides its traffic from the underlay and from relays: in a capture of every port of the switch, from
+ * before the routers' launch and over deaths of a router and of a datapath process, no 8 bytes of a container's data,
+ * no container's MAC, no container's address; in the memory of a relay nothing of the unicast that it carries. Controls
+ * show that the same search finds all of that in a plain mesh, and flooded frames in the relay.
  */
 import { randomBytes } from "node:crypto";
 import { stat } from "node:fs/promises";
@@ -23,7 +23,7 @@ import { UnderlayCapture } from "./underlay-capture.ts";
 const program = fileURLToPath(new URL("marker-program.ts", import.meta.url));
 const port = 7_100;
 const markerBytes = 32;
-/** Of processes' start times in /proc. */
+/** The unit of processes' start times in /proc. */
 const ticksPerSecond = 100;
 
 /** A marker is sent over and over, so its windows go round its end. */
@@ -66,7 +66,7 @@ async function receiverIn(lab: MeshLab, container: string): Promise<number> {
   throw new Error(`no program receives in ${container}`);
 }
 
-/** By name: what gives containers away, as bytes on a wire. */
+/** The byte patterns that would identify the containers on a wire, by name. */
 async function tracesOf(lab: MeshLab): Promise<Readonly<Record<string, Buffer>>> {
   const traces: Record<string, Buffer> = {};
   const containers = ["h1c1", "h3c1"];
@@ -165,7 +165,7 @@ describe("a relay between 3 hosts in a line", () => {
     expect(await foundInMemory(await receiverIn(lab, "h3c1"), windows)).toHaveLength(windows.length);
     await sender.stop();
     await receiver.stop();
-    // And the relay has what is flooded, as documented.
+    // The relay does see flooded frames, as documented.
     const flooded = randomBytes(markerBytes);
     const flood = lab.start("h1c1", execPath, program, "send", "10.47.255.255", String(port), flooded.toString("hex"));
     await until(async () => (await foundInRelay(windowsOf(flooded, 8))) > 0, { what: "the flooded marker" });

@@ -1,10 +1,10 @@
 /**
- * Whether a command printed what a text shows of it. A text shows one run; what is another run's own may differ: names of hosts
- * and addresses of the mesh, each of which then stands for the same one throughout, and times, ports and counts of bytes. A shown
- * line may stand anywhere in the output, and `...` for anything.
+ * Checks that a command printed the output that a document shows. Values that vary between runs may differ: times,
+ * ports, counts of bytes, and names and addresses of hosts, which must map consistently. A shown line may be anywhere
+ * in the output, and `...` matches anything.
  */
 
-/** What the text calls it, and what it is in this run. */
+/** Maps a name or address in the document to its value in this run. */
 export type Meanings = Map<string, string>;
 
 const parts =
@@ -17,7 +17,7 @@ const others: Readonly<Record<string, string>> = {
   "aes-256-gcm": "(?:aes-256-gcm|chacha20-poly1305)",
 };
 
-/** The shown lines that were not printed. What new names and addresses stand for is added to `meanings`. */
+/** The shown lines that were not printed. Adds new names and addresses to `meanings`. */
 export function notPrinted(shown: string, printed: string, meanings: Meanings): readonly string[] {
   const left = printed.split("\n");
   return linesOf(shown).filter((line) => {

@@ -1,6 +1,6 @@
 /**
- * How many times slower this machine is just now than at rest, by what it takes to start Node; at least 1. What is promised in
- * seconds is tested in these, so that a machine with busy processors does not fail it.
+ * How many times slower this machine is now than at rest, measured by the time to start Node; at least 1. Tests scale
+ * their time limits by it, so that busy processors do not fail them.
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";

@@ -13,7 +13,7 @@ const lab = meshLab({ hosts: hosts.length, encrypt: true, words: [`--flag=--conn
 
 const status = async (host: string): Promise<StatusView> => lab.client(host).call("GET /v1/status");
 
-/** The lab names every host to every other, and what is named is kept above the limit. */
+/** The lab makes every host a target of every other, and targets are kept above the limit. */
 beforeAll(async () => {
   for (const host of hosts) {
     const { targets } = await status(host);

@@ -1,7 +1,7 @@
 /**
- * What containers do to each other across three hosts: one that floods as fast as it can takes neither the mesh's bandwidth
- * nor the others' ARP; a MAC that moves to another host is followed at once; one that two hosts claim in turn is damped and
- * told, and the others go on.
+ * Interference between containers across three hosts: one that floods as fast as it can takes neither the mesh's
+ * bandwidth nor the others' ARP; a MAC that moves to another host is followed at once; one that two hosts claim in turn
+ * is damped and reported, and the others go on.
  */
 
 import { randomBytes } from "node:crypto";
@@ -72,7 +72,7 @@ describe("a container that floods as fast as it can", () => {
       allowed: [],
     };
     await allowPort("vethwepl1", identity, netns);
-    // A flood costs what it costs in a mesh of 33 hosts, so that a busy machine reaches the limit, too.
+    // A flood costs as much as in a mesh of 33 hosts, so that a busy machine reaches the limit, too.
     setFlood(h1, 1, Array.from({ length: 16 }, () => [2, 3]).flat());
     const flood = `const s = require("dgram").createSocket("udp4"); s.bind(() => { s.setBroadcast(true);
       const b = Buffer.alloc(1000); let n = 0; const go = () => { for (let i = 0; i < 200; i++) s.send(b, 9, "10.32.0.255", () => n++);

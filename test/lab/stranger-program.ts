@@ -2,7 +2,7 @@
  * Runs in a host: attacks another host's ports without the password. Prints a line of JSON at its end.
  *
  *   tcp ADDRESS      10,000 connection attempts, and beside them garbage, frames longer than any may be, and connections
- *                    that say nothing, or only the beginning of a length, and stay for as long as they may
+ *                    that send nothing, or only the beginning of a length, and stay for as long as they may
  *   udp ADDRESS PCAP random datagrams, some with a header that looks right; those of the capture (Ethernet) again, whole,
  *                    with a byte changed, and cut short
  */
@@ -55,7 +55,7 @@ async function many(total: number, width: number, one: () => Promise<void>): Pro
 }
 
 async function tcp(): Promise<void> {
-  // First what must be read to be refused: afterwards nothing of this address is let in for a while.
+  // First the attacks that must be read to be refused, because afterwards this address is blocked for a while.
   await many(garbageMax, 5, () => connection(500, (socket) => socket.write(randomBytes(randomInt(100, 20_000)))));
   await many(oversizedMax, 5, () =>
     connection(1_000, (socket) => {
@@ -88,7 +88,7 @@ async function udp(): Promise<void> {
     // As far as the end of the header, or of the session's index.
     if (i % 2 === 0) like?.copy(bytes, 0, 0, i % 4 === 0 ? 16 : 4);
     await send(bytes, "random");
-    // Slower than the containers' own traffic may be: this is about nonsense, not about a full socket.
+    // Slower than the containers' own traffic may be: this tests invalid datagrams, not a full socket.
     if (i % 20 === 0) await sleep(5);
   }
   for (const bytes of captured) {

@@ -2,9 +2,9 @@
  * Attacks on a running, encrypted mesh of 3 hosts by an attacker on the underlay without the password, from h3's
  * address to h1's ports: garbage, half-open connections, oversized frames and 10,000 attempts on the control port;
  * random, replayed and corrupted datagrams on the sleeve's. No process crashes, no connection ends, containers' pings
- * arrive, memory does not grow, and the counters show what was dropped.
+ * arrive, memory does not grow, and the counters show the drops.
  *
- * And what a member with the password cannot do: end a router, keep it from starting, or fence it; name or label the
+ * A member with the password cannot end a router, keep it from starting, or fence it; nor can it name or label the
  * containers of other hosts.
  */
 import { readFile } from "node:fs/promises";
@@ -31,7 +31,7 @@ const lab = meshLab({ hosts: 3, password: true });
 const program = fileURLToPath(new URL("stranger-program.ts", import.meta.url));
 const victim = "10.99.0.1";
 const growthBytesMax = 32 * 1_048_576;
-/** Of all pings; none is expected, but the machine's processors are shared. */
+/** No loss is expected, but the machine's processors are shared. */
 const lostShareMax = 0.01;
 /** Half-open connections may stay for 10 s. */
 const afterwardsMs = process.env["WEAVE_TEST_FULL"] === "1" ? 60_000 : 20_000;
@@ -86,7 +86,6 @@ test("strangers on both ports do not disturb the mesh, and cost no memory", asyn
   expect(grown.router).toBeLessThan(growthBytesMax);
   expect(grown.datapath).toBeLessThan(growthBytesMax);
 
-  // The counters tell.
   const dropped = (what: string) =>
     (after.status.datapath.totals[what] ?? 0) - (before.status.datapath.totals[what] ?? 0);
   expect(dropped("dropReplayed")).toBeGreaterThanOrEqual(udp.replayed / 2);
@@ -130,7 +129,7 @@ test("a member neither names nor labels the containers of other hosts", async ()
   const values = [`names/0=${JSON.stringify(names)}`, `containers=${JSON.stringify([container])}`];
   const member = lab.start("h3", execPath, program, "share", victim, passwordFile(lab.name), "60", ...values);
 
-  // It is heard: what it may say counts.
+  // The member is connected, and its permitted values count.
   await until(async () => (await dig("thief.weave.local")).join() === "192.0.2.9", { what: "the member's name" });
   await until(async () => (await policy("web", ofApp("web"))).applied[0]?.selected === 1, { what: "its labels" });
   expect(await dig("db.weave.local")).toEqual([""]);

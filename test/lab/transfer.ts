@@ -1,4 +1,4 @@
-/** A file sent by TCP from one container to another, and the SHA-256 in hex of what the other one received. */
+/** Sends a file by TCP from one container to another, and returns the SHA-256 of the received data in hex. */
 import { execPath } from "node:process";
 import type { MeshLab } from "./mesh-lab.ts";
 

@@ -1,6 +1,6 @@
 /**
- * docs/tutorial.md as a reader follows it: each block of commands in the order of the text, in a lab of its own, and what the text
- * shows of the output. What takes a moment is asked for again, as a reader would. And the script of docs/lab.md.
+ * docs/tutorial.md as a reader follows it: each block of commands in the order of the text, in a lab of its own, and the output
+ * that the text shows. Commands whose result takes a moment are repeated, as a reader would. And the script of docs/lab.md.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +25,7 @@ exec ${weave} lab "$part" --name ${lab} "$@"
 `;
 writeFileSync(join(folder, "weave"), ours, { mode: 0o755 });
 
-/** Of the script for CI, which writes a file of that name before anything else. */
+/** The labs of the script for CI, which first writes a file with the lab's name. */
 const scriptsLabs = () => readdirSync(folder).flatMap((name) => /^lab-(\d+)\.json$/.exec(name)?.[1] ?? []);
 
 afterAll(async () => {

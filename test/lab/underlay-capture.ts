@@ -13,7 +13,7 @@ import { switchNetns } from "../../weave-cli/lab/state.ts";
 
 export interface Capture {
   readonly bytes: Buffer;
-  /** Since when, in seconds since the machine's boot. */
+  /** Its start, in seconds since the machine's boot. */
   readonly since: number;
 }
 
@@ -28,7 +28,7 @@ export class UnderlayCapture {
     this.#running.catch(() => {});
   }
 
-  /** It sees what passes from now on. */
+  /** Resolves when the capture is running. */
   async begun(): Promise<void> {
     await this.#running;
   }
@@ -36,7 +36,7 @@ export class UnderlayCapture {
   /** Ends it, and removes the file. @throws when it missed a packet, or never ran */
   async end(): Promise<Capture> {
     const { tcpdump, since } = await this.#running;
-    // What is in its buffer.
+    // Let tcpdump flush its buffer.
     await sleep(300);
     await stopped(tcpdump, "SIGINT");
     if (!/\b0 packets dropped by kernel/.test(this.#said)) throw new Error(`the capture has holes: ${this.#said}`);
@@ -45,7 +45,7 @@ export class UnderlayCapture {
     return { bytes, since };
   }
 
-  /** Whatever became of it. */
+  /** Works in any state. */
   async remove(): Promise<void> {
     this.#givenUp = true;
     await this.#running.then(({ tcpdump }) => stopped(tcpdump, "SIGKILL")).catch(() => {});

@@ -130,7 +130,7 @@ describe("cut and heal", () => {
   });
 
   test("work one way", async () => {
-    // Both know each other's MAC, which the cut direction could not tell.
+    // Both need each other's MAC first, because ARP fails across the cut.
     expect(await reaches("h2", 1)).toBe(true);
     await labCut(link("h1", "h2", true));
     expect((await labLinks(name)).map(({ from, to, cut }) => ({ from, to, cut }))).toEqual([

@@ -1,13 +1,13 @@
 /**
- * What a capture of the underlay (tcpdump on "any", pcap) holds of VXLAN, and what else: RFC 7348's frames by the
- * addresses of their outer headers, in the order in which they passed. A frame passes several ports of the switch.
+ * Splits a capture of the underlay (tcpdump on "any", pcap) into VXLAN frames (RFC 7348), with their outer addresses
+ * and in order, and all other packets. A frame passes several ports of the switch.
  */
 import type { Capture } from "./underlay-capture.ts";
 
 export interface VxlanFrame {
   readonly from: string;
   readonly to: string;
-  /** Of the inner frame. */
+  /** The type of the inner frame. */
   readonly etherType: number;
   /** Milliseconds since 1970. */
   readonly at: number;
@@ -16,7 +16,7 @@ export interface VxlanFrame {
 const probeEtherType = 0x88b5;
 export const isProbe = ({ etherType }: VxlanFrame) => etherType === probeEtherType;
 
-/** `others`: all that is no VXLAN. */
+/** `others`: all packets that are not VXLAN. */
 export function vxlanIn({ bytes }: Capture, port: number): { readonly frames: VxlanFrame[]; readonly others: Buffer } {
   const frames: VxlanFrame[] = [];
   const others: Buffer[] = [];

@@ -10,7 +10,7 @@ import { Machine } from "../package/machine.ts";
 import type { EventKind } from "./plan.ts";
 import type { Usage } from "./records.ts";
 
-/** What all hosts share. */
+/** The state that all hosts share. */
 export interface Site {
   /** In memory. */
   readonly folder: string;
@@ -37,7 +37,7 @@ du -sk /var/lib/weave/weave.db-wal /var/log/weave | cut -f1
 
 export class Host {
   readonly name: string;
-  /** Of its container. */
+  /** Its container's address. */
   address = "";
   /** From the start of an event until the mesh has recovered. */
   touchedBy: EventKind | undefined;

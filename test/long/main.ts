@@ -1,4 +1,4 @@
-/** `./test/long-run`: the command line, and what a run needs before it starts. The shell script cleans up after it. */
+/** `./test/long-run`: the command line, and the preparation of a run. The shell script cleans up after it. */
 import { appendFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import type { EventKind } from "./plan.ts";
 
-/** What one host uses. */
+/** One host's use of resources. */
 export interface Usage {
   readonly routerPid: number;
   readonly datapathPid: number;
@@ -28,7 +28,7 @@ export interface Sample {
   readonly type: "sample";
   /** Since the mesh was up. */
   readonly atMs: number;
-  /** Of the real machine, over one minute. */
+  /** The real machine's load over one minute. */
   readonly loadAverage: number;
   /** Since the previous sample. */
   readonly pings: PingCounts;

@@ -1,6 +1,6 @@
 /**
- * A real browser that looks at maps: Debian's Chromium without a window, driven as a person would use it. It notes what must
- * never happen on any page: a script error, a message of the console's above a note, a request to anywhere but the map's server.
+ * A real browser that looks at maps: Debian's Chromium without a window, driven as a person would use it. It records faults on
+ * any page: a script error, a message of the console's above a note, a request to anywhere but the map's server.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -8,9 +8,9 @@ import { type Browser, chromium, type Page } from "playwright-core";
 
 export interface Visit {
   readonly page: Page;
-  /** What must not happen, in words; empty when all is well. */
+  /** The recorded faults; normally empty. */
   readonly faults: readonly string[];
-  /** What axe-core finds, a line each: the rule, and where. */
+  /** The findings of axe-core, a line each: the rule and the place. */
   readonly accessibility: () => Promise<readonly string[]>;
 }
 
@@ -34,14 +34,14 @@ export async function visit(browser: Browser, url: string, options: VisitOptions
     colorScheme: dark ? "dark" : "light",
     ...(isPhone && { isMobile: true, hasTouch: true, deviceScaleFactor: 2 }),
   });
-  // Less than a test's: a failure then names what was waited for.
+  // Shorter than a test's timeout, so that a failure names the step that waited.
   context.setDefaultTimeout(100_000);
   const page = await context.newPage();
   const faults: string[] = [];
   const { origin } = new URL(url);
   page.on("pageerror", (error) => faults.push(`script error: ${error.message}`));
   page.on("console", (message) => {
-    // Chromium notes each answer that is no success, such as of a router that is away.
+    // Chromium logs each failed request, for example to a router that is down.
     const isAnswer = message.text().startsWith("Failed to load resource");
     if (["error", "warning"].includes(message.type()) && !isAnswer) faults.push(`console: ${message.text()}`);
   });

@@ -1,6 +1,6 @@
 /**
- * A mesh of any size as a router would show it, the same for the same question: hosts talk to some others and keep way to more,
- * a few pairs are in trouble, and traffic changes from second to second. For what no machine can bring up.
+ * A mesh of any size as a router would show it, the same for the same question: hosts talk to some others and keep way to more, a
+ * few pairs are in trouble, and traffic changes from second to second. For sizes that no machine can bring up.
  */
 import type { MembersView } from "../../api/members.ts";
 import type {
@@ -21,7 +21,7 @@ export interface MeshQuestion {
   readonly time: number;
 }
 
-/** As many as a host tells of (`api/map-types.ts`). */
+/** The most that a host reports (`api/map-types.ts`). */
 const pathsEach = 64;
 /** Those that do one job talk to each other, and to few others. */
 const groupSize = 9;
@@ -204,7 +204,7 @@ function nameOf(number: number): string {
   return `02:00:00:00:${[number >> 8, number & 255].map((byte) => byte.toString(16).padStart(2, "0")).join(":")}`;
 }
 
-/** Of the range, by its number there. */
+/** The address at this offset in the range. */
 function addressOf(offset: number): string {
   return `10.${32 + (offset >> 16)}.${(offset >> 8) & 255}.${offset & 255}`;
 }

@@ -38,7 +38,7 @@ test("a box of the graph opens its host's page, and a line tells of both directi
     const board = await page.locator(".board").boundingBox();
     if (board === null) throw new Error("there is no graph");
     const at = (right: number, down: number) => [board.x + right * board.width, board.y + down * board.height] as const;
-    // Five hosts stand in a circle that begins at the top, as soon as they are drawn.
+    // Five hosts form a circle that begins at the top, as soon as they are drawn.
     const host = page.getByRole("complementary", { name: "Host" });
     const opened = async () => {
       await page.mouse.click(...at(0.5, 0.22));

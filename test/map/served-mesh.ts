@@ -12,7 +12,7 @@ import {
 
 export interface ServedMesh {
   link(): string;
-  /** Removes what it left on disk, too. */
+  /** Also removes its files. */
   end(): void;
 }
 

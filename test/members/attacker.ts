@@ -1,4 +1,4 @@
-/** Has the keys of stolen hosts. It signs what it wants, repeats what it saw, and sends payloads that are damaged. */
+/** Has the keys of stolen hosts. It signs arbitrary records, replays observed ones, and sends damaged payloads. */
 import { concatBytes } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
 import { randomBelow } from "../../base/random.ts";
@@ -49,7 +49,7 @@ export class Attacker {
     return this.#signed(from, content);
   }
 
-  /** Only the recovery key may say that. */
+  /** Only the recovery key may sign this. */
   #appointment(from: SimHost): Uint8Array {
     return this.#signed(from, { kind: "admin", peer: from.key, dismissed: false, nickname: "", at: 0 });
   }

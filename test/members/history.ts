@@ -1,6 +1,6 @@
 /**
- * A random history of a closed mesh from a seed: what admins, newcomers, attackers and bad disks do while the network is cut
- * and loses messages. It notes what people were promised; rules.ts compares that with what hosts answer in the end.
+ * A random history of a closed mesh from a seed: actions of admins, newcomers, attackers and bad disks while the network is cut
+ * and loses messages. It records the guarantees given to users; rules.ts compares them with the hosts' final answers.
  */
 
 import type { PeerKey } from "../../base/peer-name.ts";
@@ -19,7 +19,7 @@ const none = new Uint8Array(0);
 
 const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
 
-/** What people know of an invitation. */
+/** An invitation, as its users know it. */
 export interface Ticket {
   readonly token: Token;
   readonly key: PeerKey;
@@ -30,7 +30,7 @@ export interface Ticket {
   /** Launched with it. */
   readonly joiners: SimHost[];
   cancelledBy: SimHost | undefined;
-  /** The issuer forgot what it did, so it may admit too many hosts. */
+  /** The issuer lost its state, so it may admit too many hosts. */
   isExcused: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** `node test/members/play.ts FROM TO`: plays random histories of membership. One seed: prints what happens in it. */
+/** `node test/members/play.ts FROM TO`: plays random histories of membership. One seed: prints its events. */
 import { playSeed } from "./rules.ts";
 
 const [first = 1, last = first] = process.argv.slice(2).map(Number);

@@ -1,4 +1,4 @@
-/** What must hold of a mesh whose network works again, whatever happened before. */
+/** The invariants of a mesh whose network works again, whatever happened before. */
 import { shuffled } from "../../base/random.ts";
 import { authorOf, decodeRecords, encodeRecords, envelopeBytes } from "../../gossip/signed-record.ts";
 import { decodeStatement, membersKindName } from "../../mesh/members/statement.ts";
@@ -159,7 +159,7 @@ function* promisesHold(history: History): Generator<string> {
   }
 }
 
-/** What dismissed admins sign changes nothing, whatever its version. */
+/** Records of dismissed admins change nothing, whatever their version. */
 function* attackersAreHarmless(history: History): Generator<string> {
   const { world, attacker } = history;
   const members = history.members();

@@ -128,7 +128,7 @@ export class SimWorld {
     this.#inFlight.push({ from, to, kind: "merge", payload });
   }
 
-  /** What anti-entropy does (gossip/anti-entropy.ts). */
+  /** Imitates anti-entropy (gossip/anti-entropy.ts). */
   #exchange(a: SimHost, b: SimHost): void {
     let [asker, asked] = [a, b];
     let message: Uint8Array | undefined = a.members.channelState.digest();

@@ -1,4 +1,4 @@
-/** Packages as `deploy/` makes them, from this clone or from a copy of it elsewhere, and what must be true of each. */
+/** Builds packages with `deploy/`, from this clone or from a copy of it elsewhere, and checks them. */
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -35,7 +35,7 @@ export async function writeInstaller(folder: string, repository: string): Promis
   writeFileSync(join(folder, "install.sh"), stdout);
 }
 
-/** This clone with its npm packages, and without what was built in it, in the new folder `elsewhere`. */
+/** Copies this clone with its npm packages, but without `build/`, to the new folder `elsewhere`. */
 export async function copyClone(elsewhere: string): Promise<string> {
   const copy = 'mkdir "$2" && tar -c -C "$1" --exclude=./build . | tar -x -C "$2"';
   await run("sh", ["-c", copy, "sh", clone, elsewhere], { timeoutMs: 5 * minute });
@@ -72,10 +72,10 @@ interface Bill {
   }[];
 }
 
-/** Whatever is in the folder `tree` is in the bill, and the licence of each part is in `licenses`. */
+/** Checks that the bill lists everything in the folder `tree`, and that `licenses` has the licence of each part. */
 export function expectInventory(tree: string, billFile: string, licensesFile: string): void {
   const { components } = JSON.parse(readFileSync(billFile, "utf8")) as Bill;
-  // The bundler says before a module where it comes from, but for some that are used in one place.
+  // The bundler writes a comment with the path before each module, except for some that are used in one place.
   const bundled = globSync("**/*.js", { cwd: tree }).flatMap((file) =>
     [...readFileSync(join(tree, file), "utf8").matchAll(/^\/\/ (?:.*\/)?node_modules\/((?:@[^/\n]+\/)?[^/\n]+)/gm)].map(
       ([, name = ""]) => name,

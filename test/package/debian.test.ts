@@ -155,7 +155,7 @@ describe("the Debian package", () => {
       const [machine] = machines as [Machine];
       expect(await machine.ok("iptables", "-S", "DOCKER-USER")).toContain("weave");
       expect(await machine.ok("docker", "network", "ls")).toContain("weave");
-      // What a router leaves in a mesh that routes.
+      // A router of a routed mesh leaves this rule behind.
       await machine.ok(..."ip rule add pref 6782 lookup 6783".split(" "));
       await machine.ok("chmod", "755", "/usr/sbin/nft");
       // Without a reset the purge has more to do, and waits 45 seconds for Docker. Once is enough.

@@ -1,6 +1,6 @@
 /**
- * A Debian machine for tests: systemd is its first process, and it has network, processes and packages of its own. What changes in
- * its files is in memory, so machines share one tree of files, and each ends without a trace. Needs root and Debian.
+ * A Debian machine for tests: systemd is its first process, and it has network, processes and packages of its own. Changes to its
+ * files are kept in memory, so machines share one tree of files, and each ends without a trace. Needs root and Debian.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -83,10 +83,10 @@ done`;
 const inMemory = ["--read-only", "--volatile=overlay", "--tmpfs=/var/lib/docker", "--tmpfs=/var/lib/containers"];
 
 export class Machine {
-  /** Of its network namespace, too. */
+  /** Also the name of its network namespace. */
   readonly name: string;
   readonly #container: ChildProcess;
-  /** Of systemd, as we see it. */
+  /** systemd's process id, as seen from outside. */
   readonly #pid: string;
 
   private constructor(name: string, container: ChildProcess, pid: string) {

@@ -103,7 +103,7 @@ test("the guide's lines and Quadlet files do what it says", { timeout: 10 * minu
 });
 
 test("a container reaches the outside with its host's address, unless the network is internal", async () => {
-  // host2 has no route to the mesh by the underlay, and drops what comes from there with a container's address.
+  // host2 has no route to the mesh by the underlay, and drops packets from there with a container's address.
   await ok("host2", "echo 1 >/proc/sys/net/ipv4/conf/eth0/rp_filter");
   await start("host2", "--network host --name outside");
   const get = `timeout 10 wget -qO- http://${underlay("host2")}`;

@@ -28,7 +28,7 @@ export interface Step {
 /** Pairs: each end is a pod, all pods of a namespace, all (`*`), or an address outside the cluster. */
 export interface Reach {
   readonly cut?: readonly string[];
-  /** Of those that are cut. */
+  /** Exceptions among those that are cut. */
   readonly open?: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export function expression(key: string, operator: "In" | "NotIn", ...values: rea
   return { matchExpressions: [{ key, operator, values }] };
 }
 
-/** Of namespace x. */
+/** An ingress policy in namespace x. */
 export function ingress(podSelector: LabelSelector, ...rules: readonly IngressRule[]): PolicyObject {
   return policyOf("x", { podSelector, policyTypes: ["Ingress"], ingress: rules });
 }
@@ -51,7 +51,7 @@ export function egress(podSelector: LabelSelector, ...rules: readonly EgressRule
   return policyOf("x", { podSelector, policyTypes: ["Egress"], egress: rules });
 }
 
-/** Its name comes from its place in the step, so that one which stays there is changed. */
+/** It is named by its position in the step, so it updates the policy that had this position before. */
 export function policyOf(namespace: string, spec: PolicyObject["spec"]): PolicyObject {
   return { metadata: { namespace, name: "" }, spec };
 }

@@ -1,4 +1,4 @@
-/** What Kubernetes' own tests of NetworkPolicy (`test/e2e/network/netpol` in its repository) expect of egress rules. */
+/** The egress cases of Kubernetes' own tests of NetworkPolicy (`test/e2e/network/netpol` in its repository). */
 import { a, all, b, type Case, egress, expression, ingress, policyOf } from "./case.ts";
 
 const podAOf = (ns: string) => ({ namespaceSelector: { matchLabels: { ns } }, podSelector: a });

@@ -1,4 +1,4 @@
-/** What Kubernetes' own tests of NetworkPolicy (`test/e2e/network/netpol` in its repository) expect of ingress rules. */
+/** The ingress cases of Kubernetes' own tests of NetworkPolicy (`test/e2e/network/netpol` in its repository). */
 import { a, all, b, type Case, c, expression, ingress } from "./case.ts";
 
 const y = { matchLabels: { ns: "y" } };

@@ -1,4 +1,4 @@
-/** What Weave Net's tests of its NetworkPolicy controller showed, and its users relied on. */
+/** The cases from Weave Net's tests of its NetworkPolicy controller, which its users relied on. */
 import { a, all, b, type Case, egress, ingress } from "./case.ts";
 
 const fromBOnPort80 = ingress(a, { from: [{ podSelector: b }], ports: [{ port: 80 }] });

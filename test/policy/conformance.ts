@@ -1,6 +1,6 @@
 /**
- * The published cases of NetworkPolicy, and those of Weave Net, as objects and questions with their answers: for a judge, for
- * a compiler, and for packets in a lab, which says where its containers are.
+ * The published cases of NetworkPolicy, and those of Weave Net, as objects and questions with their answers: for a
+ * judge, for a compiler, and for packets in a lab, which supplies its containers' addresses.
  */
 import type {
   NamedPort,
@@ -80,7 +80,7 @@ function objectsOf({ policies, labels = {}, namespaces: others = [] }: Step, end
   };
 }
 
-/** Blocks around those who are there are of both families. */
+/** Places blocks around the actual addresses, in both families. */
 function withPlacedBlocks(spec: PolicySpec, ends: Ends): PolicySpec {
   return withRules(spec, ({ peers, ports }) => ({ peers: peers?.flatMap((peer) => placedPeers(peer, ends)), ports }));
 }

@@ -27,7 +27,7 @@ export function isSameAddress(one: string, other: string): boolean {
   return digitsOf(one) === digitsOf(other);
 }
 
-/** Whether `10.0.0.0/8` or `fd00::/8` has the address. What stands behind the prefix in the block's text is of no account. */
+/** Whether `10.0.0.0/8` or `fd00::/8` contains the address. Host bits in the block's text are ignored. */
 export function blockHas(cidr: string, address: string): boolean {
   const [start = "", length] = cidr.split("/");
   const [block, digits] = [digitsOf(start), digitsOf(address)];

@@ -1,4 +1,4 @@
-/** Blocks of addresses from a seed, around those that are there, so that they part neighbours; and what lies at their ends. */
+/** Draws blocks around the existing addresses, so that they separate neighbours, and lists the addresses at their ends. */
 
 import type { PeerObject } from "../../api/policy-types.ts";
 import { ipFromValue } from "../../base/ip.ts";
@@ -11,7 +11,7 @@ type Block = NonNullable<PeerObject["ipBlock"]>;
 /** By how many bits a block is larger than one address: small ones separate neighbours, large ones contain all pods. */
 const sizes: readonly number[] = [0, 1, 1, 2, 2, 3, 3, 4, 8, 32, 128];
 
-/** What is excepted lies inside, as the API server wants it. */
+/** Exceptions lie inside the block, as the API server requires. */
 export function drawBlock(random: Random, addresses: readonly string[]): Block {
   const size = pick(random, sizes);
   const cidr = drawCidr(random, pick(random, addresses), size);

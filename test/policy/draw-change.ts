@@ -1,4 +1,4 @@
-/** What happens in a cluster, from a seed: one thing at a time. Places of pods that are gone are used again, and so are names. */
+/** Draws changes of a cluster, one at a time. Places and names of deleted pods are used again. */
 import type { PodObject, PolicyObjects, PolicySpec } from "../../api/policy-types.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { pick } from "../simulation/draw.ts";

@@ -3,7 +3,7 @@ import type { LabelExpression, LabelSelector, Labels } from "../../api/policy-ty
 import type { Random } from "../../base/random.ts";
 import { between, chance, pick, some } from "../simulation/draw.ts";
 
-/** The last is a label like any other, and what every JavaScript object has. */
+/** The last is a valid label, and also a property of every JavaScript object. */
 const keys = ["app", "tier", "constructor"] as const;
 const values = ["a", "b", ""] as const;
 

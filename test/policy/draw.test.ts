@@ -1,4 +1,4 @@
-/** What is drawn puts NetworkPolicy to the test: no answer is rare, and everything that the API knows decides something. */
+/** The drawn clusters exercise NetworkPolicy: no answer is rare, and every field of the API decides something. */
 import { describe, expect, it } from "vitest";
 import type { PolicyObjects } from "../../api/policy-types.ts";
 import { seededRandom } from "../../base/random.ts";

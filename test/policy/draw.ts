@@ -1,6 +1,6 @@
 /**
- * Clusters under NetworkPolicy, and what is asked of them, from a seed: small worlds in which most selectors,
- * blocks and ranges of ports part some pods from others.
+ * Draws clusters with policies, and questions about them: small worlds in which most selectors, blocks and ranges of
+ * ports separate some pods from others.
  *
  * By default pods have addresses outside the lab. A lab passes the addresses of its containers: pods are drawn onto
  * some of them, and the others are outside.

@@ -19,7 +19,7 @@ export function place(cluster: Objects, objects: PolicyObjects, host: number): v
   cluster.place(new Map(here.map(({ uid, addresses }) => [recordTag(uid), addresses])));
 }
 
-/** What an agent would say of a change. */
+/** The changes that an agent would send. */
 export function changesBetween(before: PolicyObjects, after: PolicyObjects): Pick<PolicyChanges, "set" | "removed"> {
   const part = <T extends object>(pick: (objects: PolicyObjects) => readonly T[], nameOf: (one: T) => string) => {
     const known = new Set(pick(before).map((one) => JSON.stringify(one)));

@@ -1,6 +1,6 @@
 /**
- * What nftables makes of a rule set, as far as ours go: the first packet of a connection on its way through the forward hook.
- * A statement that is unknown here makes a test fail.
+ * An interpreter of the nftables statements that we generate: follows the first packet of a connection through the
+ * forward hook. An unknown statement makes the test fail.
  */
 
 import type { Table, Whole } from "../../features/policy/compiler/rule-set.ts";

@@ -1,4 +1,4 @@
-/** What a label selector means, for the judge. */
+/** The meaning of a label selector, for the judge. */
 import type { LabelExpression, LabelSelector, Labels } from "../../api/policy-types.ts";
 
 /** Everything that is asked for must hold; nothing asked for selects all. */
@@ -9,7 +9,7 @@ export function selects({ matchLabels = {}, matchExpressions = [] }: LabelSelect
   );
 }
 
-/** `NotIn` holds for what has no such label at all. */
+/** `NotIn` also matches an object without the label. */
 function holds({ key, operator, values = [] }: LabelExpression, labels: Labels): boolean {
   const value = labelOf(labels, key);
   switch (operator) {

@@ -1,7 +1,7 @@
 /**
- * What ClusterNetworkPolicy means (policy.networking.k8s.io/v1alpha2), for the judge: the API's text applied to one packet, rule
- * after rule. Three decisions are weave's own: equal priorities go by name, a node's addresses on the mesh count as the node, and a
- * sender that may be a pod, but is not known as one, matches every Deny rule.
+ * The meaning of ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2), for the judge: the API's text applied to one
+ * packet, rule after rule. Three decisions are weave's own: equal priorities go by name, a node's addresses on the mesh
+ * count as the node, and a sender that may be a pod, but is not known as one, matches every Deny rule.
  */
 import type {
   ClusterPeerObject,
@@ -14,7 +14,7 @@ import type {
 import { blockHas, isSameAddress } from "./digits.ts";
 import { selects } from "./judge-labels.ts";
 
-/** Of the drawn clusters. */
+/** The pod ranges of the drawn clusters. */
 export const podRanges = ["10.32.0.0/16", "fd00::/64"];
 
 interface End {

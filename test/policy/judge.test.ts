@@ -1,6 +1,6 @@
 /**
- * What the judge makes of NetworkPolicy, sentence by sentence. In namespace `shop` are `web` and `db`, in `bank` is `till`,
- * which has the same label as `web`; `out` is no pod.
+ * The judge's reading of NetworkPolicy, sentence by sentence. In namespace `shop` are `web` and `db`, in `bank` is
+ * `till`, which has the same label as `web`; `out` is not a pod.
  */
 import { describe, expect, it } from "vitest";
 import type { LabelExpression, PolicyObject, PolicyObjects, PolicySpec, Protocol } from "../../api/policy-types.ts";
@@ -48,7 +48,7 @@ const addresses: Readonly<Record<string, string>> = {
   out: "192.0.2.1",
 };
 
-/** Of namespace `shop`. */
+/** A policy in namespace `shop`. */
 function policy(spec: PolicySpec): PolicyObject {
   return { metadata: { namespace: "shop", name: "example" }, spec };
 }
@@ -70,7 +70,7 @@ function judged(policies: readonly PolicyObject[], probe: string): boolean {
 
 const db = { matchLabels: { app: "db" } };
 const web = { matchLabels: { app: "web" } };
-/** `db` takes what comes from pods of its namespace that this holds for. */
+/** `db` accepts the pods of its namespace that match these expressions. */
 const fromPodsWith = (...matchExpressions: LabelExpression[]) =>
   policy({ podSelector: db, ingress: [{ from: [{ podSelector: { matchExpressions } }] }] });
 

@@ -1,7 +1,7 @@
 /**
- * What NetworkPolicy means (networking.k8s.io/v1), read from Kubernetes' own documentation and API reference and from
- * nothing else: may this packet, the first of its connection, pass? Written to be compared with the API's text sentence by
- * sentence; what the router makes of the same objects is held against it.
+ * The meaning of NetworkPolicy (networking.k8s.io/v1), read from Kubernetes' own documentation and API reference and
+ * from nothing else: may this packet, the first of its connection, pass? Written to be compared with the API's text
+ * sentence by sentence; the router's rules for the same objects are tested against it.
  */
 import type {
   EgressRule,
@@ -26,7 +26,7 @@ export interface Probe {
   readonly port: number;
 }
 
-/** Who is at one end: a pod, or only an address. */
+/** One end of a connection: a pod, or only an address. */
 interface End {
   readonly address: string;
   readonly pod: PodObject | undefined;
@@ -44,7 +44,10 @@ function endAt({ pods }: PolicyObjects, address: string): End {
   return { address, pod: pods.find((pod) => pod.addresses.some((own) => digitsOf(own) === digits)) };
 }
 
-/** The Admin tier comes first. Then a pod that policies isolate may do what one of them allows; any other what the Baseline tier does not deny. */
+/**
+ * The Admin tier comes first. Then an isolated pod needs a policy that allows the packet; any other pod may send unless the
+ * Baseline tier denies it.
+ */
 function maySend(objects: PolicyObjects, from: End, to: End, probe: Probe): boolean {
   const says = (tier: "Admin" | "Baseline") => clusterTierSays(objects, tier, "egress", { from, to, probe });
   if (says("Admin") !== undefined) return says("Admin") === "Accept";
@@ -76,7 +79,7 @@ function policiesOf({ policies }: PolicyObjects, { pod }: End): readonly PolicyO
   );
 }
 
-/** Without `policyTypes` every policy is about what comes in, and about what goes out if it has a rule for that. */
+/** Without `policyTypes` every policy applies to ingress, and to egress if it has an egress rule. */
 function isForIngress({ spec: { policyTypes = [] } }: PolicyObject): boolean {
   return policyTypes.length === 0 || policyTypes.includes("Ingress");
 }

@@ -14,7 +14,7 @@ export function egressRuleOf({ peers, ports }: Rule): EgressRule {
   return { ...(peers && { to: peers }), ...(ports && { ports }) };
 }
 
-/** Every rule changed; `end` says where its peers are. */
+/** Applies `change` to every rule; `end` names the field that has its peers. */
 export function withRules(spec: PolicySpec, change: (rule: Rule, end: "from" | "to") => Rule): PolicySpec {
   const { ingress, egress, ...rest } = spec;
   return {

@@ -16,7 +16,7 @@ import { withRules } from "./rule.ts";
 
 type Without = (objects: PolicyObjects, probe: Probe) => PolicyObjects;
 
-/** What no peer and no port is. */
+/** A peer and a port that match nothing. */
 const noPeer: PeerObject = {};
 const noPort: PortObject = { port: 0 };
 
