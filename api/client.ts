@@ -8,7 +8,7 @@ import type { EventView } from "./mesh-map.ts";
 import { runPaths } from "./paths.ts";
 import type { AnswerOf, RequestOf, RouteName } from "./routes.ts";
 
-// Not by `import`, which would load all that the module could ever need: 13 MB and 50 ms (decision 0007).
+// Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
 const { request } = process.getBuiltinModule("node:http");
 
 export interface ClientOptions {

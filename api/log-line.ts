@@ -1,6 +1,6 @@
 /**
- * A line of the router's log: JSON on disk, text for people. `time` is wall time in milliseconds, `level` as pino counts,
- * `msg` the event's name or a sentence; the other fields are facts.
+ * A line of the router's log: JSON on disk, text for display. `time` is wall time in milliseconds, `level` as pino
+ * counts, `msg` the event's name or a sentence; the other fields are facts.
  */
 import { escapeControls } from "../base/printable.ts";
 

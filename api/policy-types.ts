@@ -18,7 +18,7 @@ export interface PodObject {
   readonly labels: Labels;
   /** IPv4 and IPv6, as text; empty until they are known. */
   readonly addresses: readonly string[];
-  /** Those with a name. */
+  /** Only the named ports. */
   readonly ports: readonly NamedPort[];
   readonly machine?: PodMachine;
 }

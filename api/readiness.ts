@@ -11,7 +11,7 @@ export interface ReadyView {
   }[];
 }
 
-/** In words; empty when ready. */
+/** The reasons as text; empty when ready. */
 export function whyNotReady({ checks }: ReadyView): string {
   const reasons = checks.filter(({ ok }) => !ok).map(({ detail }) => detail);
   return reasons.join("; ");

@@ -69,7 +69,7 @@ export function networkOf(cidr: Cidr): Ipv4 {
   return cidr.address - (cidr.address % cidrSize(cidr.prefixLength));
 }
 
-/** The network that an address with its prefix length lies in. */
+/** The network that contains an address with a prefix length. */
 export function subnetOf(cidr: Cidr): Cidr {
   return { address: networkOf(cidr), prefixLength: cidr.prefixLength };
 }

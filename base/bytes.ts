@@ -42,7 +42,7 @@ export function decodeSafely<T>(bytes: Uint8Array, decode: (bytes: Uint8Array) =
 }
 
 const hexCodes = Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
-/** A call takes only so many arguments. */
+/** A call accepts only a limited number of arguments. */
 const hexBytesAtOnce = 4096;
 
 /** Builds the text from character codes: joining digits takes three times as long, and every record's key passes here. */

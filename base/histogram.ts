@@ -3,7 +3,7 @@
  * O(bounds) an observation. Units are the bounds' own.
  */
 export interface Distribution {
-  /** Each bound with the observations up to it, lesser ones included. */
+  /** Cumulative: each bound with the number of observations up to it. */
   readonly upTo: readonly (readonly [bound: number, count: number])[];
   readonly count: number;
   readonly sum: number;

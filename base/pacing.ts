@@ -10,10 +10,10 @@ const floorMs = 50;
 
 export interface PacingLimits {
   readonly leastMs: Millis;
-  /** With so few peers that this is less than `leastMs`, it takes its place, down to `floorMs`. */
+  /** In a small mesh, this times the number of peers replaces `leastMs`, down to `floorMs`. */
   readonly leastPerPeerMs?: Millis;
   readonly mostMs: Millis;
-  /** With so many peers that this is more than `mostMs`, it takes its place. */
+  /** In a large mesh, this times the number of peers replaces `mostMs`. */
   readonly mostPerPeerMs?: Millis;
 }
 
@@ -27,7 +27,7 @@ export class Pacing {
     this.#waitMs = this.#least(0);
   }
 
-  /** No turn before this. */
+  /** The earliest time of the next turn. */
   get notBefore(): Millis {
     return this.#lastAt + this.#waitMs;
   }

@@ -144,7 +144,7 @@ function create(database: DatabaseSync, version: number): void {
     COMMIT`);
 }
 
-/** One transaction, after a copy was synced beside the file. */
+/** Migrates in one transaction, after syncing a backup copy beside the file. */
 function migrate(
   database: DatabaseSync,
   file: string,

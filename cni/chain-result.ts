@@ -13,7 +13,7 @@ import type { Invocation } from "./invocation.ts";
 const directory = "/var/lib/cni/results";
 const firstLookMs = 50;
 const lastLookMs = 15_000;
-/** File times are those of the kernel's last tick. */
+/** File times have the resolution of the kernel's tick. */
 const tickMs = 20;
 
 /** Waits for the chain's end. Undefined: the runtime stored no result, or the router cannot see it. */
@@ -26,7 +26,7 @@ export async function macLeftByChain({
   const file = `${directory}/${network}-${containerId}-${name}`;
   for (let wait = firstLookMs; wait < lastLookMs; wait *= 2) {
     await sleep(wait, undefined, { ref: false });
-    // One that is older is of an earlier ADD.
+    // An older file is from an earlier ADD.
     const isThere = await stat(file).then(
       ({ mtimeMs }) => mtimeMs >= began,
       () => false,

@@ -5,7 +5,7 @@
 import { type Facts, WeaveError } from "../base/error.ts";
 
 export type CniErrorCode =
-  /** The configuration has a version that we do not speak, or that lacks the command. */
+  /** The configuration's version is not supported, or does not have this command. */
   | "CNI_VERSION_INCOMPATIBLE"
   /** A key that other plugins know and that means nothing here. Facts: key. */
   | "CNI_FIELD_UNSUPPORTED"
@@ -16,7 +16,7 @@ export type CniErrorCode =
   /** A value in the network's configuration is wrong. */
   | "CNI_CONFIG_INVALID"
   | "CNI_NOT_AVAILABLE"
-  /** Not available, and containers that are there may not reach others. */
+  /** Not available, and existing containers may not reach others. */
   | "CNI_CONNECTIVITY_LIMITED"
   /** CHECK found that a container's network is not as it was made. */
   | "CNI_CHECK_FAILED"
@@ -27,7 +27,7 @@ export function cniError(code: CniErrorCode, message: string, facts: Facts = {})
   return new WeaveError(code, message, facts);
 }
 
-/** The specification's error object, but for its version. */
+/** The specification's error object, without its version. */
 export interface CniFailure {
   readonly code: number;
   readonly msg: string;
@@ -40,7 +40,7 @@ const other = 100;
 const numbers: Readonly<Record<string, number>> = {
   CNI_VERSION_INCOMPATIBLE: 1,
   CNI_FIELD_UNSUPPORTED: 2,
-  // Nothing was made, so nothing is to be cleaned up.
+  // Nothing was created, so there is nothing to clean up.
   HOST_NAMESPACE_INVALID: 3,
   CNI_ENVIRONMENT_INVALID: 4,
   HOST_CONTAINER_IN_HOST_NETWORK: 4,

@@ -1,4 +1,4 @@
-/** `weave-net`: gives a container an interface on the mesh. The key of all that it makes is (container id, interface). */
+/** `weave-net`: gives a container an interface on the mesh. Everything that it creates is keyed by (container id, interface). */
 
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
@@ -108,7 +108,7 @@ async function add(
   try {
     return await done(delegatedSource(delegatedResult(call.delegated, program)));
   } catch (error) {
-    // After a plugin that was killed the interface may be the next one's already.
+    // If the plugin was killed, the interface may already belong to the next call.
     if (program === asksThroughInterface && !signal.aborted) await overlay.leave(owner);
     // Return the addresses to the delegated plugin.
     if (error instanceof WeaveError) return runDelegate(call, program, "DEL", { failure: failureOf(error) });

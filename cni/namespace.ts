@@ -4,9 +4,8 @@ import { hostError } from "../host/error.ts";
 import { netnsIdentity, netnsIdentityIfAny, ownNetnsIdentity } from "../host/netns.ts";
 
 /**
- * By the plugin's open file where that is the same namespace here, since the runtime's files may not be ours; else by the
- * runtime's path.
- * @throws HOST_NAMESPACE_INVALID, HOST_CONTAINER_IN_HOST_NETWORK
+ * Uses the plugin's open file if it is the same namespace here, because we may not see the runtime's files; else the
+ * runtime's path. @throws HOST_NAMESPACE_INVALID, HOST_CONTAINER_IN_HOST_NETWORK
  */
 export async function namespaceOf(
   call: Pick<CniRequest, "netns" | "namespace" | "namespaceIdentity">,

@@ -24,7 +24,7 @@ export interface Network {
   readonly hairpinMode: boolean;
   /** The host has an address in the container's subnet. */
   readonly isGateway: boolean;
-  /** And is the container's way to everywhere. */
+  /** The host is also the container's default gateway. */
   readonly isDefaultGateway: boolean;
   readonly ipMasq: boolean;
   /** Containers get addresses of the mesh in this family only; undefined: in both. */
@@ -35,17 +35,17 @@ export interface Network {
   readonly dns: object | undefined;
   /** The subnet from which the router allocates. */
   readonly subnet: Cidr | undefined;
-  /** A gateway that is there already. */
+  /** An existing gateway. */
   readonly gateway: string | undefined;
   readonly wanted: Wanted;
 }
 
 /** The runtime's requests for this container. */
 export interface Wanted {
-  /** `prefixLength` undefined: that of the subnet. */
+  /** `prefixLength` defaults to that of the subnet. */
   readonly addresses: readonly { readonly address: number; readonly prefixLength: number | undefined }[];
   readonly mac: string | undefined;
-  /** By the conventions' `args.cni.labels`, `[{ "key": "app", "value": "web" }]`. */
+  /** From `args.cni.labels` of the CNI conventions: `[{ "key": "app", "value": "web" }]`. */
   readonly labels: Labels | undefined;
   /** The plugin `bandwidth` will limit the rate at which the container sends. */
   readonly isShaped: boolean;

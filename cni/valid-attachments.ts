@@ -3,7 +3,7 @@ import { isFields, listAt, textAt } from "../base/fields.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import type { Invocation } from "./invocation.ts";
 
-/** The key of the specification, and that of its first text, which libcni sends besides. */
+/** The specification's key, and the key of its first edition, which libcni also sends. */
 const keys = ["cni.dev/valid-attachments", "cni.dev/attachments"] as const;
 
 /** Undefined if the runtime gives no list: then nothing is known to be stale. @throws CNI_CONFIG_INVALID */

@@ -1,4 +1,4 @@
-/** Versions of the CNI specification, oldest first. The executable knows the same list, since it answers VERSION itself. */
+/** Versions of the CNI specification, oldest first. The executable knows the same list, because it answers VERSION itself. */
 
 export const supportedVersions = ["0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0"] as const;
 export type CniVersion = (typeof supportedVersions)[number];

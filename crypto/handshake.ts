@@ -102,7 +102,7 @@ interface SentHello {
 }
 
 interface Agreed {
-  /** For each of the listener's secrets, until a proof opens with one of them. */
+  /** Keys for each of the listener's secrets, kept until a proof opens with one of them. */
   readonly candidates: readonly Keys[];
   readonly transcript: Uint8Array;
   readonly remoteOffer: Offer;

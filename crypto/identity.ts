@@ -1,6 +1,6 @@
 /**
- * A host's identity: an Ed25519 key made at first launch. The peer's name, which is for people, is derived from the SHA-256 of the
- * public key (six bytes). Programs identify a peer by its whole key.
+ * A host's identity: an Ed25519 key made at first launch. The peer's name, which is for display, is derived from the
+ * SHA-256 of the public key (six bytes). Programs identify a peer by its whole key.
  */
 import { type PeerKey, type PeerName, peerKeyOf, peerNameOfKeyHash } from "../base/peer-name.ts";
 import type { Crypto } from "./crypto-port.ts";

@@ -22,7 +22,6 @@ import { toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "./crypto-port.ts";
 
-/** For the product. */
 export const realCrypto: Crypto = {
   sha256: (...parts) => digest("sha256", parts),
   sha512: (...parts) => digest("sha512", parts),

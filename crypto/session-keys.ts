@@ -46,7 +46,7 @@ export interface SessionReply {
   readonly ephemeral: Uint8Array;
   /** ML-KEM-768 ciphertext, 1088 bytes. */
   readonly kem: Uint8Array;
-  /** One of the init's. */
+  /** One of the suites that the init offered. */
   readonly suite: string;
   /** As in the init. */
   readonly extensions: Uint8Array;

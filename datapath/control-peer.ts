@@ -16,7 +16,7 @@ import { encodeExtensions } from "./session-extensions.ts";
 import { SessionHandshake } from "./session-handshake.ts";
 import type { SessionRefusal } from "./session-refusal.ts";
 
-/** Sessions without traffic for so long are closed, unless the peer is one to have a session with all the time. */
+/** Sessions without traffic for this time are closed, unless the peer needs a permanent session. */
 const idleAfterMs = 5 * 60_000;
 
 /** The value in native/liveness.h, plus the delay of the process's report. */
@@ -29,7 +29,7 @@ const restingAfterMs = 62_000;
  */
 const silentAfterMs = 10_000;
 const silentAfterMsMax = 160_000;
-/** A session that we answered and that its initiator has not used for so long does not keep us from rekeying. */
+/** A session that we answered and that its initiator has not used for this time does not prevent rekeying. */
 const abandonedAfterMs = 30_000;
 
 /** The most idle paths that are probed for a status request. A host's description lists as many. */
@@ -46,7 +46,7 @@ export class ControlPeer {
   eager = false;
   /** Why there can be none, until there is one. */
   refusal: SessionRefusal | undefined;
-  /** Until then frames that wait begin no handshake, since the last one was refused. */
+  /** After a refused handshake, waiting frames start no new one until this time. */
   refusedUntil: Millis = 0;
   /** Whether the peer relays unicast for others, according to its last handshake. */
   relays = true;
@@ -58,11 +58,11 @@ export class ControlPeer {
   /** The extensions of our last init or reply, and of our last init. */
   saying: Uint8Array | undefined;
   sayingFirst: Uint8Array | undefined;
-  /** The peer's last init, when it came before our process, which its session is for, or before the overlay showed the peer. */
+  /** The peer's last init, if it arrived before our process was up or before the overlay showed the peer. */
   early: PendingHandshake | undefined;
-  /** When a frame last came or went. */
+  /** When a frame was last sent or received. */
   trafficAt: Millis;
-  /** When it was first missed, since a frame of it last came or its datapath last answered. */
+  /** When the peer was first found silent after its last frame or answer. */
   #silentSince: Millis = never;
   #silentAfterMs = silentAfterMs;
   #wasDeaf = false;
@@ -130,7 +130,7 @@ export class ControlPeer {
     return Math.min(this.handshakeAt, own ? Math.max(rekeyAt(own), successorAt) : never);
   }
 
-  /** Its direct path rests: nothing came or went for longer than a process calls it busy. */
+  /** Its direct path has had no traffic for so long that the process considers it idle. */
   isResting(now: Millis): boolean {
     return now - this.trafficAt > restingAfterMs;
   }
@@ -175,7 +175,7 @@ export class ControlPeer {
     this.plan(now);
   }
 
-  /** Once for each death of the path: where a direction is cut, a new session does not help. */
+  /** Acts once for each failure of the path: if one direction is cut, a new session does not help. */
   #mindDeafness(now: Millis): void {
     const { isDeaf } = this.liveness;
     if (isDeaf && !this.#wasDeaf) this.plan(now);
@@ -194,7 +194,7 @@ export class ControlPeer {
   }
 }
 
-/** Those whose paths are probed only because a user or a program asks for their state. */
+/** The peers whose paths are probed only because a user or a program asks for their state. */
 export function restingAmong(peers: ReadonlyMap<PeerKey, ControlPeer>, now: Millis): readonly ControlPeer[] {
   return [...peers.values()].filter((peer) => peer.isResting(now)).slice(0, watchedMax);
 }

@@ -1,7 +1,7 @@
 /**
  * MACs that two hosts claim in turn (RFC 7432 section 15.1), for status and log. The packet thread limits their moves
- * (native/mac_table.h) and reports them once a minute; three minutes without a report end an entry. At most `flappingMax` entries;
- * the oldest gives way.
+ * (native/mac_table.h) and reports them once a minute; three minutes without a report end an entry. At most
+ * `flappingMax` entries; the oldest is dropped.
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";

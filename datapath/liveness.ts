@@ -82,7 +82,7 @@ export class Liveness {
     return this.#alive ? this.#deadAt() : never;
   }
 
-  /** One sum for the check and the deadline: with different rounding the machine would wake for ever. */
+  /** The check and the deadline share this sum: with different rounding the machine would wake for ever. */
   #deadAt(): Millis {
     return Math.max(this.#wellAt + deadAfterMs, this.#pardonedUntil);
   }

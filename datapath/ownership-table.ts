@@ -11,7 +11,7 @@ import type { OwnershipMessage } from "./process-messages.ts";
 export interface AddressOwnership {
   readonly range: Cidr;
   readonly ipv6Prefix: Uint8Array;
-  /** By the ring (`ipam-crdt/address-users.ts`): sorted and apart, their ends excluded. */
+  /** From the ring (`ipam-crdt/address-users.ts`): sorted and disjoint, their ends excluded. */
   readonly blocks: readonly { readonly start: Ipv4; readonly end: Ipv4; readonly hosts: readonly PeerKey[] }[];
   /** The networks for which an admin lets a host route. Only those within the range count here. */
   readonly approvals: readonly { readonly host: PeerKey; readonly network: Cidr }[];

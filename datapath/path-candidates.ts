@@ -114,7 +114,7 @@ const oneWay: Readonly<Record<BlockedUdp, string>> = {
   both: "",
 };
 
-/** As far as the two ends know. */
+/** The blocked direction, as far as the two ends know. */
 function blockedIn({ isHeard = false, hearsUsMs = -1 }: Partial<PeerCounters> = {}): BlockedUdp {
   // The peer reports it with each hole punch, which may be minutes apart.
   const hearsUs = hearsUsMs >= 0 && hearsUsMs < 300_000;

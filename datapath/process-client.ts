@@ -15,7 +15,7 @@ import { type FromProcess, readEvent, type ToProcess } from "./process-messages.
 const lineBytesMax = 16 << 20;
 /** Characters of a parser's message, which may quote the line. */
 const reasonLengthMax = 200;
-/** Backpressure: records that came over control connections are dropped when so much waits. */
+/** Backpressure: records that came over control connections are dropped when this much waits. */
 const unsentBytesMax = 256 << 10;
 /** How long a process that is to stop may keep its connection. */
 const stopWithinMs = 1_000;
@@ -33,7 +33,7 @@ export interface ProcessOptions {
   readonly underlayMtu: number;
   /** Gives it a packet socket for the kernel's own path. An attacker who took the process over could send any frame by it. */
   readonly fastPath?: boolean;
-  /** For its few lines, and Node's message when it crashes. */
+  /** Receives the process's few log lines, and Node's message when it crashes. */
   readonly logFile: string;
   /** The Node that runs it; the running one by default. */
   readonly nodePath?: string;

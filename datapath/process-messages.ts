@@ -71,7 +71,7 @@ export interface OwnershipMessage {
   /** Public keys, hex. */
   readonly self: string;
   readonly hosts: readonly string[];
-  /** Each is the first address, the last one, and the indexes of the hosts that may use them. Sorted and apart. */
+  /** Each is the first address, the last one, and the indexes of the hosts that may use them. Sorted and disjoint. */
   readonly blocks: readonly (readonly number[])[];
   /** The same for hosts that may route for the addresses; in no order. */
   readonly routed: readonly (readonly number[])[];
@@ -221,9 +221,9 @@ const peerCounters = v.object({
   rttMicros: time,
   /** `dead`: it left requests unanswered; `alive` until then, however seldom an idle path is probed. */
   path: pathState,
-  /** Since an authenticated datagram came directly from the peer; -1 never. */
+  /** Time since an authenticated datagram came directly from the peer; -1 never. */
   heardMs: time,
-  /** Since the peer answered a heartbeat of ours, so both directions work; -1 never. */
+  /** Time since the peer answered a heartbeat of ours, which proves both directions; -1 never. */
   echoMs: time,
   /** Heartbeats that probed the direct path, and those that were still unanswered when the next was due. */
   probes: count,
@@ -237,7 +237,7 @@ const peerCounters = v.object({
   isTcpFallback: v.boolean(),
   /** Its datagrams arrive here, although it answers none of ours. */
   isHeard: v.boolean(),
-  /** Since it reported through a relay that our datagrams arrive there; -1 never. */
+  /** Time since it reported through a relay that our datagrams arrive there; -1 never. */
   hearsUsMs: time,
   /** Its endpoint, if it is not the configured one. */
   endpoint: v.optional(endpoint),

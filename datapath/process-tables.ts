@@ -92,7 +92,7 @@ export class ProcessTables {
     return true;
   }
 
-  /** From now on only our own overlay counts. */
+  /** Drops the inherited entries: from now on only our own overlay counts. */
   settle(): void {
     this.#inherited = undefined;
     this.#settlesAt = never;

@@ -9,7 +9,7 @@
  */
 export const dataSuites = ["none", "nacl", "aes-256-gcm", "chacha20-poly1305"] as const;
 
-/** `none` leaves frames unsealed; heartbeats are sealed all the same. */
+/** `none` leaves frames unsealed; heartbeats are always sealed. */
 export type DataSuite = (typeof dataSuites)[number];
 
 /** The values of `--cipher`: `auto`, or the only suite that the router accepts. */

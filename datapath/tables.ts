@@ -67,7 +67,9 @@ function keptOr<Entry>(known: Entry | undefined, entry: Entry): Entry {
   return known !== undefined && isSameEntry(known, entry) ? known : entry;
 }
 
-/** Without the peers that claim the short id of another host. They get no session, which the process would take for that host's. */
+/**
+ * Removes peers that claim another host's short id. They get no session, because the process would mistake it for that host's.
+ */
 export function withOwnShortIds(overlay: Overlay): Overlay {
   const shortIds = shortIdsOf(overlay);
   return { ...overlay, peers: overlay.peers.filter(({ key }) => shortIds.has(key)) };
@@ -102,7 +104,7 @@ export function joinInherited(desired: Tables, inherited: Tables): Tables {
   return { ...desired, shortId: desired.shortId || inherited.shortId, relayKbits, peers, floods };
 }
 
-/** Without the peers of these names. The process skips hops that lead to them. */
+/** Removes the peers with these names. The process skips hops that lead to them. */
 export function withoutPeers(tables: Tables, names: ReadonlySet<string>): Tables {
   if (names.size === 0) return tables;
   return { ...tables, peers: new Map([...tables.peers].filter(([, { name }]) => !names.has(name))) };

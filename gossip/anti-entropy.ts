@@ -35,18 +35,18 @@ export const roundsMax = 4;
 export const retryMs: Millis = 250;
 /** Minimum time between two requests for data that a channel's owner reported missing. */
 export const lackingSpacingMs: Millis = 1_000;
-/** A channel is calm after so long without a broadcast. */
+/** A channel is calm after this time without a broadcast. */
 export const calmMs: Millis = 500;
 /** A channel that differs but is not calm is checked again after `lookAgainMs`, and requested anyway after `patienceMs`. */
 export const lookAgainMs: Millis = 1_000;
 export const patienceMs: Millis = 4_000;
 /** The patience grows with the mesh: more broadcasts are in flight, and they take longer. */
 export const patiencePerPeerMs: Millis = 20;
-/** The end with the higher key waits so long for the other to begin. */
+/** The end with the higher key waits this long for the other to begin. */
 export const greetingMs: Millis = 1_000;
-/** From news to the round that spreads it, jittered. */
+/** The delay between a change and the extra round that spreads it, with jitter. */
 export const newsDelayMs: Millis = 100;
-/** Between two such rounds: while a mesh forms, each exchange brings news, most of which is on its way already. */
+/** Paces the extra rounds: while a mesh forms, each exchange brings changes, most of which are being broadcast already. */
 export const newsPacing = { leastMs: 1_000, mostMs: 8_000 };
 
 type Summary = Extract<Exchange, { kind: "summary" }>;
@@ -65,7 +65,7 @@ export class AntiEntropy {
   readonly #dirty = new Set<Neighbour>();
   #roundAt: Millis = never;
   #retryAt: Millis = never;
-  /** A round out of turn, since something differed that was probably on its way. */
+  /** When to check again a difference that was probably a broadcast in flight. */
   #lookAgainAt: Millis = never;
   /** When to request data that the owners of channels reported missing. */
   #lackingAt: Millis = never;

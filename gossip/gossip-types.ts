@@ -41,7 +41,7 @@ export interface GossipRoutes {
   readonly peers: number;
   /** The neighbour on the shortest path to `destination`; where that is `except`, or away, on the next best. */
   nextHop(destination: PeerKey, except?: PeerKey): PeerKey | undefined;
-  /** Neighbours that lead there, as far as is known; `nextHop` may have to name another. Absent: whatever it names does. */
+  /** The neighbours known to lead there; `nextHop` may have to guess another. If absent, `nextHop` is always right. */
   nextHops?(destination: PeerKey): readonly PeerKey[];
   /** The neighbours to which we pass on a broadcast of `source` (ourselves included as a source). */
   broadcastHops(source: PeerKey): readonly PeerKey[];
@@ -94,9 +94,9 @@ export interface GossipLimits {
   readonly intervalMs: Millis;
   /** Limit of the answer to one digest. The rest follows in later exchanges. */
   readonly exchangeBytesMax: number;
-  /** Above so many waiting bytes deltas to the neighbour are dropped and its channels repaired by digest later. */
+  /** Above this backlog, deltas to the neighbour are dropped, and its channels are repaired by digest later. */
   readonly backlogBytesMax: number;
-  /** Above so many waiting bytes unicasts are dropped too. */
+  /** Above this backlog, unicasts are dropped too. */
   readonly backlogUnicastBytesMax: number;
   /** Links that a broadcast or unicast may cross; a bound on loops while views differ. */
   readonly hopsMax: number;
@@ -122,12 +122,12 @@ export interface GossipStatus {
 
 export interface GossipChannelStatus {
   readonly channel: string;
-  /** Broadcasts that we published, and how many payloads we were given, by the way they came. */
+  /** The broadcasts that we published, and the payloads that we received by each way. */
   readonly published: number;
   readonly broadcastsDelivered: number;
   readonly unicastsDelivered: number;
   readonly exchangesDelivered: number;
-  /** Broadcasts that came again, and were dropped. */
+  /** Duplicate broadcasts, which were dropped. */
   readonly repeats: number;
   readonly digestBytes: number;
   /**
@@ -153,9 +153,9 @@ export interface GossipNeighbourStatus {
 export interface GossipPairStatus {
   readonly channel: string;
   readonly peer: PeerKey;
-  /** Since our and its digest were last seen equal; undefined: never yet. */
+  /** Time since the two digests were last equal; undefined: never. */
   readonly lagMs: Millis | undefined;
-  /** Since a digest or hash of it last came; undefined: never yet. */
+  /** Time since its last digest or hash arrived; undefined: never. */
   readonly exchangedAgoMs: Millis | undefined;
   readonly mismatches: number;
   readonly bytesIn: number;

@@ -34,7 +34,7 @@ const newcomerFactor = 4;
 
 /** The fields of a record that a digest needs. */
 interface Listed {
-  /** As it is in a detail: see `digestEntry`. */
+  /** The record's entry in a detail message: see `digestEntry`. */
   readonly entry: Uint8Array;
 }
 
@@ -53,7 +53,7 @@ interface Detail {
 }
 
 export class RecordDigest<R extends Listed> {
-  /** Each in the order of its entries. */
+  /** Each bucket is sorted by entry. */
   readonly #buckets: R[][] = Array.from({ length: 2 ** finestLog2 }, () => []);
   readonly #sums = new Uint8Array(sumLength * 2 ** finestLog2);
   #count = 0;

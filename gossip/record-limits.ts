@@ -17,7 +17,7 @@ export interface Size {
 }
 
 export interface Limit extends Size {
-  /** Which records count together. */
+  /** Records of one group count towards the same limit. */
   readonly group: string;
 }
 

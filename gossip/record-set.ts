@@ -49,7 +49,7 @@ export interface SignedRecord<T> extends Envelope {
 
 /** The rules of one kind of record. */
 export interface RecordKind<T> {
-  /** In signatures and in the store, whose keys begin with it. */
+  /** Used in signatures, and as the prefix of keys in the store. */
   readonly name: string;
   /**
    * Key and value of a record, or the reason why it is not valid: it is malformed, or its author may not write this
@@ -76,7 +76,7 @@ export interface RecordKind<T> {
 }
 
 export interface Covering<T> {
-  /** Only records of one group replace each other; undefined: this one replaces and is replaced by its key alone. */
+  /** Only records of one group cover each other. Undefined: only a record with the same key replaces this one. */
   groupOf(record: SignedRecord<T>): string | undefined;
   covers(newer: SignedRecord<T>, older: SignedRecord<T>): boolean;
   /** The other keys whose records can cover this one. They are looked up before the signature is checked: be brief. */
@@ -123,7 +123,6 @@ const clocksDifferMs = 86_400_000;
 const nothing = new Uint8Array(0);
 
 export class RecordSet<T> {
-  /** For gossip. */
   readonly channelState: ChannelState;
   readonly #kind: RecordKind<T>;
   readonly #domain: SignatureDomain;
@@ -216,7 +215,7 @@ export class RecordSet<T> {
     return changes.finished();
   }
 
-  /** After answers of `mayWrite` changed: records of authors that may not write any more leave, and others enter. */
+  /** Call it when `mayWrite` may answer differently: removes records of authors that lost the right, and adds waiting ones. */
   reviewAuthors(): RecordChanges<T> {
     const changes = new Changes<SignedRecord<T>>(this.#kind.name);
     for (const record of this.records()) {

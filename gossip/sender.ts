@@ -17,7 +17,7 @@ import { type Exchange, encodeExchange } from "./wire.ts";
 
 /** The time between two writes of deltas. */
 export const relayPacing = { leastMs: 10, mostMs: 200, mostPerPeerMs: 0.5 };
-/** Deltas are sent earlier when so many bytes wait. */
+/** Deltas are sent early when this many bytes wait. */
 const heldBytesMax = 262_144;
 
 /** How many digests of one neighbour are answered at once, and how many more a second. */
@@ -128,7 +128,7 @@ export class Sender {
     if (this.#held.length > 0 && now >= this.#pacing.notBefore) this.#release(now, peers);
   }
 
-  /** For a neighbour, at once or with others soon. */
+  /** Sends a delta to a neighbour, at once or in the next batch. */
   sendDelta(now: Millis, peers: number, delta: Delta): void {
     this.#held.push(delta);
     this.#heldBytes += delta.frame.length;

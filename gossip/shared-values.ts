@@ -307,7 +307,7 @@ function ownerOf(name: string): string | undefined {
   return ownedName.exec(name)?.[1];
 }
 
-/** In the record set: of a name that several hosts write each has a record. */
+/** The key in the record set. A name that several hosts write has a record for each of them. */
 function keyOf(author: PeerKey, name: string): string {
   return ownerOf(name) === undefined ? `${name} ${author}` : name;
 }

@@ -1,13 +1,13 @@
 /**
  * One signed record on the wire and on disk. Every kind of record has this form; only `content` differs.
  *
- *   64 bytes   Ed25519 signature over "weave ", the kind's name, a zero byte, the kind's context, and all that follows
+ *   64 bytes   Ed25519 signature over "weave ", the kind's name, a zero byte, the kind's context, and the rest
  *   32         the author's public key
- *   4, 6       epoch and version, big-endian: of two records with one key the greater is the newer
+ *   4, 6       epoch and version, big-endian: the greater pair is the newer record
  *   the rest   content, encoded by the kind
  *
- * Every host stores and forwards the bytes as they were signed. Several records in one payload each have their length in
- * front, 4 bytes big-endian.
+ * Every host stores and forwards the bytes as they were signed. Several records in one payload each have their length
+ * in front, 4 bytes big-endian.
  */
 import { concatBytes, plain, toHex, utf8Encode } from "../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../base/peer-name.ts";
@@ -43,7 +43,7 @@ export interface Envelope {
   readonly epoch: number;
   readonly version: number;
   readonly content: Uint8Array;
-  /** All of it, as it was signed. */
+  /** The whole record, as it was signed. */
   readonly bytes: Uint8Array;
   /** The first 16 bytes of the SHA-256 of `bytes`, in hex. */
   readonly id: string;
@@ -126,7 +126,7 @@ export function encodeRecords(records: readonly Pick<Envelope, "bytes">[]): Uint
   return payload;
 }
 
-/** As few payloads as their limit allows. */
+/** Packs the records into as few payloads as possible. */
 export function* payloadsOf(records: Iterable<Envelope>): Generator<Uint8Array> {
   let open: Envelope[] = [];
   let bytes = 0;

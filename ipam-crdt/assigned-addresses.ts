@@ -24,7 +24,7 @@ import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 export const restMs: Millis = 60_000;
 /** Freed addresses that are remembered in order; the oldest is forgotten and counts as never given. */
 const freedMax = 65_536;
-/** So many a host may give in the time that its words about them take to the others; more would leave small ranges without any. */
+/** The most addresses that a host is assumed to give before others learn of them. More would exhaust small ranges. */
 const untoldMax = 32;
 /** Ranges for which it is remembered how far they are given. */
 const cursorsMax = 4_096;
@@ -48,7 +48,7 @@ export class AssignedAddresses {
   readonly #allocated = new Map<Ipv4, Allocation>();
   readonly #byOwner = new Map<string, Set<Ipv4>>();
   readonly #withheld = new Set<Ipv4>();
-  /** Given or confirmed to their containers in this launch: newer than all that our store may have forgotten. */
+  /** Given or confirmed to containers in this launch, so newer than anything that our store may have lost. */
   readonly #told = new Set<Ipv4>();
   /** When each was freed, oldest first. */
   readonly #freed = new Map<Ipv4, Millis>();
@@ -56,7 +56,7 @@ export class AssignedAddresses {
   readonly #claimed = new Set<Ipv4>();
   /** The number of given or freed addresses in each block that has any. */
   readonly #begun = new Map<Ipv4, number>();
-  /** By the start of a range: every address from there up to this one was given once. Few ever become as new again. */
+  /** For the start of a range: all addresses from there up to this one were given once. Few ever become fresh again. */
   readonly #givenUpTo = new Map<Ipv4, Ipv4>();
   /** Undefined until they are set in this launch. */
   #offers: readonly Offer[] | undefined;
@@ -64,7 +64,7 @@ export class AssignedAddresses {
   #hasForgotten = false;
   /** Our ranges when an old copy of the store had caught up, until `restUntold` has used them. */
   #forgottenIn: readonly Range[] = [];
-  /** Since `takeChanged`. */
+  /** Whether anything changed since `takeChanged`. */
   #isChanged = true;
 
   constructor(outbox: Outbox) {
@@ -138,7 +138,7 @@ export class AssignedAddresses {
     return [...this.#byOwner].filter(([key]) => key.startsWith(`${owner.container}\0`)).flatMap(([, set]) => [...set]);
   }
 
-  /** All of them, by owner. */
+  /** All allocations, by owner. */
   allocations(): { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[] {
     return [...this.#byOwner.values()].flatMap((addresses) => {
       const [first] = addresses;
@@ -206,7 +206,7 @@ export class AssignedAddresses {
     this.#isChanged = true;
   }
 
-  /** No container has it now, but one may have had it until a moment ago. */
+  /** Lets an unused address rest, because a container may have had it until a moment ago. */
   restUnused(address: Ipv4, now: Millis): void {
     this.#storeRest(address, now, restReason.released);
   }

@@ -1,7 +1,7 @@
 /**
- * Which block an owner gives to a host that has no free address left: the largest aligned one that is free in the range
- * asked for, or its upper half where it is more than half of all that is free there. So both hosts keep large aligned
- * blocks, and a peer is asked about log2(range) times.
+ * Chooses the block that an owner gives to a host without free addresses: the largest free aligned one in the requested
+ * range, or its upper half if it is more than half of the free space there. So both hosts keep large aligned blocks,
+ * and a peer is asked about log2(range) times.
  */
 import { largestAlignedBlock, type Range, sizeOf, within, without } from "./range.ts";
 

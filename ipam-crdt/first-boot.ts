@@ -21,7 +21,7 @@ import type { Message } from "./wire.ts";
 
 const quorumPatienceMs: Millis = 5_000;
 const turnMs: Millis = 2_000;
-/** Between attempts that find no quorum, at most. */
+/** The longest pause between attempts that find no quorum. */
 const pauseMaxMs: Millis = 30_000;
 
 export interface Boot {
@@ -72,13 +72,13 @@ export class FirstBoot {
     return this.#paxos.running ? never : this.#attemptAt;
   }
 
-  /** For people: the quorum that the last attempt asked for, as far as its promisers are still here. */
+  /** For the status: the quorum of the last attempt, counting only acceptors that are still present. */
   boot(): Boot {
     const said = [...this.#expectedBy].filter(([key]) => this.#present.has(key)).map(([, expected]) => expected);
     return { quorum: majority(Math.max(this.expected(), ...said)), known: this.#candidates().length };
   }
 
-  /** For a proposer: how many peers there are as far as we know. */
+  /** The number of peers that a proposer assumes. */
   expected(): number {
     return Math.max(this.#configured(), this.#candidates().length);
   }

@@ -16,7 +16,7 @@ import type { Replica } from "./replica.ts";
 
 const leavingMs: Millis = 5_000;
 const promisedMs: Millis = 1_000;
-/** A peer that is silent for so long is not waited for. A later answer counts. */
+/** After this silence the next peer is asked. A later answer still counts. */
 const hesitationMs: Millis = 500;
 const requestsMax = 16;
 /** The number of the request that asks a peer to be the heir. */
@@ -137,7 +137,9 @@ export class GracefulLeave {
     return true;
   }
 
-  /** One that may own our addresses. A permanent host before an ephemeral one, then an owner before others, then by key. */
+  /**
+   * Picks a peer that may own our addresses: a permanent host before an ephemeral one, then an owner before others, then by key.
+   */
   #nextHeir(present: ReadonlySet<PeerKey>): PeerKey | undefined {
     const { identity, authority, ownership } = this.#replica;
     const mayInherit = (key: PeerKey) => this.#replica.owned().every((range) => mayOwn(authority.termsOf(key), range));

@@ -159,7 +159,7 @@ export type IpamOutput =
       readonly ipv6Prefix: Uint8Array;
       readonly mode: MeshMode;
     }
-  /** There is another `IpamStatus.addressOwners`. */
+  /** `IpamStatus.addressOwners` has changed. */
   | { readonly kind: "owners-changed" }
   | PersistOutput
   | EventOutput;
@@ -290,7 +290,7 @@ export interface ClaimExplanation {
 export type Holding =
   /** A container of this host has it. */
   | { readonly kind: "here"; readonly owner: AddressOwner }
-  /** Ours, given out in a time that our store forgot. */
+  /** Ours, but given out after our store's copy was made. */
   | { readonly kind: "withheld" }
   /** Ours, released a moment ago, and not given out for `leftMs`. */
   | { readonly kind: "resting"; readonly leftMs: Millis }
@@ -316,7 +316,7 @@ export interface PeerExplanation {
   readonly used: number;
   readonly disputed: readonly { readonly range: Range; readonly claims: readonly ClaimExplanation[] }[];
   readonly votes: boolean;
-  /** That it signed and that count. */
+  /** The number of its valid records. */
   readonly records: number;
   /** Counts of the latest invalid records that it sent. */
   readonly quarantined: readonly { readonly reason: string; readonly count: number }[];

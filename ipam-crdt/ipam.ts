@@ -53,12 +53,11 @@ export interface IpamPorts {
   readonly authority?: Authority;
 }
 
-/** Addresses that we hold and do not own are asked for again after so long. */
+/** The interval for reclaiming addresses that we hold but do not own. */
 const reclaimEveryMs: Millis = 5_000;
 const reclaimsMax = 32;
 
 export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
-  /** For gossip: the channel `ring`. */
   readonly channelState: ChannelState = ringChannel(() => this.#replica.ring);
   readonly #options: IpamOptions;
   readonly #durable: DurableState;

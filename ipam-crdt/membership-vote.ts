@@ -233,7 +233,7 @@ export class MembershipVote {
     for (const removal of this.#removals) removal.reason = reason;
   }
 
-  /** As a voter. The ring's newest decisions reach a proposer that lacks them by anti-entropy. */
+  /** Answers a ballot as a voter. A proposer that lacks the newest decisions gets them by anti-entropy. */
   received(from: PeerKey, message: Extract<Message, { readonly kind: "prepare" | "accept" }>, mayVote: boolean): void {
     const { keys } = this.#voters();
     if (!mayVote) this.#paxos.refuse(from, message, "unconfirmed");

@@ -52,7 +52,7 @@ type Of<K extends Message["kind"]> = Extract<Message, { readonly kind: K }>;
 export class Messages {
   readonly #parts: MessagesParts;
   #present: ReadonlySet<PeerKey> = new Set();
-  /** The last two times, by peer; one entry for all that are not present. */
+  /** The times of the last two answers to each peer. Peers that are not present share one entry. */
   readonly #answeredAt = new Map<PeerKey | undefined, readonly [Millis, Millis]>();
 
   constructor(parts: MessagesParts) {

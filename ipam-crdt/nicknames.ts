@@ -1,6 +1,6 @@
 /**
- * The nicknames of peers, also after they are gone and after a restart, because people remove dead peers by nickname. Display
- * only. At most `nicknamesMax`; then the oldest that is not present is forgotten.
+ * The nicknames of peers, also after they are gone and after a restart, because users remove dead peers by nickname.
+ * Display only. At most `nicknamesMax`; then the oldest that is not present is forgotten.
  */
 import type { DurableState } from "../base/machine.ts";
 import { keyBytes, type PeerKey, type PeerName, parsePeerKey, peerNameOfKeyHash } from "../base/peer-name.ts";
@@ -48,7 +48,7 @@ export class Nicknames {
     return new Map([...this.#names].map(([key, nickname]) => [key, { name: this.nameOf(key), nickname }]));
   }
 
-  /** As errors name it: by both names, since either does for `weave rmpeer`. */
+  /** Formats a peer for errors with both names, because `weave rmpeer` accepts either. */
   shown(peer: PeerKey): string {
     const name = this.nameOf(peer);
     const nickname = this.of(peer);

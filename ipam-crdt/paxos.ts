@@ -101,7 +101,7 @@ export class Proposal {
     return instance === this.instance && compareBallots(ballot, this.ballot) === 0;
   }
 
-  /** The value that must be carried on: that of the highest ballot which a promiser accepted. */
+  /** The value that must be proposed again: the one that an acceptor accepted in the highest ballot. */
   inherited(): Uint8Array | undefined {
     let best: PromiseMessage["accepted"];
     for (const { accepted } of this.promises.values()) {
@@ -232,7 +232,7 @@ export class Paxos {
     else if (proposal.value) proposal.accepted.add(from);
   }
 
-  /** As an acceptor that may answer. */
+  /** Answers a ballot as an acceptor. The caller has checked that we may. */
   answer(from: PeerKey, message: Extract<Message, { readonly kind: "prepare" | "accept" }>): void {
     const { instance, ballot } = message;
     this.#roundSeen = Math.max(this.#roundSeen, ballot.round);

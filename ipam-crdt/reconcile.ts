@@ -95,7 +95,7 @@ export class Reconciler {
     }
   }
 
-  /** After addresses were given or freed, and after a decision removed the record because it did not know us. */
+  /** Call it after addresses were given or freed, and after a decision that did not know us removed the record. */
   writeUsage(): void {
     const { ring, identity } = this.#replica;
     if (!ring) return;

@@ -31,9 +31,9 @@ export const loansMax = 2_048;
 export const votersMax = 256;
 /** The limit per author. Beyond it the oldest records are lost, so a host stops giving addresses away at half. */
 export const tokensMax = 4_096;
-/** A closed mesh's ring with so many records is crowded: see `Replica.hasRoomFor`. */
+/** A closed mesh's ring with this many records is crowded: see `Replica.hasRoomFor`. */
 export const crowdedRecords = 32_768;
-/** Between two gifts of the same addresses: room for tokens that confirm the first one. */
+/** The step in the version between two gifts of the same addresses. It leaves room for tokens that confirm the first one. */
 export const versionStep = 16;
 /** Hexadecimal digits of a key by which a decision names an owner. */
 const ownerDigits = 16;
@@ -116,7 +116,7 @@ export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority)
   };
 }
 
-/** In a closed mesh. Gifts to peers that were never members would take the addresses out of the mesh. */
+/** The rule for a closed mesh. Gifts to peers that were never members would take the addresses out of the mesh. */
 function mayWrite(authority: Authority, { author, value }: RingRecord): boolean {
   if (value.kind === "token" || value.kind === "decision") return authority.wasAdmin(author);
   return authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner));

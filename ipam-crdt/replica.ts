@@ -35,7 +35,7 @@ import { Ring } from "./ring.ts";
 const refusedListMax = 64;
 /** Gifts of former owners that go with a new one. */
 const proofMax = 64;
-/** A block is large if the range has at most so many of its size. So fewer than twice as many large prefixes exist. */
+/** A block is large if the range has at most this many of its size. So fewer than twice as many large prefixes exist. */
 const largeBlocksMax = 8_192;
 export const genesisKey = "ipam/mesh";
 
@@ -171,9 +171,9 @@ export class Replica {
   }
 
   /**
-   * Gives `ranges`, which are ours, to `owner`. With an `epoch`, the number of the decision that lets us: they were a
-   * removed peer's. Returns the signed records, which are on their way to all hosts, and gifts that prove them. `claims`:
-   * those before, if several calls follow each other; they are calculated anew after each record.
+   * Gives our `ranges` to `owner`. For ranges of a removed peer, `epoch` is the number of the decision that removed it.
+   * Returns the published records, and the gifts that prove them. Pass the earlier `claims` if several calls follow
+   * each other, or they are computed again after each record.
    */
   assign(
     ranges: readonly Range[],

@@ -23,7 +23,7 @@ const againMs: Millis = 1_000;
 const askedMax = 32;
 /** Searches at a time; requests for further ranges wait. */
 const searchesMax = 1_024;
-/** A search is forgotten when no request has needed it for so long. */
+/** A search is forgotten when no request has needed it for this time. */
 const idleMs: Millis = 30_000;
 
 export interface Donor {
@@ -151,7 +151,7 @@ export class SpaceRequests {
     return false;
   }
 
-  /** Space came, or no request needs it any more. */
+  /** Ends a search because space arrived, or no request needs it any more. */
   end(wanted: Cidr): void {
     this.#searches.delete(formatCidr(wanted));
   }
@@ -205,7 +205,7 @@ function dueAt(search: Search): Millis {
   return at;
 }
 
-/** After it a search that is not called has no request any more. */
+/** A search that is not called after this time has no request any more. */
 function endOf({ asked, againAt }: Search): Millis {
   let at = asked.size === 0 ? againAt : never;
   for (const question of asked.values()) at = Math.min(at, question.at + answerMs);

@@ -28,19 +28,19 @@ const repeatsMax = 8;
 /** One part of an answer to the question `number`. */
 export interface AnswerPart {
   readonly number: number;
-  /** From 0 on. */
+  /** Counted from 0. */
   readonly part: number;
   readonly more: boolean;
 }
 
-/** Parts of one answer that came; an answer counts when none is missing. */
+/** The received parts of one answer. An answer counts when none is missing. */
 interface Parts {
   readonly came: Set<number>;
   count: number | undefined;
 }
 
 interface Question {
-  /** By number: each repeat has its own, since it is asked with a newer digest and answered in other parts. */
+  /** By number. Each repeat has its own, because it has a newer digest and is answered in other parts. */
   readonly answers: Map<number, Parts>;
   againAt: Millis;
   pause: Millis;
@@ -93,7 +93,7 @@ export class StoreCheck {
     this.#startNewRound(now);
   }
 
-  /** Records of ours came that our store does not know. True when that is news. */
+  /** Call it when records of ours arrive that our store does not know. Returns true the first time. */
   quarantine(now: Millis): boolean {
     if (this.#state === "quarantined") return false;
     const wasAsking = this.#state === "confirming";
@@ -142,7 +142,7 @@ export class StoreCheck {
     return this.#number;
   }
 
-  /** A part of an answer came and was merged. Peers without a ring know nothing of us. */
+  /** Call it after merging a part of an answer. Peers without a ring cannot confirm our store. */
   answered(now: Millis, from: PeerKey, { number, part, more }: AnswerPart, hasRing: boolean): void {
     const asked = this.#asked.get(from);
     const parts = asked?.answers.get(number);

@@ -80,7 +80,7 @@ export type Message =
       readonly number: number;
       readonly genesis: Uint8Array;
       readonly records: Uint8Array;
-      /** From 0 on. */
+      /** Counted from 0. */
       readonly part: number;
       readonly more: boolean;
       /** In place of records: where the rings differ. */

@@ -13,7 +13,7 @@ export interface Access {
   readonly url: string;
   /** Certificates in PEM that its own must be signed by; the system's when absent. */
   readonly authority: string | undefined;
-  /** Asked for at each call, since kubelet renews it. */
+  /** Read for each call, because kubelet renews it. */
   readonly token: () => string | undefined;
 }
 
@@ -44,7 +44,7 @@ export class ApiServer {
     return parsed<T>(text, path);
   }
 
-  /** Each line that the server sends, parsed, until it ends the answer. Broken off with `signal`. */
+  /** Yields each line of the answer, parsed, until the server ends it or `signal` aborts. */
   async *stream<T>(path: string, signal: AbortSignal): AsyncGenerator<T> {
     let rest = "";
     for await (const chunk of this.#read({ method: "GET", path, body: undefined, signal })) {
@@ -81,7 +81,7 @@ interface Call {
 }
 
 function send({ url, authority, token }: Access, { method, path, body, signal }: Call): Promise<IncomingMessage> {
-  // Not by `import`, which would load all that the module could ever need (decision 0007).
+  // Not `import`, which would eagerly load all the module's dependencies (decision 0007).
   const { request } = url.startsWith("https:")
     ? process.getBuiltinModule("node:https")
     : process.getBuiltinModule("node:http");

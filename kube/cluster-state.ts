@@ -140,7 +140,7 @@ class Kind<T> implements Listener<Named<T>> {
   }
 
   set({ name, object }: Named<T>): void {
-    // As text, since the API server writes the same object always the same.
+    // Comparing JSON is enough, because the API server always writes the same object the same way.
     if (JSON.stringify(object) === JSON.stringify(this.#byName.get(name))) return;
     if (object === undefined) this.#byName.delete(name);
     else this.#byName.set(name, object);

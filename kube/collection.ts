@@ -29,7 +29,7 @@ export interface CustomCollection<T, Kept> extends Omit<Collection<T, Kept>, "pa
 }
 
 export interface Listener<Kept> {
-  /** These and no others. */
+  /** Replaces all objects. */
   replace(objects: readonly Kept[]): void;
   set(object: Kept): void;
   remove(object: Kept): void;
@@ -107,7 +107,7 @@ export async function follow<T extends KubeObject, Kept>(
       if (error.code === "KUBE_VERSION_GONE" || isNotServed(wanted, error)) position = undefined;
       else failed(error);
     }
-    // Also after a watch that ended as it should: a server that ends each at once is not asked without pause.
+    // Wait after a normal end too, in case the server ends every watch at once.
     await sleep(backoffMs(failures++, random));
   }
 }

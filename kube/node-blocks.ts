@@ -36,7 +36,7 @@ export class NodeBlocks implements Listener<Named<PolicyObject>> {
     this.#next.remove(one);
   }
 
-  /** Nodes came or went, or have other addresses. */
+  /** Call it when nodes were added or removed, or their addresses changed. */
   renew(): void {
     for (const one of this.#withBlocks.values()) this.set(one);
   }

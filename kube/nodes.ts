@@ -7,9 +7,9 @@ import type { Listener } from "./collection.ts";
 import type { Condition, Node } from "./objects.ts";
 
 export interface NodeAddresses {
-  /** Those of the Node object. */
+  /** The addresses in the Node object. */
   readonly underlay: readonly string[];
-  /** Those that its agent reported. */
+  /** The addresses that its agent reported. */
   readonly mesh: readonly string[];
 }
 
@@ -29,7 +29,7 @@ export interface NodeFacts extends NodeAddresses {
   /** Its first addresses of the types InternalIP and ExternalIP, where its router is dialled. */
   readonly internal: readonly string[];
   readonly external: readonly string[];
-  /** Its kubelet reports. */
+  /** Its kubelet reports that it is ready. */
   readonly isReady: boolean;
   /** The current `NetworkUnavailable` condition. */
   readonly network: Condition | undefined;

@@ -1,4 +1,4 @@
-/** The API server's objects, as far as the agent reads them. */
+/** The fields of the API server's objects that the agent reads. */
 import type { ClusterPolicySpec, Labels, PolicySpec, Protocol } from "../api/policy-types.ts";
 
 export interface KubeObject {
@@ -10,7 +10,6 @@ export interface KubeObject {
   };
 }
 
-/** One that is in a namespace. */
 export interface NamespacedObject extends KubeObject {
   readonly metadata: KubeObject["metadata"] & { readonly namespace: string };
 }

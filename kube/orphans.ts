@@ -15,7 +15,7 @@ export interface PodContainer {
 export const orphanedAfterMs: Millis = 15 * 60_000;
 
 export class Orphans {
-  /** By container, since when its pod has been gone. */
+  /** For each container, the time since which its pod has been gone. */
   readonly #since = new Map<string, Millis>();
 
   /** `pods`: all of this node. @returns the containers to be taken off the mesh */

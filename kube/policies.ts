@@ -44,7 +44,7 @@ export class Policies {
     });
   }
 
-  /** Until `signal`. */
+  /** Runs until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { server, say } = this.#parts;
     const { sleep, random } = this.#pacing;
@@ -71,7 +71,7 @@ export class Policies {
     if (!this.#cluster.isKnown) return;
     const { router, say } = this.#parts;
     const revision = this.#revision;
-    // Until it answers: a request that fails may have been carried out.
+    // Unknown until the router answers: a request that fails may have been carried out.
     this.#revision = undefined;
     const changed = revision === undefined ? undefined : await this.#tellChanges(revision);
     const answer = changed ?? (await router.call("PUT /v1/policy/kubernetes", this.#cluster.takeAll()));

@@ -50,7 +50,7 @@ export function keepNode({ name, labels, underlay, mesh }: NodeFacts): Named<Nod
 /** KubeVirt copies it from a machine to its pods. Without it, a machine that uses its pod's address does not migrate. */
 const migrationAnnotation = "kubevirt.io/allow-pod-bridge-network-live-migration";
 
-/** By the pod's owner, because labels are copied by templates and changed by tools. */
+/** Decides by the pod's owner, because labels are copied by templates and changed by tools. */
 function machineOf({ metadata, spec: { nodeName } }: Pod): PodMachine | undefined {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   const isMachine = owner?.kind === "VirtualMachineInstance" && owner.apiVersion.startsWith("kubevirt.io/");

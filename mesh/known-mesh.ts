@@ -30,7 +30,7 @@ import { decodeTopologyDelta, noPort } from "./wire.ts";
 
 /** Durable: the record of a peer, by its key. */
 export const rememberedPrefix = "mesh/peer/";
-/** Between two derivations of routes and view. */
+/** Paces the derivation of routes and view. */
 const settlePacing = { leastMs: 50, mostMs: 200, mostPerPeerMs: 2 };
 const rememberMs = 5_000;
 /** Bounds of the delay before we announce a new neighbour that was unreachable until now. */
@@ -110,7 +110,7 @@ export class KnownMesh {
     return this.#graph.hasDetour(this.#self, peer, (neighbour) => this.#active.has(neighbour));
   }
 
-  /** As they were when the routes were last derived: asked for at every handshake. */
+  /** Cached since the routes were last derived, because every handshake needs it. */
   reachableRecords(): readonly PeerRecord[] {
     this.#reachable ??= Array.from(this.#routes.reachable()).flatMap((peer) => this.topology.records.get(peer) ?? []);
     return this.#reachable;
@@ -263,7 +263,7 @@ export class KnownMesh {
     return Math.min(this.own.wakeAt(), this.#settleAt(), this.#rememberAt);
   }
 
-  /** Persisted now, published once the routes follow from it: the old ones may lead over the link that went. */
+  /** Persists our record now, and publishes it after the routes are updated: the old ones may use the link that is gone. */
   publishOwn(now: Millis): Uint8Array {
     const { record, patch, writes } = this.own.publish(now, this.#routes.reached);
     this.topology.setOwn(record);

@@ -24,7 +24,7 @@ import { mesh } from "./wire.pb.js";
 import { linksPerRecordMax, nicknameBytesMax } from "./wire.ts";
 
 export const ownRecordKey = "mesh/self";
-/** Between two publications. */
+/** Paces the publications. */
 const urgentPacing = { leastMs: 100, mostMs: 800 };
 const publishPacing = { leastMs: 400, mostMs: 800, mostPerPeerMs: 5 };
 /** How long a link of our last launch is listed before the peer's datapath was heard. */
@@ -125,7 +125,7 @@ export class OwnRecord {
     this.#tellAt = Math.min(this.#tellAt, tellAt);
   }
 
-  /** Others lead to all new neighbours by now. */
+  /** Other peers now lead to all new neighbours, so our announcement is not urgent. */
   othersLeadThere(): void {
     this.#tellAt = never;
   }

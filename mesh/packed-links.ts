@@ -107,7 +107,7 @@ export function idAt(packed: Uint8Array, at: number): LinkId {
   return toHex(packed.subarray(at, at + idLength)) as LinkId;
 }
 
-/** By the ids of the links that lie there; negative, zero or positive. */
+/** Compares the ids of the links at these offsets. */
 export function compareLinkIds(a: Uint8Array, atA: number, b: Uint8Array, atB: number): number {
   for (let i = 0; i < idLength; i++) {
     const difference = (a[atA + i] as number) - (b[atB + i] as number);
@@ -116,7 +116,7 @@ export function compareLinkIds(a: Uint8Array, atA: number, b: Uint8Array, atB: n
   return 0;
 }
 
-/** Where the link to the owner of `publicKey` lies. */
+/** The offset of the link to the owner of `publicKey`. */
 export function findLink(packed: Uint8Array, publicKey: Uint8Array): number | undefined {
   for (let at = 0; at < packed.length; at += linkLength(packed, at) as number) {
     const order = compareLinkIds(packed, at, publicKey, 0);

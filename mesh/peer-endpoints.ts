@@ -8,7 +8,7 @@ import type { PeerKey } from "../base/peer-name.ts";
 import type { Link } from "./packed-links.ts";
 import { linkTo, type PeerRecord } from "./peer-record.ts";
 
-/** At most so many endpoints of one peer. */
+/** The limit of endpoints for one peer. */
 export const candidatesMax = 8;
 
 /** Distinct TCP endpoints where `peer` may listen. Those at which it was dialled come first. */

@@ -63,7 +63,7 @@ export interface PeerRecord {
   readonly isStub: boolean;
   /** Its links, as they were signed; `linksOf` reads them. */
   readonly packed: Uint8Array;
-  /** How many of them are not in `linked`, since their peers were not known when it was decoded. */
+  /** The number of links that are not in `linked`, because their peers are not known yet. */
   readonly unresolved: number;
   /** As it was signed. */
   readonly bytes: Uint8Array;

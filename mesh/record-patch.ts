@@ -38,7 +38,7 @@ export interface RecordPatch {
 const idLength = 8;
 const signatureLength = 64;
 
-/** From the versions of `record` that began with `base`; `touched`: whose links changed since. */
+/** A patch that turns any version from `base` on into `record`. `touched`: the links that changed since `base`. */
 export function patchOf(record: PeerRecord, base: number, touched: ReadonlySet<LinkId>): RecordPatch {
   const { packed, incarnation, version } = record;
   const changed = linksOfIds(packed, touched);

@@ -31,7 +31,7 @@ export interface TcpTransportOptions {
   readonly port: number;
   /** The port of targets without one. */
   readonly defaultPort: number;
-  /** At most so many accepted sockets, including closing ones. More are dropped and counted. */
+  /** The limit of accepted sockets, including closing ones. More are dropped and counted. */
   readonly acceptedMax: number;
   /** Whether the host's addresses may have changed since the last call; absent: always. */
   readonly mayHaveMoved?: () => boolean;

@@ -76,7 +76,7 @@ class RecordView implements PeerView {
   }
 }
 
-/** As our own connection saw it, or sees it; else as the peer's neighbours do. */
+/** The peer's address on our own connection, current or last; else the one that its neighbours see. */
 function underlayOf(sources: ViewSources, record: PeerRecord): Endpoint | undefined {
   const active = sources.active.get(record.key);
   if (active) return { host: active.remoteEndpoint.host, port: record.port };

@@ -79,7 +79,7 @@ export class Topology implements ChannelState {
     return this.#proven;
   }
 
-  /** It was reachable when it was last remembered. */
+  /** Marks a peer that was reachable when its record was stored. */
   prove(peer: PeerKey): void {
     this.#proven.add(peer);
   }

@@ -7,8 +7,8 @@
  *   Hello           the payload that the handshake signs
  *   TopologyDelta   at most `recordsPerDeltaMax` signed records (peer-record.ts), and patches of them (record-patch.ts)
  *
- * Strings that are shown to people (nickname, reasons, addresses) have no control characters and a length limit, so that a peer
- * cannot forge log lines.
+ * Strings that are shown to users (nickname, reasons, addresses) have no control characters and a length limit, so that
+ * a peer cannot forge log lines.
  */
 
 import { decodeSafely, plain } from "../base/bytes.ts";
@@ -68,7 +68,9 @@ export interface MeshSummary {
 export const needs = ["none", "wanted", "named"] as const;
 export type Need = (typeof needs)[number];
 
-/** Proves that two living hosts have the receiver's identity: `twin` was signed by the other one. The addresses are for people. */
+/**
+ * Proves that two living hosts have the receiver's identity: `twin` was signed by the other one. The addresses are for display.
+ */
 export interface Fence {
   readonly kind: "fence";
   readonly firstAddress: string;

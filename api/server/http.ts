@@ -12,7 +12,7 @@ import { apiError, httpStatusOf, problemOf } from "../error.ts";
 import { type Handlers, type HttpReply, type Route, type RouteName, routes, type Subscribe } from "../routes.ts";
 import { matchPath, readFields } from "./request.ts";
 
-// Not by `import`, which would load all that the module could ever need: 13 MB and 50 ms (decision 0007).
+// Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
 const { createServer } = process.getBuiltinModule("node:http");
 
 const connectionsMax = 256;

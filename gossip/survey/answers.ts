@@ -14,7 +14,7 @@ import type { SurveyOutput } from "./survey-types.ts";
 import { descriptionBytesMax, encodeDescription, encodeMessage, type Question } from "./wire.ts";
 
 const freshMs: Millis = 250;
-/** For a description. A host that waited longer for an answer has asked again. */
+/** How long to wait for a description. After that the asker has repeated its question. */
 const patienceMs: Millis = 5_000;
 const questionsPerSecond = 50;
 
@@ -24,7 +24,7 @@ export class Answers {
   readonly #self: PeerName;
   #own: { readonly at: Millis; readonly bytes: Uint8Array } | undefined;
   #outline = "";
-  /** Grows with each change that people see. */
+  /** Grows with each visible change. */
   #edition = 0;
   /** Which edition each host has. */
   readonly #told = new Map<PeerKey, number>();
@@ -35,7 +35,7 @@ export class Answers {
   #isLookedAt = false;
   /** We are not to be described before. */
   #describeAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Until then questions are paid for. */
+  /** Rate limit: each question advances this time. */
   #paidUntil: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(self: PeerName) {

@@ -13,7 +13,7 @@ export interface Description {
   readonly warnings: readonly string[];
   /** The last ones, oldest first. */
   readonly events: readonly DescribedEvent[];
-  /** Beyond those listed. */
+  /** The numbers of items that did not fit into the lists. */
   readonly more: MapMoreView;
 }
 
@@ -62,7 +62,7 @@ export function outlineOf({ version, containers, paths, warnings }: Description)
   return JSON.stringify([version, containers.map(({ id }) => id).toSorted(), ways.toSorted(), warnings.length]);
 }
 
-/** Not in the middle of a character. */
+/** Truncates a text, and keeps it valid Unicode. */
 function cut(text: string): string {
   return text.length <= textLengthMax ? text : text.slice(0, textLengthMax).toWellFormed();
 }

@@ -35,7 +35,7 @@ interface Question {
   readonly at: Millis;
   /** Undefined: answered. */
   readonly nonce: Uint8Array | undefined;
-  /** Not to be asked again before. */
+  /** The earliest time to ask again. */
   readonly againAt: Millis;
 }
 

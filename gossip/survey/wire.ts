@@ -25,7 +25,7 @@ import { weave_survey as wire } from "./wire.pb.js";
 export interface Question {
   readonly kind: "question";
   readonly nonce: Uint8Array;
-  /** So long the answer may wait for news. */
+  /** How long the answer may wait for a change. */
   readonly waitMs: Millis;
 }
 

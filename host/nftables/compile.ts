@@ -102,7 +102,7 @@ class RuleCompiler {
       this.#put({ name: "payload", base: headers.link, offset: 0, len: types.ether_addr.bytes, sreg: first });
     } else if ("change" in statement) {
       const { key, data, each } = statement;
-      // Before anything is loaded: to look for a header takes a register.
+      // Check the headers before loading anything, because the check uses a register.
       for (const one of [key, ...(data === undefined ? [] : [data])]) this.#requireHeaders(one);
       this.#select(key);
       // Begins a register of its own.
@@ -228,7 +228,7 @@ class RuleCompiler {
     for (const { of } of partsOf(selection)) if (of !== undefined) this.#require(of);
   }
 
-  /** Loads it into registers from this byte on; returns the type, of a concatenation that of its first part. */
+  /** Loads the selection into registers from byte `start`. Returns its type, or that of a concatenation's first part. */
   #select(selection: Selection, start = 0): TypeName {
     if (typeof selection === "object" && "sequence" in selection) {
       this.#put({ name: "numgen", dreg: first, modulus: selection.sequence, type: 0, offset: 0 });
@@ -288,12 +288,12 @@ function partsOf(selection: Selection): readonly Selected[] {
   return ([selection].flat() as readonly Selector[]).map((name) => selectors[name]);
 }
 
-/** In registers. */
+/** The size of a selection in registers, with padding. */
 function selectedBytes(selection: Selection): number {
   return partsOf(selection).reduce((sum, { type }) => sum + paddedBytes(type), 0);
 }
 
-/** By byte: registers of 16 bytes, or of 4 where those begin in between. */
+/** The register at a byte offset: one of 16 bytes if the offset is aligned, else one of 4. */
 function registerAt(byte: number): number {
   return byte % 16 === 0 ? first + byte / 16 : 8 + byte / 4;
 }

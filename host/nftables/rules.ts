@@ -9,7 +9,7 @@ import type { Scalar, TypeName } from "./types.ts";
 
 export type Rule = readonly Statement[];
 
-/** One selector, or several for a concatenation. `sequence`: numbers from 0, the next for each packet, that begin again there. */
+/** One selector, or several for a concatenation. `sequence`: a counter of packets from 0, modulo this number. */
 export type Selection = Selector | readonly Selector[] | { readonly sequence: number };
 
 /** Both ends belong to it. */
@@ -116,7 +116,7 @@ export const goto = (chain: string): VerdictStatement => ({ verdict: "goto", cha
 /** The set or map of this name in the rule's table. */
 export const set = (name: string): SetReference => ({ set: name });
 
-/** `weave-*` as an interface's name matches all that begin so; in sets names are taken literally. */
+/** An interface name such as `weave-*` matches by prefix. In sets, names are taken literally. */
 export const match = (selection: Selection, operator: Operator, operand: Operand): Statement => ({
   match: selection,
   operator,
@@ -142,7 +142,7 @@ export const counter: Statement = { counter: "" };
 
 export const limitPerSecond = (limit: Limit): Statement => ({ limitPerSecond: limit });
 
-/** To the programs that listen to a group of nfnetlink_log; `snaplen`: bytes of each packet. */
+/** Logs packets to a group of nfnetlink_log. `snaplen`: the bytes copied from each packet. */
 export const log = (prefix: string, group: number, snaplen: number): Statement => ({ log: { prefix, group, snaplen } });
 
 export const assign = (what: Assignable, source: Source): Statement => ({ assign: what, source });
@@ -156,7 +156,7 @@ export const update = (name: string, key: Selection, each?: Statement): Statemen
   key,
   ...(each === undefined ? {} : { each }),
 });
-/** Adds an element to a map. One that is there stays as it is. */
+/** Adds an element to a map. An existing element is not changed. */
 export const add = (name: string, key: Selection, data: Selection): Statement => ({
   change: "add",
   set: name,

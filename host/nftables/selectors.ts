@@ -8,7 +8,7 @@ export type Header = "ethernet" | "ip" | "ip6" | "arp" | "icmp" | "icmpv6" | "tc
 export interface Selected {
   readonly type: TypeName;
   readonly of?: Header;
-  /** Without its register. */
+  /** The loading expression, without its destination register. */
   readonly load: Expression;
   /** Only these bits are selected. */
   readonly mask?: Scalar;
@@ -120,7 +120,7 @@ const table = {
   /** The session index in a record of the sleeve. */
   "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),
-  /** Which kind of address the routes know it as. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */
+  /** The type of the address, according to the routes. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */
   "fib saddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 1 } },
   "fib daddr type": { type: "fib_addrtype", load: { name: "fib", result: 3, flags: 2 } },
   /** `local` only for an address of the interface by which the packet came. */

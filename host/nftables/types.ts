@@ -100,7 +100,7 @@ const table = {
 export type TypeName = keyof typeof table;
 export const types: Readonly<Record<TypeName, Type>> = table;
 
-/** As a register holds it. @throws HOST_INVALID_ARGUMENT */
+/** Encodes a value as a register holds it. @throws HOST_INVALID_ARGUMENT */
 export function bytesOf(type: TypeName, value: Scalar): Uint8Array {
   const { bytes, order, names } = types[type];
   const number = typeof value === "number" ? value : names?.[value];

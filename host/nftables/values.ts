@@ -7,7 +7,7 @@ export interface Bounds {
   readonly from: Uint8Array;
   /** Inclusive; undefined for a single value. */
   readonly to?: Uint8Array;
-  /** Where the interval is a prefix. */
+  /** Set if the interval is a prefix. */
   readonly prefixMask?: Uint8Array;
 }
 

@@ -33,7 +33,7 @@ export interface ControllerOptions extends AdminPeerOptions {
 const nodesPath = "/api/v1/nodes";
 const lookEveryMs: Millis = 1_000;
 const renewEveryMs: Millis = 2_000;
-/** Before it founds a ring, it waits so long for Nodes without a key. Agents look at their Node every 5 s. */
+/** Before founding a ring, wait this long for Nodes without a key. Agents check their Node every 5 s. */
 const silenceMs: Millis = 30_000;
 const namedMax = 10;
 
@@ -69,7 +69,7 @@ export class Controller {
     this.#ended.abort();
   }
 
-  /** Also the ConfigMap, again and again: `kubectl replace` empties it, and no router starts without it. */
+  /** Rewrites the ConfigMap too, because `kubectl replace` empties it and no router starts without it. */
   async #keepObjects(): Promise<void> {
     const { server, namespace, keys } = this.#options;
     while (!this.#ended.signal.aborted) {

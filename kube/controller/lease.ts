@@ -10,9 +10,9 @@ import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
 import type { Lease } from "../objects.ts";
 
-/** A controller takes a Lease that was unchanged for so long. */
+/** A controller takes a Lease that was unchanged for this time. */
 const expiresMs: Millis = 30_000;
-/** The holder acts for so long after it sent a renewal. The rest until `expiresMs` is its time to stop. */
+/** The holder acts for this time after it sent a renewal. The rest until `expiresMs` is its time to stop. */
 const heldMs: Millis = 20_000;
 
 export class ControllerLease {

@@ -14,7 +14,7 @@ import type { NodeFacts } from "../nodes.ts";
 type Claim = Pick<NodeFacts, "name" | "key">;
 type Host = Pick<HostStatus, "peer" | "nickname" | "state">;
 
-/** A node with so many former keys gets no new one until they are ejected. All hosts store each key that was admitted. */
+/** A node with this many former keys gets no new one until they are ejected. All hosts store each key that was admitted. */
 const formerKeysMax = 2;
 
 /** Keys on Nodes that were never admitted or ejected. */

@@ -61,7 +61,7 @@ export class ConnectionLimit {
   readonly #chooser: ConnectionChoice | undefined;
   #choice: Choice = { needed: new Set(), tried: new Set() };
   #chosenAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When a peer last came or went. */
+  /** When a peer last joined or left. */
   #membersChangedAt: Millis = Number.NEGATIVE_INFINITY;
   #chooseAt: Millis = never;
   #dropNotBefore: Millis = 0;
@@ -81,7 +81,7 @@ export class ConnectionLimit {
     return this.#chooseAt;
   }
 
-  /** A neighbour came or went, or its need changed. */
+  /** A neighbour connected or disconnected, or its need changed. */
   neighboursChanged(now: Millis): void {
     if (this.#chooser) this.#chooseAt = Math.min(this.#chooseAt, now + spacingMs);
   }
@@ -180,7 +180,7 @@ export class ConnectionLimit {
     return this.#choice.needed.has(peer) || !known.reaches(peer) ? "wanted" : "none";
   }
 
-  /** Beyond the limit: closes connections that we do not need, those first that their peers need least. */
+  /** Above the limit, closes connections that we do not need, beginning with those that their peers need least. */
   #dropExcess(now: Millis): void {
     const { neighbours, known } = this.#ports;
     const excess = neighbours.active.size - this.#options.connectionLimit;

@@ -23,9 +23,9 @@ import { UnknownPeerDials } from "./unknown-peer-dials.ts";
 export const dialsMax = 16;
 const endpointsPerTargetMax = 8;
 const resolveMs = 10_000;
-/** A peer that answered at none of its addresses for so long is replaced by another one until it answers. */
+/** A peer that answers at none of its addresses for this time is replaced by another one until it answers. */
 const unavailableAfterMs = 8_000;
-/** A connection that lasted so long does not count as a failure. */
+/** A connection that lasted this long does not count as a failure. */
 const steadyMs = 10_000;
 /** How long the peer with the higher key waits for the other one to dial. */
 const deferenceMs = 1_000;

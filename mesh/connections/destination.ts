@@ -18,7 +18,7 @@ export interface Destination {
   candidates: readonly Endpoint[];
   nextCandidate: number;
   dialing: Endpoint | undefined;
-  /** Which of our secrets the next dial uses, counted round. */
+  /** The index of the secret for the next dial, modulo their number. */
   secret: number;
   /** Where the peer was last connected, and the addresses that it announced then. */
   metAt: readonly Endpoint[];
@@ -98,7 +98,7 @@ interface Backoff {
   readonly maxMs: Millis;
 }
 
-/** A destination is retried quickly for so long after it was added or lost, so that a cut that heals is noticed in seconds. */
+/** A destination is retried quickly for this time after it was added or lost, so that a healed cut is noticed in seconds. */
 const eagerForMs = 600_000;
 const eager: Backoff = { firstMs: 500, maxMs: 2_000 };
 const patient: Backoff = { firstMs: 2_000, maxMs: 30_000 };

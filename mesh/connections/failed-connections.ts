@@ -24,7 +24,7 @@ export const rowsMax = 16;
 /** Longer than a dialler waits between two attempts that fail for a reason that only a person can fix. */
 export const shownForMs = 120_000;
 
-/** Not refusals, or nothing that a person should look at. */
+/** Codes that are not refusals, or need no attention. */
 const unremarkable: ReadonlySet<string> = new Set<RefusalCode>([
   "duplicate-connection",
   "not-needed",
@@ -77,7 +77,7 @@ export class FailedConnections {
     return this.#refusals.recent(now);
   }
 
-  /** Without ours, which may have been foreign before. */
+  /** Leaves out our own mesh, which may have been foreign before. */
   foreignMeshes(now: Millis, ownMeshId: Uint8Array): readonly OtherMesh[] {
     this.#foreignMeshes.deleteWhere((meshId) => meshId === toHex(ownMeshId));
     return this.#foreignMeshes.recent(now);

@@ -43,7 +43,7 @@ export interface NeighbourListener {
   /** `restarted`: the peer was a neighbour until now, in its earlier launch. */
   up(connection: Connection, peer: PeerKey, restarted: boolean): void;
   down(peer: PeerKey, end: ConnectionEnd): void;
-  /** Also after `down`. */
+  /** Called for every connection, also after `down`. */
   ended(connection: Connection, end: ConnectionEnd): void;
   /** `theirNeed` of a neighbour changed. */
   needChanged(): void;
@@ -75,7 +75,9 @@ export class Neighbours {
   #nextDial: ConnectionId = 1;
   #ownAddresses: readonly string[] = [];
   readonly clock: WallClock = new WallClock();
-  /** Not after the earliest deadline. Most deadlines are extended before they pass, so the exact one is computed only then. */
+  /**
+   * A lower bound of the earliest deadline. Most deadlines are extended before they pass, so the exact one is computed only then.
+   */
   #earliest: Millis = never;
 
   constructor(ports: NeighbourPorts, limits: ConnectionLimits) {

@@ -41,7 +41,7 @@ export class PeerAdmission {
     this.#mode = options.mode;
   }
 
-  /** First boot, or a ring that we adopted, decided all three. */
+  /** Sets the values that first boot, or a ring that we adopted, decided. */
   found(meshId: Uint8Array, range: string, mode: string | undefined): void {
     this.#mode = mode;
     this.meshId = new Uint8Array(meshId);

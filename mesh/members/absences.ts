@@ -7,7 +7,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Membership } from "./membership.ts";
 
 export class Absences {
-  /** By absent host, when it is ejected. */
+  /** The time at which each absent host is ejected. */
   #deadlines: ReadonlyMap<PeerKey, Millis> = new Map();
   #wakeAt: Millis = never;
 

@@ -35,7 +35,7 @@ export interface AdminContext {
   readonly present: ReadonlySet<PeerKey>;
   /** This host has no invitation, as on a Kubernetes node. */
   readonly joinsByKey: boolean;
-  /** Since 1970. */
+  /** The current Unix time. */
   readonly seconds: number;
   /** Signs the statements, and adds all of them or none. */
   write(signer: Identity, statements: readonly Statement[]): void;

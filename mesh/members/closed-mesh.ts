@@ -98,7 +98,7 @@ export class ClosedMesh {
     for (const record of this.records.records()) this.#noteVersion(record);
   }
 
-  /** Without the stored records, which belong to another key. */
+  /** Ignores the stored records, which belong to another key. */
   static empty(crypto: Crypto, identity: Identity, recoveryKey: PeerKey): ClosedMesh {
     return new ClosedMesh({ crypto, durable: { get: () => undefined, keys: () => [] } }, identity, recoveryKey);
   }

@@ -7,7 +7,7 @@ import type { MemberRecord, Membership, Standing } from "./membership.ts";
 const recentSeconds = 3_600;
 
 export class MemberEvents {
-  /** Without unknown hosts. */
+  /** Unknown hosts have no entry. */
   readonly #states = new Map<PeerKey, Standing["state"]>();
 
   /** `membership`: the stored one, which is not reported again. */

@@ -16,7 +16,7 @@ export interface MembersOperations {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly self: PeerKey;
-  /** Without membership: whether there is a password. */
+  /** For a mesh that is not closed: whether it has a password. */
   readonly hasPassword: boolean;
   status(): MembersStatus;
   request(body: MembersRequest): Promise<unknown>;
@@ -29,7 +29,7 @@ export interface MembersOperations {
   network(name: string): GrantedNetwork;
   /** Where new hosts reach this one: `host:port`. */
   addresses(): readonly string[];
-  /** In a file for the user; undefined deletes it. */
+  /** Stores the recovery phrase in a file for the user; undefined deletes it. */
   storePhrase(phrase: string | undefined): void;
   /** Seconds since 1970. */
   seconds(): number;

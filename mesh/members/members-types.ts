@@ -41,7 +41,7 @@ export type AdminRequest =
       readonly terms?: Terms;
     }
   | { readonly kind: "cancel-invitation"; readonly invitation: PeerKey }
-  /** Its addresses are taken after so many seconds. Without `keepsToken` its invitation is cancelled. */
+  /** Its addresses are reclaimed after `releaseSeconds`. Without `keepsToken` its invitation is cancelled. */
   | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
   /** Takes back an ejection by this host, or admits a host without an invitation. */
   | ({ readonly kind: "admit" } & NamedPeer)
@@ -78,7 +78,7 @@ export type MembersOutput =
   | { readonly kind: "reply"; readonly request: number; readonly reply: MembersReply }
   /** This host succeeds the authors of policies, and must sign them again before `members-changed` removes them. */
   | { readonly kind: "sign-again" }
-  /** Hosts came, went, or changed their rights. */
+  /** Hosts joined, left, or changed their rights. */
   | { readonly kind: "members-changed" }
   | PersistOutput
   | EventOutput;
@@ -86,7 +86,7 @@ export type MembersOutput =
 export interface MembersStatus {
   /** The public half of the recovery key; undefined: the mesh is not closed. */
   readonly recoveryKey: PeerKey | undefined;
-  /** Since an admin was reachable; undefined: none was since the launch. */
+  /** Time since an admin was reachable; undefined: none was since the launch. */
   readonly adminHeardMs: Millis | undefined;
   /** A neighbour had another recovery key within the last minute. */
   readonly otherKeySeen: boolean;

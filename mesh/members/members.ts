@@ -46,7 +46,6 @@ const otherKeyShownMs: Millis = 60_000;
 const none = new Uint8Array(0);
 
 export class Members implements Machine<MembersInput, MembersOutput, MembersStatus> {
-  /** For gossip: the channel `members`. */
   readonly channelState: ChannelState = membersChannel(
     () => this.#next?.mesh ?? this.#mesh,
     () => {
@@ -61,7 +60,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #next: NextKey | undefined;
   #previousKey: PeerKey | undefined;
   #otherKeySeenAt: Millis = -never;
-  /** Until this host is a member. It admits only this host's key, so the store never has the token's secret. */
+  /** Kept until this host is a member. It admits only this host's key, so the store never has the token's secret. */
   #invitation: ShownInvitation | undefined;
   readonly #absences = new Absences();
   #present: ReadonlySet<PeerKey> = new Set();
@@ -107,7 +106,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh?.membership.wasMember(peer) ?? true;
   }
 
-  /** Those of an ejected host stay. */
+  /** An ejected host keeps its terms. */
   termsOf(peer: PeerKey): Terms {
     const isOfNext = this.#next?.mesh.membership.isMember(peer) === true && !this.#mesh?.membership.isMember(peer);
     return (isOfNext ? this.#next?.mesh : this.#mesh)?.membership.standingOf(peer).terms ?? noTerms;

@@ -32,7 +32,7 @@ export interface Standing {
 
 export interface OpenInvitation extends Invitation {
   readonly issuer: PeerKey;
-  /** Hosts that came by it, without those that an ejection replaced. */
+  /** The hosts that joined with it, except those that an ejection replaced. */
   readonly used: number;
 }
 
@@ -138,13 +138,13 @@ export class Membership {
     };
   }
 
-  /** As an admin signed it; empty: unknown. */
+  /** The nickname that an admin signed; empty: unknown. */
   nicknameOf(peer: PeerKey): string {
     const statement = (this.standingOf(peer).proof.at(-1) ?? this.#statements.get(peer)?.[0])?.value;
     return statement && statement.kind !== "invitations" ? statement.nickname : "";
   }
 
-  /** By admins, each with its appointment. */
+  /** The statements of current admins, each with the admin's appointment. */
   statementsAbout(peer: PeerKey): readonly { readonly admin: AdminRecord; readonly statement: HostRecord }[] {
     return this.admins().flatMap((admin) => {
       const statement = this.#statementOf(admin.value, peer);
@@ -152,7 +152,7 @@ export class Membership {
     });
   }
 
-  /** Their appointments. */
+  /** The appointments of the current admins. */
   admins(): readonly AdminRecord[] {
     this.#admins ??= this.appointments().filter(({ value }) => !value.dismissed);
     return this.#admins;
@@ -176,12 +176,12 @@ export class Membership {
     return isReleased ? proof.at(-1)?.author : undefined;
   }
 
-  /** All hosts that an admin spoke about, and all that were admins. */
+  /** All hosts that have a statement or were ever admins. */
   hosts(): ReadonlySet<PeerKey> {
     return new Set([...this.#appointments.keys(), ...this.#statements.keys()]);
   }
 
-  /** Those that are not cancelled and may admit a host, now or after an ejection. The caller compares their expiry with its clock. */
+  /** Invitations that are not cancelled and may admit a host, now or after an ejection. The caller checks their expiry. */
   invitations(): readonly OpenInvitation[] {
     this.#open ??= this.#findInvitations();
     return this.#open;
@@ -189,7 +189,7 @@ export class Membership {
 
   #findInvitations(): readonly OpenInvitation[] {
     const issuers = this.admins().map(({ value }) => value.peer);
-    // Also by dismissed admins: a successor that had not received a cancellation must not make a leaked token valid again.
+    // Cancellations of dismissed admins count: a successor that missed one must not make a leaked token valid again.
     const cancelled = new Set(this.#cancelledBy(this.#invitations.keys()).map(({ key }) => key));
     return issuers.flatMap((issuer) =>
       (this.invitationsOf(issuer)?.open ?? [])
@@ -208,7 +208,7 @@ export class Membership {
     return [...hosts].filter((peer) => !isReplaced(peer)).length;
   }
 
-  /** One that admits a host now. Undefined: it is unknown, used up, cancelled or expired. `seconds`: since 1970. */
+  /** Returns the invitation unless it is unknown, used up, cancelled or expired. `seconds`: since 1970. */
   invitation(key: PeerKey, seconds: number): OpenInvitation | undefined {
     return this.invitations().find((one) => one.key === key && one.expires > seconds && one.used < one.uses);
   }

@@ -32,7 +32,7 @@ export interface HostStatement {
   readonly at: number;
   /** For an ejected host: when an admin reclaims its addresses. */
   readonly releaseAt: number;
-  /** The public key of the invitation by which it came. */
+  /** The public key of the invitation with which the host joined. */
   readonly invitation: PeerKey | undefined;
   readonly terms: Terms;
   /** For an ejected host: another host may reuse its invitation. */
@@ -122,7 +122,7 @@ export function changedInvitations(
   return {
     kind: "invitations",
     open: change(known?.open ?? []).filter(({ expires }) => expires > seconds),
-    // For longer, because the issuer's clock may be behind ours.
+    // Cancellations are kept longer, because the issuer's clock may be behind ours.
     cancelled: [...cancelled.values()]
       .filter(({ expires }) => expires + clocksDifferSeconds > seconds)
       .map((one) => ({ ...one, terms: noTerms })),

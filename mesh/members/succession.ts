@@ -10,11 +10,11 @@ export interface Succession {
   readonly self: PeerKey;
   readonly dismissed: ReadonlySet<PeerKey>;
   readonly present: ReadonlySet<PeerKey>;
-  /** Since 1970. */
+  /** The current Unix time. */
   readonly seconds: number;
 }
 
-/** The user has so long to undo an ejection that they did not ask for, before the host loses its addresses. */
+/** The time for the user to undo an ejection that they did not ask for, before the host loses its addresses. */
 export const releaseSeconds = 86_400;
 /** Hosts that only dismissed admins know. An attacker could otherwise use up the successor's records with invented keys. */
 const inheritedMax = 16_384;

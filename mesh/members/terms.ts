@@ -17,7 +17,7 @@ export interface GrantedNetwork {
 export interface Terms {
   /** The host is confined to these networks. Undefined: it may use all. */
   readonly networks: readonly GrantedNetwork[] | undefined;
-  /** An admin ejects the host after it has been gone for so long. Undefined: never. */
+  /** An admin ejects the host after it has been gone for this time. Undefined: never. */
   readonly ephemeralSeconds: number | undefined;
 }
 

@@ -7,7 +7,7 @@ import { contains, type NumberedIp } from "../objects/ip.ts";
 import type { BlockPeer, Rule } from "../objects/policy.ts";
 
 export interface Interval extends IpRange {
-  /** Those that name all of it, at least one. */
+  /** The rules that match the whole interval, at least one. */
   readonly rules: readonly Rule[];
 }
 
@@ -18,7 +18,7 @@ interface Edge {
   readonly by: 1 | -1;
 }
 
-/** In order. `naming`: the rules that name a peer. */
+/** Returns sorted intervals. `naming`: the rules that name each peer. */
 export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, family: IpFamily): readonly Interval[] {
   const edges = [...naming]
     .filter(([{ block }]) => block.family === family)

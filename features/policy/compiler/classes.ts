@@ -111,7 +111,7 @@ export class Classes {
       return ports.verdict === portsOf(broader, group)?.verdict ? [] : [[group, this.#memberOf(group, ports)] as const];
     });
     const gone = this.#gone.filter((group) => before?.members.has(group));
-    // As nearly always.
+    // The common case.
     if (before !== undefined && come.length + gone.length === 0 && before.broader?.verdict === broader?.verdict)
       return before.broader === broader ? before : { ...before, broader };
     const members = new Map(before?.members);

@@ -11,7 +11,7 @@ type Namespaces = ReadonlyMap<string, Labels>;
 export class PeerIndex {
   /** With the rules that name them. */
   readonly blocks: ReadonlyMap<BlockPeer, readonly Rule[]>;
-  /** Names of ports that rules speak of. */
+  /** The port names that rules use. */
   readonly portNames: ReadonlySet<string>;
   readonly #pods: PodPeers;
   /** The rules that name a peer, by its text. */
@@ -85,7 +85,7 @@ export class PeerIndex {
 /** Few peers are about a pod's namespace. */
 export class PodPeers {
   readonly all: readonly PodPeer[];
-  /** By the namespace that they are about; undefined: by labels. */
+  /** Keyed by the namespace that they select; undefined for those that select namespaces by labels. */
   readonly #of: ReadonlyMap<string | undefined, readonly PodPeer[]>;
   /** By namespace. */
   readonly #about = new Map<string, readonly PodPeer[]>();
@@ -118,7 +118,7 @@ export class PodPeers {
   }
 }
 
-/** For each item the first one with the same rules. */
+/** Maps each item to the first one with the same rules. */
 export function representativesOf<T>(
   items: readonly (readonly [item: T, rules: readonly Rule[]])[],
 ): ReadonlyMap<T, T> {

@@ -124,14 +124,14 @@ function changedElements(before: Elements, after: Elements): readonly [readonly 
   return [Array.from(gone.keys(), (key) => [key, ""] as const), come];
 }
 
-/** Those that the other list lacks. Nearly all are in both, and most of them at the same place. */
+/** The parts that the other list lacks. Nearly all are in both, and most of them at the same place. */
 function changedParts(before: Elements, after: Elements): readonly [Elements, Elements] {
   const shorter = Math.min(before.length, after.length);
   let head = 0;
   while (head < shorter && before[head] === after[head]) head++;
   let tail = 0;
   while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
-  // As nearly always.
+  // The common case.
   if (head === before.length && head === after.length) return [nothing, nothing];
   const middleOf = (all: Elements) => all.slice(head, all.length - tail);
   const [old, next] = [middleOf(before), middleOf(after)];

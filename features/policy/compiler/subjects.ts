@@ -8,7 +8,7 @@ import { byDefault } from "./tiers.ts";
 export interface Subject {
   readonly pod: Pod;
   readonly rules: readonly Rule[];
-  /** There are more rules than are compiled: those beyond allow nothing. */
+  /** There are more rules than the limit. The excess ones allow nothing. */
   readonly isCut: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** All that verdicts depend on. */
+/** Everything that verdicts depend on. */
 import type { Labels } from "../../../api/policy-types.ts";
 import type { Pod } from "./pod.ts";
 import type { PodGroups } from "./pod-groups.ts";

@@ -44,7 +44,7 @@ export function listOf(value: unknown, where: string, max = Number.POSITIVE_INFI
   return value;
 }
 
-/** As long as Kubernetes allows names to be. */
+/** Accepts texts up to Kubernetes' limit for names. */
 export function textOf(value: unknown, where: string): string {
   if (typeof value === "string" && value !== "" && isPrintable(value, 253)) return value;
   throw wrong(where, value, "a string of 1 to 253 printable characters");

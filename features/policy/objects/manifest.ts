@@ -39,7 +39,7 @@ const metadataFields = [
 
 /** @throws FieldError */
 export function readManifest(value: unknown): Manifest {
-  // Before its fields: other kinds have others.
+  // Check the kind before the fields, because other kinds have other fields.
   const { apiVersion, kind } = fieldsOf(value, "the manifest", ["apiVersion", "kind"], () => {});
   const type = `${textOf(kind, "kind")} of ${textOf(apiVersion, "apiVersion")}`;
   if (!types.includes(type)) throw new FieldError("kind", `cannot apply ${type}, only ${types.join(", ")}`);

@@ -37,7 +37,7 @@ export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
   /** By uid. */
   readonly pods = new Map<string, Pod>();
-  /** Those of virtual machines, by uid. */
+  /** The pods of virtual machines, by uid. */
   readonly machinePods = new Map<string, PodObject>();
   readonly podGroups = new PodGroups();
   here: ReadonlySet<Pod> = new Set();
@@ -68,7 +68,7 @@ export class Objects implements Cluster {
     };
   }
 
-  /** These and no others; returns the policies that cannot be enforced as they were written. */
+  /** Replaces all objects. Returns the policies that cannot be enforced as they were written. */
   replace(objects: PolicyObjects): readonly RefusedObject[] {
     const named = new Set(objects.namespaces.map(({ name }) => name));
     const pods = new Set(objects.pods.map((pod) => this.#keyOf(pod)));
@@ -161,7 +161,7 @@ export class Objects implements Cluster {
     return refused;
   }
 
-  /** These objects as they are in force: a policy that could not be read is the one before it, or none. */
+  /** The objects as they are in force: an invalid policy is replaced by its previous version, or left out. */
   inForce(objects: PolicyObjects): PolicyObjects {
     const { policies, clusterPolicies = [] } = objects;
     return {
@@ -208,7 +208,7 @@ export class Objects implements Cluster {
 
   #setPod(object: PodObject): void {
     const [id, { uid }] = [this.#keyOf(object), object];
-    // One of the same name that came before it is another pod.
+    // An earlier pod with the same name is another pod.
     if (this.#uids.get(id) !== uid) this.#removePod(id);
     this.#uids.set(id, uid);
     this.#podObjects.set(uid, object);
@@ -226,7 +226,7 @@ export class Objects implements Cluster {
     if (uid !== undefined) this.#refresh(this.#tagOf(uid));
   }
 
-  /** All pods of a tag, as their objects and this host's interfaces are now; without either a pod is gone. */
+  /** Rebuilds the pods of a tag from their objects and this host's interfaces. A pod with neither is removed. */
   #refresh(tag: PodTag): void {
     const objects = (this.#sharing.get(tag) ?? []).flatMap((uid) => this.#podObjects.get(uid) ?? []);
     const addresses = this.#here.get(tag);

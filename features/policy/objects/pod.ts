@@ -4,7 +4,7 @@ import type { NumberedIp } from "./ip.ts";
 
 /** Another object after every change. */
 export interface Pod {
-  /** `namespace/name`, for people. It is not unique. */
+  /** `namespace/name`, for display. It is not unique. */
   readonly id: string;
   readonly namespace: string;
   readonly labels: Labels;

@@ -66,7 +66,7 @@ export function readEach<T>(
   });
 }
 
-/** `shop/db`, as far as the object has a name. */
+/** `shop/db`, or as much of the name as the object has. */
 export function nameIn(one: unknown): string {
   const { metadata = one } = Object(one) as Readonly<Record<string, unknown>>;
   const { namespace, name } = Object(metadata) as Readonly<Record<string, unknown>>;
