@@ -51,7 +51,7 @@ export function removalOf(connection: ConnectionView, status: StatusView): strin
   return `weave forget ${connection.remote}`;
 }
 
-/** Other hosts lead to it, so it runs. */
+/** The host is reachable through others, so it is running. */
 export function isReachable({ name }: ConnectionView, { peers }: StatusView): boolean {
   return peers.some((peer) => peer.name === name && peer.reachable);
 }

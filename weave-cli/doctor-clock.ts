@@ -4,7 +4,7 @@ import { type Finding, ok, warn } from "./doctor/finding.ts";
 import { clockMatters } from "./doctor/resources.ts";
 import { duration, plural } from "./render.ts";
 
-/** More than any synchronised clock is wrong, and than a slow answer can cause. */
+/** More than the error of any synchronised clock, or than a slow answer can cause. */
 const differenceMsMax = 5_000;
 
 export function clockFindings(connections: readonly ConnectionView[]): readonly Finding[] {

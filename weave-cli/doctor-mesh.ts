@@ -21,7 +21,7 @@ export interface MeshFacts {
   readonly unprobed: number;
 }
 
-/** One host may know another reason, such as a launch that replaced the connection. */
+/** One extra start may have a harmless reason, such as a launch that replaced the connection. */
 const startsMax = 2;
 
 export function meshFindings(facts: MeshFacts): readonly Finding[] {
@@ -55,7 +55,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
   ];
 }
 
-/** Without those that a failed readiness check reports. */
+/** The warnings that no failed readiness check reports. */
 function otherWarnings({ status, ready }: MeshFacts): readonly string[] {
   return status.router.warnings.filter((text) => !ready.checks.some(({ detail }) => detail.includes(text)));
 }

@@ -50,7 +50,7 @@ export function seenAt({ peers, router }: StatusView): readonly string[] {
   return [...new Set(links.flatMap(({ remote }) => parseHostPort(remote, defaultPort)?.host ?? []))];
 }
 
-/** As in weave.conf. */
+/** `targets` are written as in weave.conf. */
 export function waysToTargets(targets: readonly string[], port: number): readonly Way[] {
   return targets.slice(0, waysMax).flatMap((target) => {
     const place = parseHostPort(target, port);

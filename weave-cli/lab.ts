@@ -311,7 +311,7 @@ function jsonOf(options: { readonly json?: boolean }): { readonly json: boolean 
   return { json: options.json ?? false };
 }
 
-/** Progress is for people, on standard error; none with `--json`. */
+/** Progress goes to standard error; there is none with `--json`. */
 export function progress(json: boolean | undefined): (text: string) => void {
   return json ? () => {} : note;
 }

@@ -8,7 +8,7 @@ import { cliError } from "./error.ts";
 import { print } from "./output.ts";
 
 export async function map({ json = false }: { readonly json?: boolean }): Promise<void> {
-  // First: a link does not live for long.
+  // Build first, because a link expires soon.
   await buildMap();
   const link = await new WeaveClient().call("POST /v1/map/link");
   print({ json }, link, linkText);
@@ -19,7 +19,7 @@ export function linkText({ url, seconds }: MapLinkView): string {
   return `${url}\nopen it in a browser on this host within ${seconds} s; the link works once`;
 }
 
-/** Builds the page unless it is there as it should be; a package brings it. @throws MAP_NOT_BUILT */
+/** Builds the page unless it is up to date. A package includes it. @throws MAP_NOT_BUILT */
 export async function buildMap(): Promise<void> {
   const script = `${installation}/prepare-clone.sh`;
   if (!existsSync(script)) return;

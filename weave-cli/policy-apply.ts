@@ -96,7 +96,7 @@ function filesAt(path: string): readonly (readonly [file: string, text: string])
   }
 }
 
-/** Also those in lists, as `kubectl get -o yaml` prints them. */
+/** Includes the manifests in lists, as `kubectl get -o yaml` prints them. */
 function manifestsIn(file: string, text: string): readonly Manifest[] {
   return parseAllDocuments(text).flatMap((document) => {
     const [error] = document.errors;

@@ -48,7 +48,7 @@ async function read(client: WeaveClient): Promise<{ readonly at: number; readonl
   return { at: performance.now(), view };
 }
 
-/** Only of peers in both views. */
+/** Only for peers that are in both views. */
 export function ratesBetween(before: DatapathView, now: DatapathView, seconds: number): readonly PeerRate[] {
   const earlier = new Map(before.peers.map((one) => [one.name, one]));
   const rates = now.peers.flatMap((one) => {

@@ -63,7 +63,7 @@ std::string findProgram(const std::string &name) {
 
 using Variables = std::initializer_list<std::pair<const char *, std::string>>;
 
-/** Runs a plugin as the specification has it for delegation: in our environment but for `changed`. Its exit status. */
+/** Runs a delegated plugin in our environment, with `changed` applied. Returns its exit status. */
 int runPlugin(const std::string &name, Variables changed, const std::string &input, std::string &output) {
   const std::string path = findProgram(name);
   int in[2], out[2];

@@ -17,8 +17,8 @@ using Json = nlohmann::json;
 Datapath *datapath = nullptr;
 napi_threadsafe_function events = nullptr;
 
-// Backpressure: events that wait for JavaScript. More are lost and counted. Records for control connections may take only
-// a part, since a network may lose them.
+// Backpressure: events that wait for JavaScript. More are lost and counted. Records for control connections may take only a part,
+// because losing them is allowed.
 constexpr size_t eventsMax = 8192;
 constexpr size_t fallbackBytesMax = 512 << 10;
 std::atomic<size_t> fallbackBytes{0};

@@ -33,7 +33,7 @@ napi_value call(napi_env env, napi_callback_info info) {
   }
 }
 
-// Exports `function`, which takes at least so many arguments, as `name`.
+// Exports `function` as `name`. `arguments` is its minimum number of arguments.
 template <napi_value (*function)(napi_env, const Values &), size_t arguments>
 void define(napi_env env, napi_value exports, const char *name) {
   napi_value value;

@@ -65,7 +65,7 @@ void Assembler::assemble(Peer &source, const Fragment &fragment) {
   delivery_.deliver(source, 0, body.network, body.bytes.get(), body.length, false);
 }
 
-// Delivers the source's earlier frames, as far as they came, before the one that begins now.
+// Delivers the received parts of the source's earlier frames, before the one that begins now.
 void Assembler::endEarlier(Peer &source) {
   if (run_.isOpen() && run_.source() == &source) breakRun();
   if (!source.reassembly.isIdle()) recovery_.recoverEarlier(source);

@@ -34,7 +34,7 @@ struct Candidate {
 // Port prediction for NATs that give the next port to each new destination. This process numbers the destinations that it
 // sends to. From the port that one peer observes, and the numbers of both destinations, follows the port that another sees.
 struct PortPrediction {
-  // Where the witness, a peer that was sent to as number `natMapping`, sees us. 0: nothing can be predicted.
+  // Our address as the witness sees it: the peer that was destination number `natMapping`. 0: nothing can be predicted.
   Address observed;
   uint64_t natMapping = 0;
   Address witness;

@@ -1,8 +1,8 @@
-// Puts UDP frames of one flow that came in one batch together into a super-frame for our own kernel (USO): one write
-// instead of dozens, and one walk through the bridge. The kernel cuts it into the same datagrams again where it must:
-// only frames that differ in nothing but length, IPv4 identification (consecutive, or without meaning since "don't
-// fragment" is set, RFC 6864) and payload are joined, all of one size, the last one shorter or equal. Nothing is copied:
-// frames stay where they came in until `flush`, which belongs to the end of the batch. Order holds within a flow.
+// Puts UDP frames of one flow that came in one batch together into a super-frame for our own kernel (USO): one write instead of
+// dozens, and one walk through the bridge. The kernel cuts it into the same datagrams again where it must: only frames that
+// differ in nothing but length, IPv4 identification (consecutive, or meaningless because "don't fragment" is set, RFC 6864) and
+// payload are joined, all of one size, the last one shorter or equal. Nothing is copied: frames stay where they came in until
+// `flush`, which belongs to the end of the batch. Order holds within a flow.
 #pragma once
 #include <sys/uio.h>
 
@@ -41,7 +41,7 @@ class Coalescer {
 
   TapWriter &tapWriter_;
   Flow flows_[flowsMax];
-  unsigned next_ = 0;  // The slot that gives way to a new flow: the oldest one.
+  unsigned next_ = 0;  // The slot that a new flow replaces: the oldest one.
 };
 
 }  // namespace weave

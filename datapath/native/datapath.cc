@@ -4,7 +4,7 @@
 namespace weave {
 namespace {
 
-// If the thread was not scheduled for so much longer than it wanted to sleep, missing answers do not count against peers.
+// If the thread overslept by this much, missing answers do not count against peers.
 constexpr Micros starvedAfter = 150_ms;
 
 }  // namespace

@@ -33,8 +33,8 @@ class Delivery {
 
   // `floodedBy`: the neighbour that a flood came from; 0 for unicast. `stays`: the memory is valid until `flush`.
   void deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8_t *body, size_t length, bool stays);
-  // Writes a frame whose fragments came in a row, without copying them. False when it needs a closer look: the caller puts
-  // it together and calls `deliver`.
+  // Writes a frame whose fragments arrived in order, without copying them. False if it needs more checks: then the caller joins
+  // it and calls `deliver`.
   bool deliverRun(Run &run);
   // For the part of a TCP or UDP super-frame that arrived.
   void deliverPart(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes);

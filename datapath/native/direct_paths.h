@@ -30,7 +30,7 @@ class DirectPaths {
   void watch(uint32_t shortId);
   // Answers a request of `length` bytes.
   void sendEcho(Session &session, const uint8_t *request, size_t length, const Address &to);
-  // The echo came of a request that was sent at `sent`.
+  // Notes the echo of a request that was sent at `sent`.
   void noteEcho(Peer &peer, Micros sent);
   // Reports a change to the router.
   void setState(Peer &peer, PathState state);

@@ -14,11 +14,11 @@ namespace {
 
 // A candidate that answered within this time may be used.
 constexpr Micros validatedFor = 2_s;
-// Datagrams from one other address are considered no more often.
+// The minimum interval at which datagrams from the same other address are considered.
 constexpr Micros consideredAgainAfter = 100_ms;
-// After so much silence the TCP fallback becomes a candidate.
+// After this much silence the TCP fallback becomes a candidate.
 constexpr Micros tcpFallbackAfter = 1_s;
-// The configured address is used again after this time at the earliest, and after so many answers in a row.
+// The configured address is used again after this time at the earliest, and after this many answers in a row.
 constexpr Micros returnAfter = 30_s;
 constexpr unsigned answersToReturn = 3;
 

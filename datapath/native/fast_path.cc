@@ -142,7 +142,7 @@ void FastPaths::noteDeath(Peer &peer) {
   leave(peer);
 }
 
-// Also if this process did not switch it on, because an earlier one may have.
+// Runs even if this process did not switch the path on, because an earlier one may have.
 void FastPaths::leave(Peer &peer) {
   FastPath &fast = peer.fast;
   flip(peer.shortId, false);

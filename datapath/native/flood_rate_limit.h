@@ -66,7 +66,7 @@ class FloodRateLimit {
   // `seed`: so that no sender can choose MACs that share a slot with another's.
   FloodRateLimit(const FloodRates &rates, uint64_t seed) : rates_(rates), factor_((seed | 1) * 0x9e3779b97f4a7c15) {}
 
-  // Whether a frame of `bytes` may go out in so many copies.
+  // Whether `copies` copies of a frame of `bytes` may be sent.
   bool admits(uint64_t mac, size_t bytes, size_t copies, bool isTimeLeft, Micros now) {
     const uint64_t counted = std::min(copies, floodCopiesCountedMax);
     if (isTimeLeft && copies_.has(counted, rates_.copiesPerSecond, rates_.burst, now) &&

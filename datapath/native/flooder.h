@@ -25,7 +25,7 @@ class Flooder {
   enum class Receivers { all, withSession };
   // Sends the frame as unicast, so that each receiver knows the sender.
   void sendCopies(uint16_t network, const uint8_t *body, size_t length, Receivers receivers);
-  // Whether a frame from `mac` may be sent as so many unicast copies, which share the rate limit with floods.
+  // Whether a frame from `mac` may be sent as `copies` unicasts, which share the rate limit with floods.
   bool admitsCopies(uint64_t mac, size_t bytes, size_t copies, Micros now) {
     return limit_.admits(mac, bytes, copies, true, now);
   }

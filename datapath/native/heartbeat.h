@@ -32,7 +32,7 @@ class Heartbeats {
 
   // Call it every tick for every peer.
   void beat(Peer &peer);
-  // For one that came directly.
+  // For a heartbeat that arrived directly.
   void receive(Session &session, const uint8_t *content, size_t length, const Address &from);
   // For a heartbeat that `via` relayed to us. The answer takes the same way. It proves nothing about the direct path.
   void receiveRelayed(Session &session, Peer &via, const uint8_t *content, size_t length);

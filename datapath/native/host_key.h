@@ -1,4 +1,4 @@
-// A host's public key. Short ids can be claimed by any host, so all that must not be forged names hosts by their keys.
+// A host's public key. Short ids can be claimed by any host, so anything that must not be forged names hosts by their keys.
 #pragma once
 #include <array>
 #include <cstdint>

@@ -19,7 +19,7 @@ constexpr unsigned framesPerRound = 64;
 constexpr size_t bytesPerRound = 128 << 10;
 // A frame after such a pause is probably alone.
 constexpr Micros pauseMin = 200;
-// So many frames in one round may fill a container's socket before its reader runs.
+// This many frames in one round may fill a container's socket before its reader runs.
 constexpr uint64_t burstFrames = 16;
 
 }  // namespace
@@ -27,7 +27,7 @@ constexpr uint64_t burstFrames = 16;
 std::string Datapath::start() {
   std::string problem = taps.open(options.tap);
   if (problem.empty()) problem = udp.open(options.port);
-  // After the port, which a second process does not get.
+  // Open it after the port, so that a second process fails there first.
   if (problem.empty()) problem = networks.open(options.tapSocket);
   if (!problem.empty()) return problem;
   if (options.fastPath) fastPaths.open();
@@ -93,7 +93,7 @@ void Datapath::run() {
   }
 }
 
-// Until there is input or a timer is due.
+// Waits until there is input or a timer is due.
 Poller::Ready Datapath::wait() {
   const Micros from = monotonicMicros();
   const Micros sinceTick = from - lastTick_;

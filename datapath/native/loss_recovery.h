@@ -26,7 +26,7 @@ class LossRecovery {
   // Whether `recoverDue` has work soon.
   bool isWaiting() const { return !recovering_.empty(); }
   void recoverDue();
-  // The source's next frame begins: delivers its earlier frames, as far as they came.
+  // The source's next frame begins: delivers the received parts of its earlier frames.
   void recoverEarlier(Peer &source);
   // For a fragment of a frame that was delivered in part.
   void deliverLateFragment(Peer &source, Body &body, const Fragment &fragment);

@@ -16,7 +16,7 @@ namespace {
 // A container that joins groups all the time must not keep the router busy.
 constexpr Micros reportInterval = 50_ms;
 
-// Whether the flood tree is the better way: all peers listen, or so many that the copies would be too much for this host.
+// Whether the flood tree is better: all peers listen, or so many that the copies would overload this host.
 bool isWorthFlooding(size_t listeners, size_t peers, size_t floodHops) {
   if (listeners == peers) return true;
   return listeners > floodHops && (4 * listeners >= 3 * peers || listeners > floodCopiesCountedMax);

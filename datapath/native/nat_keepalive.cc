@@ -13,7 +13,7 @@ namespace {
 
 // How late the echo may be. Less than the time until the peer's next request, which would stay unanswered.
 constexpr Micros echoGrace = 1_s;
-// A peer's test keeps us silent as well, and our own NAT may forget sooner: we accept so many of our own intervals.
+// A peer's test keeps us silent as well, and our own NAT may forget sooner. So accept at most this many of our own intervals.
 constexpr unsigned intervalsSilentMax = 3;
 
 }  // namespace

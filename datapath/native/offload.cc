@@ -56,8 +56,8 @@ bool findIpPayload(const uint8_t *frame, size_t available, size_t length, Transp
   return found->end <= length && skipExtensions(frame, std::min(available, found->end), &found->start, &found->protocol);
 }
 
-// Whether `at` lies behind the ports of UDP or SCTP, or behind the outer headers of a tunnel. The kernel's own paths have the
-// same check (host/native/checksum_guard.h).
+// Whether `at` is after the ports of UDP or SCTP, or after the outer headers of a tunnel. The kernel's own paths have the same
+// check (host/native/checksum_guard.h).
 bool isBehindRules(const uint8_t *frame, size_t length, size_t at) {
   Transport packet;
   if (!findIpPayload(frame, length, length, &packet)) return false;

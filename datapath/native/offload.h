@@ -32,7 +32,7 @@ struct Offload {
 // Smaller segments would let a few bytes from a peer cost thousands of packets here.
 constexpr uint16_t segmentSizeMin = 8;
 
-// Where TCP or UDP lies in a frame; offsets in the frame.
+// The offsets of TCP or UDP in a frame.
 struct Transport {
   unsigned ipVersion = 0;
   uint8_t protocol = 0;

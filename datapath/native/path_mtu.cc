@@ -36,7 +36,7 @@ void PathMtu::setCeiling(size_t ceiling) {
     raiseWait_ = 0;
     return;
   }
-  // Where a larger packet passed, one of this size does.
+  // If a larger packet passed, so does one of this size.
   proven_ = std::min(proven_, ceiling_);
   size_ = std::min(size_, ceiling_);
   forgetFrom(ceiling_ + 1);
@@ -74,7 +74,7 @@ std::vector<size_t> PathMtu::due(const PathSigns &signs) {
 }
 
 void PathMtu::echoed(size_t size, Micros sent, Micros now) {
-  // An echo of an earlier round speaks of an earlier path.
+  // An echo of an earlier round describes an earlier path.
   if (round_.sizes.empty() || sent < round_.started || size > round_.sizes.back()) return;
   auto answered = std::find(round_.sizes.begin(), round_.sizes.end(), size);
   if (answered == round_.sizes.end()) return;

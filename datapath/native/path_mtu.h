@@ -23,7 +23,7 @@ enum class MtuState : uint8_t { base, searching, complete };
 // The current state of the path, apart from its MTU.
 struct PathSigns {
   Micros now = 0;
-  // Data went or came just now.
+  // Data was sent or received just now.
   bool busy = false;
   // When a short request was last answered; 0 never.
   Micros lastEcho = 0;
@@ -38,7 +38,7 @@ class PathMtu {
   // The datagram size for fragments, including IP headers. Never less than `underlayMtuMin`.
   size_t size() const { return size_; }
   MtuState state() const { return state_; }
-  // How often a size that had passed did so no more.
+  // How often a size that had passed stopped passing.
   uint64_t blackHoles() const { return blackHoles_; }
 
   // The interface's MTU: never probed beyond.

@@ -105,7 +105,7 @@ struct Peer {
   Address endpoint;
   // Another address that was validated. Unsealed frames are accepted from here and from `endpoint` only.
   Address otherEndpoint;
-  // Where its last authenticated datagram came from that came from neither, and when.
+  // The source and time of its last authenticated datagram from any other address.
   Address lastFrom;
   Micros lastFromAt = 0;
   Candidates candidates;

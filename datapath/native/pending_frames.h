@@ -28,7 +28,7 @@ class PendingFrames;
 // Totals over all peers.
 struct PendingTotal {
   size_t bytes = 0;
-  // Those with frames, in no order. The search for one that gives way continues at `hand`.
+  // The peers with frames, in no order. The search for one to evict continues at `hand`.
   std::vector<PendingFrames *> peers;
   size_t hand = 0;
 };
@@ -42,7 +42,7 @@ class PendingFrames {
 
   // False when there is no room for it.
   bool add(PendingFrame frame);
-  // All of them, which wait no longer.
+  // Removes and returns all frames.
   std::deque<PendingFrame> take();
   // Drops frames older than `pendingLifetime`, and returns their number.
   size_t expire(Micros now);

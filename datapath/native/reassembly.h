@@ -70,7 +70,7 @@ class Reassembly {
   bool add(const Fragment &fragment, Micros now, Counters &counters, Body *finished);
   void expire(Micros now, Counters &counters);
   bool isIdle() const { return bodies_.empty(); }
-  // The unfinished frame; null when no fragment of it came.
+  // The unfinished frame; null if no fragment of it arrived.
   Body *find(uint32_t frame);
   // Calls `cut` for each unfinished frame with fragment 0 that was not recovered yet, oldest first; it returns whether it
   // recovered the frame. True when some are left to try again later.

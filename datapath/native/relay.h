@@ -26,7 +26,7 @@ class Relay {
   void countFlood(Peer &from, Peer &hop, size_t length);
   // Call it about once a second. `time` since the last call, of which the thread `slept`.
   void measureLoad(Micros time, Micros slept);
-  // In 1/255: of our limit, or of the thread's time, whichever is nearer to its end.
+  // In 1/255: the used share of our limit or of the thread's time, whichever is higher.
   uint8_t load() const { return load_; }
 
  private:

@@ -25,7 +25,7 @@ constexpr Micros waitMax = 320_s;
 constexpr Micros relaysOwnWork = 1_ms;
 // The cost of a lost packet: TCP's first retransmission timeout (RFC 6298).
 constexpr double lossCosts = 1_s;
-// The loss rate is smoothed over so many requests. One may be lost by chance.
+// The loss rate is smoothed over this many requests, because one may be lost by chance.
 constexpr double lossMemory = 32;
 
 // The state of the relay itself.
@@ -155,7 +155,7 @@ class RelayChoice {
       betterSince_ = 0;
       return;
     }
-    // It may be another one by now, but there was a cheaper one all the time.
+    // The cheaper relay may change meanwhile; it only matters that there always is one.
     if (betterSince_ == 0) {
       betterSince_ = now;
       betterFor_ = drawBetterFor();
@@ -219,7 +219,7 @@ class RelayChoice {
   // When another relay became better (0: none is), and how long it must stay so before we switch.
   Micros betterSince_ = 0;
   Micros betterFor_ = 0;
-  // For the better, and how long the next such change waits.
+  // When we last switched to a better relay, and how long the next such switch waits.
   Micros changedAt_ = 0;
   Micros wait_ = 0;
   uint32_t seed_;

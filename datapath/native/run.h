@@ -36,7 +36,7 @@ class Run {
 
   bool isComplete() const { return taken_ == first_.count; }
 
-  // The body's bytes in all, and its first ones: as many as the stride lie in a row.
+  // The body's total length, and its start. Only the first stride is contiguous.
   size_t length() const { return length_; }
   uint8_t *body() const { return const_cast<uint8_t *>(first_.bytes); }
   size_t inRow() const { return first_.stride; }

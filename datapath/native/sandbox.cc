@@ -180,7 +180,7 @@ std::string enterSandbox() {
     if (setresgid(ownId, ownId, ownId) < 0) return failure("change the group");
     if (setresuid(ownId, ownId, ownId) < 0) return failure("change the user");
   }
-  // Also when we were not root but were given some: those would stay.
+  // This can happen if we were not root but were given capabilities: those would stay.
   if (hasCapabilities()) return "capabilities are left";
   if (prctl(PR_SET_DUMPABLE, 0) < 0) return failure("forbid core dumps");
   if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return failure("refuse new privileges");

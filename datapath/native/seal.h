@@ -39,7 +39,7 @@ class RecordKey {
  public:
   ~RecordKey() { sodium_memzero(key_, sizeof key_); }
 
-  // Once for an object; false when the library fails.
+  // Call it only once. False if the library fails.
   bool set(Suite suite, Direction direction, const uint8_t *key) {
     memcpy(key_, key, keyBytes);
     isAead_ = suite == Suite::aes256Gcm || suite == Suite::chacha20Poly1305;

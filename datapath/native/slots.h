@@ -37,7 +37,7 @@ class Slots {
   uint8_t *record(size_t index) const { return room_ + index * recordBytes(stride_); }
   // The first fragment's bytes: the body header, then the frame.
   uint8_t *body() const { return room_ + before; }
-  // How much of a frame of `length` bytes lies in a row.
+  // The number of contiguous bytes at the start of a frame of `length` bytes.
   size_t inRow(size_t length) const { return std::min(length, stride_ - bodyHeaderBytes); }
 
   // The frame of `length` bytes, put together behind the room for a body header.

@@ -23,7 +23,7 @@ constexpr unsigned tunUso6 = 0x40;
 
 std::string failure(const char *what) { return std::string(what) + ": " + strerror(errno); }
 
-// One queue of the device; -1, with errno, when it cannot be had.
+// Opens one queue of the device; -1 with errno on failure.
 int attach(const std::string &name) {
   const int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
   ifreq request = {};
@@ -36,8 +36,8 @@ int attach(const std::string &name) {
   return -1;
 }
 
-// Lets the kernel choose a frame's queue by the container's interface, which it came in by; `fd` is any queue of the device.
-// Where it may not, nearly all flows share one, as with a device of a single queue.
+// Makes the kernel choose a frame's queue by the container's interface; `fd` is any queue of the device. If that is not
+// permitted, nearly all flows share one queue.
 void steerBySource(int fd) {
   // The index of the interface that the frame came in by; the kernel takes it modulo the number of queues.
   const bpf_insn program[] = {

@@ -28,7 +28,7 @@ class Taps {
   // Ascending, without the default network.
   std::vector<uint16_t> separateNetworks() const;
 
-  // Those in which the poller found frames. `read` reads no others.
+  // The queues in which the poller found frames. `read` reads no others.
   TapQueues &queues() { return queues_; }
   bool hasFrames() const { return !queues_.isEmpty(); }
   // Whether the kernel takes and gives UDP super-frames (6.2 and later).

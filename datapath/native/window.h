@@ -13,7 +13,7 @@ namespace weave {
 template <uint64_t words>
 class SlidingWindow {
  public:
-  // One word less than the ring holds, since the newest word is only partly used.
+  // One word less than the ring holds, because the newest word is only partly used.
   static constexpr uint64_t span = (words - 1) * 64;
 
   // True when `counter` was not seen before and is not too old. Changes nothing.

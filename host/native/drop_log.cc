@@ -17,7 +17,7 @@ constexpr uint32_t packetBytes = 128;
 constexpr uint32_t gatheringTime = 5;
 // The kernel's buffer for unread packets. Further ones are dropped.
 constexpr int bufferBytes = 64 << 10;
-// A call takes no more, however fast rules log; the rest waits for the next one.
+// The limit for one call, however fast rules log. The rest waits for the next call.
 constexpr uint32_t packetsMax = 1024;
 
 // openLog(group): a descriptor, or a negative errno. One request, so that the group is ours and set up, or neither.

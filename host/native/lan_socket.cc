@@ -58,7 +58,7 @@ napi_value openLanSocket(napi_env env, napi_callback_info info) {
   return integer(env, -error);
 }
 
-// takeFrames(descriptor, count): at most so many frames that wait, oldest first.
+// takeFrames(descriptor, count): at most `count` waiting frames, oldest first.
 napi_value takeFrames(napi_env env, napi_callback_info info) {
   const int descriptor = argument<0>(env, info), most = argument<1>(env, info);
   napi_value frames = nullptr, frame = nullptr;

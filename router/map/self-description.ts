@@ -20,7 +20,7 @@ export interface SelfFacts extends Pick<ShellFacts, "mtu" | "fastPath" | "warnin
   readonly containers: readonly ContainerView[];
   /** The last hour's events, oldest first. */
   readonly events: readonly EventView[];
-  /** Wall time, as that of the events. */
+  /** Wall time, as in the events. */
   readonly time: number;
   /** Traffic on plain routes, taken from flows, because the kernel does not count it by peer. */
   readonly routed: Exchanged | undefined;
@@ -116,7 +116,7 @@ function ratesBetween(then: Passed, now: Passed, ms: Millis): Rates {
   const rate = (to: number | undefined, from: number | undefined) => {
     if (to === undefined || from === undefined || now.isByFlows !== then.isByFlows) return null;
     if (now.isByFlows && to < from) return null;
-    // A path that begins anew counts from nothing.
+    // The counters of a new path start at zero.
     return Math.round((1_000 * Math.max(0, to - from)) / ms);
   };
   const probes = now.probes - then.probes;
@@ -132,7 +132,7 @@ function weightOf({ path, bytesInPerSecond, bytesOutPerSecond }: MapPathView): n
   return (path === "idle" ? 0 : 1) + (bytesInPerSecond ?? 0) + (bytesOutPerSecond ?? 0);
 }
 
-/** With an interface, and without the host itself; one that has several is one. */
+/** The containers that have an interface, without the host itself. One with several interfaces is listed once. */
 function containersOf(containers: readonly ContainerView[]): readonly DescribedContainer[] {
   const here = containers.filter(
     ({ hostInterface }) => hostInterface !== null && networkOfBridge(hostInterface) === undefined,

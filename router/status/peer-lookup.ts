@@ -22,7 +22,7 @@ export function peerKeyOf(status: RouterStatus, peer: string): PeerKey {
   });
 }
 
-/** All that are members, own addresses or take part in the mesh, this host included. */
+/** All hosts that are members, own addresses or take part in the mesh, this host included. */
 export function knownHosts({ members, mesh, ipam }: RouterStatus): ReadonlyMap<PeerKey, Called> {
   const known = new Map<PeerKey, Called>();
   for (const key of ipam.disputed.flatMap(({ claimants }) => claimants))

@@ -93,7 +93,7 @@ async function addressEnd(text: string, address: Ipv4, sources: TraceEndSources)
   if (owner === undefined)
     throw apiError("TRACE_END_UNKNOWN", `no host owns ${text} now; see weave status ipam`, { text });
   const networks = [sources.networkAt(address) ?? defaultNetworkName];
-  // Ours by range, and no container of ours has it.
+  // The address is in our range, but no container of ours has it.
   return { text, kind: "address", host: owner, attached: owner === mesh.key ? false : undefined, networks };
 }
 

@@ -17,7 +17,7 @@ export interface Question {
   readonly now: number;
   readonly from: TraceEnd;
   readonly to: TraceEnd;
-  /** As of `readiness.ts`; undefined: none. */
+  /** From `readiness.ts`; undefined: none. */
   readonly bridgeTrouble: string | undefined;
   /** Packets from containers of this host that are dropped, with the reason. */
   readonly refusals: readonly Refusal[];

@@ -1,6 +1,6 @@
 /**
- * All that `weave doctor` can find, by code: the code stays over releases, since programs go by it. `--help` and the manual
- * page print this.
+ * All findings of `weave doctor`, by code. Codes are stable across releases, because programs depend on them. `--help`
+ * and the manual page print this list.
  */
 export const diagnoses = {
   // Checks of the host, with or without a router.

@@ -131,9 +131,9 @@ function optionsOf(
   };
 }
 
-/** The router's own code judges, in a process of its own, since the command may not import it. */
+/** Runs the router's own check in a separate process, because the command may not import it. */
 async function stateRefusals(directory: string): Promise<readonly StateRefusal[]> {
-  // Its files are root's.
+  // Only root can read its files.
   if (process.geteuid?.() !== 0 || !existsSync(directory)) return [];
   const program = [...process.execArgv, programPath("router/state-check"), directory];
   return run(process.execPath, program).then(

@@ -174,7 +174,7 @@ async function lookUp(
   return { match };
 }
 
-/** The rule ends with a verdict, but for `continue`. */
+/** Every verdict except `continue` ends the rule. */
 function decided(by: readonly Possible[]): Step {
   const goesOn = by.some(
     ({ verdict }) => verdict !== undefined && "code" in verdict && verdict.code === verdicts.continue,

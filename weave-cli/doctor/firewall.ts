@@ -18,7 +18,7 @@ export interface FirewallFacts {
   readonly forwards: boolean | undefined;
   /** TCP and UDP port of weave. */
   readonly port: number;
-  /** With some host not all is as it should be: then a rule that may be why is worth a word. */
+  /** There is a problem with some host, so a rule that may cause it is reported. */
   readonly amiss: boolean;
 }
 
@@ -43,7 +43,7 @@ function portFinding(facts: FirewallFacts, hook: Direction, { protocol, port }: 
   const direction = hook === "input" ? "from" : "to";
   const matters = `${uses[protocol]}${protocol === "udp" ? "; without it other hosts relay them, slower, or they are lost" : ""}`;
   if (!fate.certain) {
-    // As where only the hosts of the mesh are let in.
+    // For example, a rule that admits only the hosts of the mesh.
     if (!facts.amiss) return ok(code, `${packets} passes for some (${hook})`);
     const what = `some ${packets} ${direction} other hosts may be dropped by ${textOf(fate.by)}`;
     return warn(
@@ -57,7 +57,7 @@ function portFinding(facts: FirewallFacts, hook: Direction, { protocol, port }: 
   return fail(code, what, matters, opening(facts, hook, protocol, fate.by));
 }
 
-/** As `nft -a list ruleset` numbers them. */
+/** Names a rule by its handle in `nft -a list ruleset`. */
 function textOf({ chain, rule }: Dropper): string {
   return rule === undefined ? `the policy of ${chain}` : `rule ${rule} of ${chain}`;
 }

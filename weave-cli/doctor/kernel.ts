@@ -2,7 +2,7 @@
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface KernelFacts {
-  /** `missing`: no /dev/net/tun. `denied`: it is there and cannot be opened. */
+  /** `missing`: no /dev/net/tun. `denied`: it exists and cannot be opened. */
   readonly tunDevice: "ok" | "missing" | "denied";
   /** Whether an interface of the kind could be made in a namespace that is thrown away; undefined: not tried. */
   readonly bridge: boolean | undefined;

@@ -12,13 +12,13 @@ import { lossMax, type WayFacts } from "./ways.ts";
 export interface Way {
   readonly name: string;
   readonly address: string;
-  /** To be dialled; undefined: it is behind a NAT, or nothing of it listens. */
+  /** The port to dial; undefined if the host is behind a NAT or does not listen. */
   readonly port: number | undefined;
   readonly isConnected: boolean;
   readonly cannotDialUs: boolean;
   /** Packets do not pass, so check the reverse path filter. */
   readonly isCutOff: boolean;
-  /** As probes of the datapath found it; for hosts that answer no pings. */
+  /** The MTU that the datapath's probes found, for hosts that answer no pings. */
   readonly mtu: number | undefined;
   /** The share of its probes that were lost since they are counted, 0 to 1: reason to look how it is now. */
   readonly lost: number;

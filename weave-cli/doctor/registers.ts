@@ -43,7 +43,7 @@ export class Registers {
     this.load(target, { value, known: mask.map((bits, at) => (this.#known[start + at] ?? 0) | (~bits & 255)) });
   }
 
-  /** Whether the value lies between these two, both of which belong to it. `skip`: bytes of the key before this part of it. */
+  /** Whether the value is between `from` and `to`, inclusive. `skip`: the bytes of the key before this part of it. */
   isWithin(register: number | undefined, from: Uint8Array, to: Uint8Array, skip = 0): Match {
     const start = offsetOf(register) + skip;
     const known = this.#known.subarray(start, start + from.length);

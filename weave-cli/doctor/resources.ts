@@ -18,7 +18,7 @@ const mebibyte = 1 << 20;
 const memoryLow = 256 * mebibyte;
 const memoryOut = 64 * mebibyte;
 const openFilesLow = 4_096;
-/** No clock was right before this program was made. */
+/** An earlier year cannot be right, because this program did not exist. */
 const yearLeast = 2026;
 export const clockMatters =
   "logs of two hosts cannot be compared, and certificates, tokens and leases of other programs fail; weave itself needs no clock";

@@ -74,9 +74,9 @@ interface Ruleset {
 /** How a chain may end. */
 interface Ends {
   accepts: boolean;
-  /** At its end, or by `return`. */
+  /** The chain may return, at its end or by `return`. */
   returns: boolean;
-  /** The rule that drops all that is left, or else the first that may drop. */
+  /** The rule that drops all remaining packets, or else the first that may drop. */
   dropper: Dropper | undefined;
 }
 
@@ -111,7 +111,7 @@ class Walk {
         this.#packet.enter(base?.priority ?? 0);
         let { accepts, returns, dropper } = await this.#endsOf(table, name);
         if (returns && base?.drops) dropper = { chain: nameOf(table, name) };
-        // One that translates addresses does not see every packet.
+        // A NAT chain does not see every packet.
         accepts ||= (returns && !base?.drops) || base?.type === "nat";
         if (dropper !== undefined && !accepts) return { kind: "dropped", certain: true, by: dropper };
         suspect ??= dropper;
@@ -149,7 +149,7 @@ class Walk {
         const isForAll = isCertain && match === "yes";
         const goesOn = await this.#decide(verdict, rule, ends, isForAll);
         if (isForAll && !goesOn) return true;
-        // Then no later one is for all packets.
+        // Later verdicts then apply only to some packets.
         if (goesOn) isCertain = false;
       }
       if (next === "no") return false;

@@ -5,7 +5,7 @@ import { type Finding, fail, ok, warn } from "./finding.ts";
 export interface StateFacts {
   readonly path: string;
   readonly exists: boolean;
-  /** It, or the nearest parent that exists. */
+  /** Whether the directory, or its nearest existing parent, is writable. */
   readonly writable: boolean;
   readonly freeBytes: number;
   /** How many more files fit on the disk. */

@@ -2,7 +2,7 @@
 import { type Finding, fail, ok, warn } from "./finding.ts";
 
 export interface WayFacts {
-  /** The other host, for people: `h2 (10.99.0.2)`. */
+  /** The other host, for display: `h2 (10.99.0.2)`. */
   readonly name: string;
   /** The largest IP packet that gets there and back, at most `WaysFacts.packetBytes`; undefined: unknown. */
   readonly mtu: number | undefined;
@@ -10,7 +10,7 @@ export interface WayFacts {
   readonly isConnected: boolean;
   /** The result of a connection to its port. `silent`: no answer at all; undefined: not tried. */
   readonly dialled: "open" | "refused" | "silent" | undefined;
-  /** The other host tried in vain to dial this one. */
+  /** The other host failed to dial this one. */
   readonly cannotDialUs: boolean;
   /** The interface on which the reverse path filter drops its packets. */
   readonly droppedOn: string | undefined;
@@ -68,7 +68,7 @@ function connections({ ways, port }: WaysFacts): readonly Finding[] {
   const missing = ways.filter(({ isConnected, dialled }) => !isConnected && dialled === "silent");
   const shut = ways.filter(({ isConnected, dialled }) => isConnected && dialled !== undefined && dialled !== "open");
   return [
-    // One that refuses is there, and has no router yet.
+    // A host that refuses is reachable, and has no router yet.
     ...ofThose(missing, (names) =>
       warn(
         "tcp",
@@ -118,7 +118,7 @@ function losses(ways: readonly WayFacts[]): readonly Finding[] {
 
 const shownMax = 5;
 
-/** One finding for all of them; none where there are none. */
+/** One finding that names all these hosts, or none if the list is empty. */
 function ofThose(ways: readonly WayFacts[], found: (names: string) => Finding): readonly Finding[] {
   if (ways.length === 0) return [];
   const names = ways.slice(0, shownMax).map(({ name }) => name);

@@ -140,11 +140,11 @@ function check(lab: Lab): void {
   if (process.geteuid?.() !== 0) throw labError("LAB_NOT_ROOT", "a lab makes network namespaces: run it as root");
 }
 
-/** Those that no chain of connections can join with the first. */
+/** The hosts that no chain of connections can join with the first. */
 function hostsNotJoined(lab: Lab): readonly LabHost[] {
   const hosts = hostsOf(lab);
   const joined = new Set(hosts.slice(0, 1));
-  // Those that are added meanwhile are visited too.
+  // The loop also visits the hosts that it adds.
   for (const host of joined) for (const peer of hosts) if (isDialable(lab, host, peer)) joined.add(peer);
   return hosts.filter((host) => !joined.has(host));
 }

@@ -1,7 +1,7 @@
 /**
- * Running a program inside a host or a container of a lab, as if there: standard input, output and error, signals and
- * exit status pass through. In a host `weave` is on the path and speaks to that host's router. A container has the
- * network of its own and the files of its host.
+ * Running a program inside a host or a container of a lab: standard input, output and error, signals and exit status
+ * pass through. In a host `weave` is on the path and uses that host's router. A container has its own network and the
+ * files of its host.
  */
 import { netnsOfName } from "../../host/netns.ts";
 import { type RunResult, run, runInForeground } from "../../host/run.ts";

@@ -50,7 +50,7 @@ async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
       server,
     },
   );
-  // Ours only: the process has its own hold on the socket.
+  // Closes only our descriptor: the child has its own.
   server.close();
   const door = { port, process: (await recordOf(pid)) as ProcessRecord };
   await writeJson(doorFile(host), door);

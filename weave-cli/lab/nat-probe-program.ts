@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 
-/** By address, then port: of the two that the server has of each. */
+/** The indexes of the server's address and port. It has two of each. */
 type ServerSocket = readonly [0 | 1, 0 | 1];
 
 interface Request {
@@ -147,7 +147,7 @@ function send(server: readonly string[], socket: Socket, to: ServerSocket, reque
   socket.send(JSON.stringify(request), ports[to[1]], server[to[0]]);
 }
 
-/** By TCP, which every kind of NAT lets out. */
+/** Uses TCP, which every kind of NAT lets out. */
 async function awaitServer(address: string): Promise<void> {
   for (const deadline = performance.now() + serverPatienceMs; ; await sleep(20)) {
     const connection = connect({ host: address, port: ports[0], timeout: 2_000 });

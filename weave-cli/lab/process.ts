@@ -1,6 +1,6 @@
 /**
- * Processes of a lab, known by id and start time together, since an id alone may be another process's by now. Nothing is
- * ever found or ended by its name. Everything that runs in a host's namespaces is found through these.
+ * Processes of a lab, identified by id and start time, because ids are reused. Nothing is ever found or ended by its
+ * name. Everything that runs in a host's namespaces is found through these.
  */
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";

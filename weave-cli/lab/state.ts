@@ -31,7 +31,7 @@ export type Underlay = (typeof underlays)[number];
 export const families = ["both", "ipv4", "ipv6"] as const;
 export type Family = (typeof families)[number];
 
-/** Where a host is since it last moved. */
+/** A host's place after its last move. */
 export interface Place {
   /** How often it moved. */
   readonly moves: number;
@@ -52,7 +52,7 @@ export interface Lab {
   readonly nats?: Readonly<Record<string, NatKind>>;
   /** How long the NATs keep a mapping that is not used. */
   readonly natTimeoutSeconds?: number;
-  /** By host; absent: where it was made. */
+  /** By host; absent for a host that never moved. */
   readonly places?: Readonly<Record<string, Place>>;
   /** A closed mesh, founded by h1; the other hosts join with an invitation. */
   readonly encrypt: boolean;
@@ -69,7 +69,7 @@ export interface Lab {
 export interface LabHost {
   /** `h1`. */
   readonly name: string;
-  /** From 1. */
+  /** Counted from 1. */
   readonly number: number;
   readonly netns: string;
   readonly nat: NatKind;

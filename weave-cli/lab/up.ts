@@ -21,7 +21,7 @@ export interface LabUpOptions extends LabRequest {
   readonly onProgress?: (text: string) => void;
   /** Keeps a lab that fails to start, for debugging. */
   readonly keepFailed?: boolean;
-  /** For all of it; 60 s and 5 s more a host when absent. */
+  /** For the whole start. Default: 60 s, plus 5 s for each host. */
   readonly timeoutMs?: number;
   /** Gives up when it is aborted; the lab has been taken down when the promise rejects, with the signal's reason. */
   readonly signal?: AbortSignal;

@@ -169,7 +169,7 @@ export async function makeMountPoints(): Promise<void> {
   await writeJson(madeFile, [...new Set([...before, ...made])]);
 }
 
-/** Those made for labs, and empty: the machine's own weave, installed since, keeps its. */
+/** Removes only empty mount points that labs created, in case weave was installed on the machine since. */
 export async function removeMountPoints(): Promise<void> {
   for (const place of (await readJson<string[]>(madeFile)) ?? []) {
     if (ownFolders.some(([, known]) => known === place)) await run("rmdir", [place], { acceptStatus: [0, 1] });

@@ -1,4 +1,4 @@
-/** How the graph looks: the same colours as the rest of the page, read anew when they change. */
+/** The graph's style. It uses the page's colours, and reads them again when they change. */
 import type { StylesheetJson } from "cytoscape";
 import { colour } from "./theme.ts";
 

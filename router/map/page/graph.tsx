@@ -93,7 +93,7 @@ export function Graph() {
   );
 }
 
-/** Those that the user searched or selected; undefined: all. */
+/** The hosts that the user searched or selected; undefined: all. */
 function focused(): ReadonlySet<string> | undefined {
   const hosts = [...(mesh.value?.hosts.values() ?? [])];
   if (search.value.trim() !== "")

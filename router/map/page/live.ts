@@ -10,9 +10,9 @@ import { type Mesh, meshOf } from "./mesh.ts";
 
 export type Standing =
   | { readonly kind: "opening" | "live" }
-  /** The router does not answer, since then (wall time in milliseconds). */
+  /** The router has not answered since this time (wall time in milliseconds). */
   | { readonly kind: "away"; readonly since: number }
-  /** It answers, but not to us: `weave map` makes a new link. */
+  /** The router refuses our session: `weave map` makes a new link. */
   | { readonly kind: "closed" };
 
 export const standing = signal<Standing>({ kind: "opening" });
@@ -35,7 +35,7 @@ const patienceMs = 10_000;
 const hourMs = 3_600_000;
 const eventsMax = 5_000;
 
-/** Where the session's other half is, beside the cookie: no other port's page reads it. */
+/** The storage key of the session's second secret. Unlike the cookie, pages on other ports cannot read it. */
 const wordKey = "session";
 
 const changes = new EventTarget();
@@ -110,7 +110,7 @@ async function followEvents(hidden: AbortSignal): Promise<number> {
   return retryMs;
 }
 
-/** That a host is another thing than before shows on the map itself. */
+/** Changes of a host are left out, because the map itself shows them. */
 function isOfTimeline({ name }: EventView): boolean {
   return name !== "host-changed";
 }

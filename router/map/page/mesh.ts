@@ -45,7 +45,7 @@ export interface Trouble {
   readonly isGrave: boolean;
 }
 
-/** As much is lost on a busy link now and then; more is felt by every connection. */
+/** A busy link loses this much now and then; more slows every connection. */
 const lossFelt = 0.01;
 
 export function meshOf(view: MapView): Mesh {
@@ -112,7 +112,7 @@ export function lossOf({ path, loss }: MapPathView): number | null {
   return path === "relay" ? null : loss;
 }
 
-/** Each end counts both directions, so the one that knows more is believed. */
+/** Each end counts both directions, so use the higher rate. */
 function rateOf(there: MapPathView | undefined, back: MapPathView | undefined): number | null {
   const rates = [there, back].flatMap((path) =>
     path === undefined || path.bytesInPerSecond === null || path.bytesOutPerSecond === null

@@ -93,7 +93,7 @@ function Part({ drawn, pointed }: { readonly drawn: Drawn; readonly pointed: Sig
   const { part, from, to, used, size, hue } = drawn;
   const band = (innerRadius: number, outerRadius: number, endAngle: number) =>
     arc()({ innerRadius, outerRadius, startAngle: from, endAngle, padAngle: 0.008 }) ?? "";
-  // One address of a million would not be seen.
+  // A minimum angle, or one address of a million would be invisible.
   const usedAngle = used === 0 ? 0 : Math.min(to - from, Math.max(0.03, ((to - from) * used) / size));
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: the table has the same as links

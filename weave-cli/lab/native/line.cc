@@ -307,7 +307,7 @@ int main(int argc, char **argv) {
     if (watched[0].revents) takeAll(out);
     if (watched[1].revents) takeAll(in);
     if (watched[2].revents) converse(control);
-    // An interface that went away, with its host or its switch: the cable ends with it.
+    // The line ends when an interface disappears with its host or its switch.
     if ((watched[0].revents | watched[1].revents) & (POLLERR | POLLNVAL))
       for (int end = 1; end <= 2; end++)
         if (if_nametoindex(argv[end]) == 0) return 1;
