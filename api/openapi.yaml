@@ -2741,6 +2741,11 @@ components:
         stateDirectory: {type: string}
         logFile: {anyOf: [{type: string}, {type: "null"}], description: "Null: the log goes to standard error."}
         policy: {$ref: "#/components/schemas/PolicyStateView"}
+        features:
+          type: object
+          propertyNames: {type: string}
+          additionalProperties: {type: string}
+          description: A line for people from each feature that has one, by its name.
         fenced:
           anyOf: [{type: string}, {type: "null"}]
           description: "Why this router allocates and publishes nothing: another one has the same identity."
@@ -2772,6 +2777,7 @@ components:
           stateDirectory,
           logFile,
           policy,
+          features,
           fenced,
           excluded,
           warnings

@@ -39,6 +39,7 @@ export const RouterView = v.object({
   stateDirectory: v.string(),
   logFile: about(v.nullable(v.string()), "Null: the log goes to standard error."),
   policy: PolicyStateView,
+  features: about(v.record(v.string(), v.string()), "A line for people from each feature that has one, by its name."),
   fenced: about(
     v.nullable(v.string()),
     "Why this router allocates and publishes nothing: another one has the same identity.",

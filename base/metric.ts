@@ -48,6 +48,11 @@ export function histogram<Reading>(
   return { name: `weave_${name}`, kind: "histogram", help, labels, read };
 }
 
+/** Metrics that read their samples from `reading`. */
+export function withReading<Reading>(metrics: readonly Metric<Reading>[], reading: Reading): readonly Metric<void>[] {
+  return metrics.map((metric) => ({ ...metric, read: () => metric.read(reading) }));
+}
+
 /** One series. */
 export function whole<Reading>(read: (reading: Reading) => number | null): Read<Reading> {
   return (reading) => [[read(reading)]];

@@ -158,9 +158,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "watch":
         for (const peer of restingAmong(this.#peers, this.#now)) this.#probePath(peer);
         break;
-      case "lan-mtu":
+      case "accept-mtu":
       case "fast-path-kernel":
-        if (input.kind === "lan-mtu") this.#sessions.setLanMtu(input.mtu);
+        if (input.kind === "accept-mtu") this.#sessions.acceptMtu(input.mtu);
         else this.#fast({ ...input, kind: "kernel" });
         this.#peersWakeAt = this.#now;
         break;

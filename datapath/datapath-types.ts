@@ -47,7 +47,7 @@ export type DatapathInput =
   /** First boot (or the ring that we adopted) fixed the mesh id, 16 bytes: part of every transcript from then on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array }
   /** The MTU of this host's LAN ports; undefined: it has none. Peers then send packets of this size to it. */
-  | { readonly kind: "lan-mtu"; readonly mtu: number | undefined }
+  | { readonly kind: "accept-mtu"; readonly mtu: number | undefined }
   /** Checks whether the peer answers: agrees on a session if there is none, and its heartbeats show the result. */
   | { readonly kind: "probe"; readonly peer: PeerKey }
   /** A user looks at the paths, so idle ones are probed as often as the others. */
@@ -71,6 +71,8 @@ export type DatapathOutput =
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly records: RecordBatch }
   /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
+  /** A fast path stopped working. Another program may have changed the kernel's state. */
+  | { readonly kind: "fast-path-left" }
   /** The peer's datapath answers ours directly, or no longer does. */
   | { readonly kind: "alive"; readonly peer: PeerKey; readonly alive: boolean }
   | EventOutput;

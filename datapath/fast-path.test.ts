@@ -67,7 +67,7 @@ class Testbed {
     for (const output of outputs) {
       if (output.kind === "fast-path") this.kernel = output.kernel;
       else if (output.kind === "event") this.events.push(output.name);
-      else {
+      else if (output.kind === "process") {
         for (const shortId of output.message.remove) this.told.delete(shortId);
         for (const entry of output.message.set) this.told.set(entry.peer, entry);
       }

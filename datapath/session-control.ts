@@ -79,7 +79,7 @@ export class SessionControl {
   }
 
   /** The next `advance` plans a handshake for it. */
-  setLanMtu(mtu = 0): void {
+  acceptMtu(mtu = 0): void {
     const overlayMtu = mtu > (this.#options.overlayMtu ?? mtu) ? mtu : undefined;
     this.#largerMtu = encodeExtensions({ overlayMtu, relays: true });
   }

@@ -3,7 +3,9 @@
  * unless noted. A CIDR-aligned block is a range whose size is a power of two that divides its start. Donations consist
  * of such blocks, so that they can be written as routes and subnets.
  */
-import { type Cidr, cidrSize, type Ipv4, networkOf } from "../base/address.ts";
+
+import { type Cidr, cidrSize, formatCidr, type Ipv4, networkOf } from "../base/address.ts";
+import { formatIpv6Prefix } from "../base/ipv6.ts";
 
 export interface Range {
   readonly start: Ipv4;
@@ -126,4 +128,13 @@ export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
     at += 2 ** (32 - prefixLength);
   }
   return blocks;
+}
+
+/** The mesh's range in each family, as networks; none without a ring. */
+export function rangesOf(mesh: {
+  readonly range: Cidr | undefined;
+  readonly ipv6Prefix: Uint8Array | undefined;
+}): readonly string[] {
+  const { range, ipv6Prefix } = mesh;
+  return [...(range ? [formatCidr(range)] : []), ...(ipv6Prefix ? [formatIpv6Prefix(ipv6Prefix)] : [])];
 }

@@ -62,7 +62,8 @@ export type MeshOutput =
   | { readonly kind: "write"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /** Close after all written bytes are flushed, or after 1 s. */
   | { readonly kind: "close"; readonly connection: ConnectionId }
-  | { readonly kind: "neighbour-up"; readonly peer: PeerKey }
+  /** `endpoint`: the remote end of the control connection. */
+  | { readonly kind: "neighbour-up"; readonly peer: PeerKey; readonly endpoint: Endpoint }
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
   | { readonly kind: "neighbour-backlog"; readonly peer: PeerKey; readonly bytes: number }
   /** Peers or routes changed. */

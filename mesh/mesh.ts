@@ -312,7 +312,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#known.neighbourUp(this.#now, peer, outbound ? formatEndpoint(remoteEndpoint) : remoteEndpoint.host, outbound);
     this.#failures.connected([remoteEndpoint, ...connection.endpoints].map(({ host }) => host));
     this.#maker.connected(this.#now, peer, connection.endpoints);
-    this.#outputs.push({ kind: "neighbour-up", peer });
+    this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
     const facts = { peer, nickname: hello?.nickname ?? "", address: formatEndpoint(remoteEndpoint), outbound };
     this.#outputs.push(event("info", "connection-up", facts));
   }

@@ -59,7 +59,7 @@ export function messagesOf(
         ...(mayChangePaths(input) ? [{ to: "survey", input: { kind: "changed" } } as const] : []),
       ];
     case "probe":
-    case "lan-mtu":
+    case "accept-mtu":
     case "fast-path-kernel":
     case "fast-path-routes":
     case "fast-path-used":

@@ -5,8 +5,8 @@ import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/mac
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
-import type { DatapathInput } from "../datapath/datapath-types.ts";
-import type { FastPathKernel, FastPathOptions } from "../datapath/fast-path-types.ts";
+import type { DatapathInput, DatapathOutput } from "../datapath/datapath-types.ts";
+import type { FastPathOptions } from "../datapath/fast-path-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { DataSuite } from "../datapath/suite.ts";
 import type { SharedValuesInput, SharedValuesOutput, SharedValuesPorts } from "../gossip/shared-values.ts";
@@ -92,14 +92,17 @@ export type RouterInput =
   | { readonly kind: "probe"; readonly peer: PeerKey }
   | Extract<SurveyInput, { readonly kind: "look" | "description" }>
   | Extract<MeshInput, { readonly kind: "own-addresses" | "unix-time" }>
-  | Extract<DatapathInput, { readonly kind: "lan-mtu" | "fast-path-kernel" | "fast-path-routes" | "fast-path-used" }>
+  | Extract<DatapathInput, { readonly kind: "accept-mtu" | "fast-path-kernel" | "fast-path-routes" | "fast-path-used" }>
   | { readonly kind: "request"; readonly request: number; readonly body: RouterRequest }
   | { readonly kind: "cancel"; readonly request: number };
 
 export type RouterOutput =
   | TransportOutput
   | { readonly kind: "process"; readonly message: ToProcess }
-  | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
+  | Extract<DatapathOutput, { readonly kind: "fast-path" | "fast-path-left" }>
+  | Extract<MeshOutput, { readonly kind: "neighbour-up" | "neighbour-down" | "fenced" }>
+  /** The router knows the mesh's range and mode. Once for each launch. */
+  | { readonly kind: "ring-known" }
   | { readonly kind: "reply"; readonly request: number; readonly reply: IpamReply }
   | Extract<SharedValuesOutput, { readonly kind: "values-changed" }>
   | Extract<IpamOutput, { readonly kind: "owners-changed" }>

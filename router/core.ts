@@ -306,8 +306,12 @@ class Core implements RouterCore {
       case "neighbour-down":
         this.#post({ to: "gossip", input: output });
         this.#post({ to: "datapath", input: output });
+        outputs.push(output);
         return;
       case "neighbour-up":
+        this.#post({ to: "gossip", input: output });
+        outputs.push(output);
+        return;
       case "received":
         this.#post({ to: "gossip", input: output });
         return;
@@ -332,6 +336,7 @@ class Core implements RouterCore {
       case "fenced":
         this.#fenced = true;
         this.#post({ to: "ipam", input: { kind: "fenced" } });
+        outputs.push(output);
         return;
       case "dial":
       case "resolve":
@@ -377,6 +382,7 @@ class Core implements RouterCore {
           },
         });
         this.#post({ to: "datapath", input: { kind: "mesh-id", meshId: output.meshId } });
+        this.#post({ to: "outside", output: { kind: "ring-known" } });
         return;
       case "reply":
       case "owners-changed":
@@ -417,6 +423,7 @@ class Core implements RouterCore {
         return;
       case "process":
       case "fast-path":
+      case "fast-path-left":
       case "event":
         outputs.push(output);
     }

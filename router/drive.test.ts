@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { RouterInput, RouterOutput } from "./core-types.ts";
-import { drive } from "./drive.ts";
+import { drive, transportKinds } from "./drive.ts";
 
 /** A core that answers each input with what `react` gives. */
 function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
@@ -14,22 +14,16 @@ function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
   };
   const driver = drive<number>(core, {
     now: () => performance.now(),
-    transport: (output) => {
-      done.push(output.kind);
-      // A transport may report at once; that input waits for its turn.
-      if (output.kind === "write") driver.feed({ kind: "closed", connection: output.connection, reason: "" });
-    },
-    describe: () => {},
-    valuesChanged: () => {},
-    ownersChanged: () => {},
-    membersChanged: () => {},
-    fastPath: () => done.push("fast-path"),
-    process: () => done.push("process"),
     persist: (writes) => done.push(["persist", ...writes.map(({ key }) => key)].join(" ")),
-    event: (event) => done.push(event.name),
     allocated: () => {},
     took: () => {},
     crash: (error, last) => done.push(`broken ${(error as Error).message} ${last.length}`),
+  });
+  driver.on("event", ({ name }) => done.push(name));
+  driver.on(transportKinds, (output) => {
+    done.push(output.kind);
+    // A transport may report at once; that input waits for its turn.
+    if (output.kind === "write") driver.feed({ kind: "closed", connection: output.connection, reason: "" });
   });
   return { driver, done };
 }

@@ -12,14 +12,16 @@
  */
 import { apiError } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
-import type { EventOutput, Machine, PersistOutput } from "../base/machine.ts";
+import type { Machine, PersistOutput } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { FastPathKernel } from "../datapath/fast-path-types.ts";
-import type { ToProcess } from "../datapath/process-messages.ts";
 import type { IpamReply, ReplyOf } from "../ipam-crdt/ipam-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "./core-types.ts";
 
-export type TransportOutput = Extract<RouterOutput, { readonly kind: "dial" | "resolve" | "write" | "close" }>;
+/** The outputs that the driver does not carry out itself. */
+type Output = Exclude<RouterOutput, { readonly kind: "persist" | "reply" }>;
+type Listener<Kind> = (output: Extract<Output, { readonly kind: Kind }>) => void;
+
+export const transportKinds = ["dial", "resolve", "write", "close"] as const;
 
 /** What the driver needs of the machine; `Status` is `RouterStatus` in the product. */
 export type DrivenCore<Status> = Machine<RouterInput, RouterOutput, Status>;
@@ -27,20 +29,8 @@ export type DrivenCore<Status> = Machine<RouterInput, RouterOutput, Status>;
 export interface DrivePorts {
   /** Monotonic milliseconds. */
   now(): Millis;
-  transport(output: TransportOutput): void;
-  process(message: ToProcess): void;
-  fastPath(kernel: FastPathKernel): void;
-  /** A host shared these values, or withdrew them. */
-  valuesChanged(names: ReadonlySet<string>): void;
-  /** Addresses of the mesh have other owners. */
-  ownersChanged(): void;
-  /** Hosts came, went, or changed their rights. The change is durable. */
-  membersChanged(): void;
-  /** Another host asks what this one is: an input `description` answers. */
-  describe(): void;
   /** Durable when it returns. An exception ends the router: nothing may leave that is not durable. */
   persist(writes: PersistOutput["writes"]): void;
-  event(event: EventOutput): void;
   /** How long a caller waited for an address of the mesh, until it was durable. */
   allocated(ms: Millis): void;
   /** How long a step, with what it brought about, held the process up. */
@@ -56,6 +46,8 @@ export interface RememberedInput {
 }
 
 export interface Drive<Status> {
+  /** Calls `listener` for each output of these kinds, after earlier listeners. Outputs without a listener are dropped. */
+  on<Kind extends Output["kind"]>(kinds: Kind | readonly Kind[], listener: Listener<Kind>): void;
   /** First step; then the timer runs. */
   start(): void;
   /** Hands over an input, now or right after the step that is under way. */
@@ -93,6 +85,7 @@ class Driver<Status> implements Drive<Status> {
   readonly #core: DrivenCore<Status>;
   readonly #ports: DrivePorts;
   readonly #waiting = new Map<number, Waiting>();
+  readonly #listeners = new Map<Output["kind"], readonly ((output: Output) => void)[]>();
   readonly #last: RememberedInput[] = [];
   /** The one under way, and those that came meanwhile. */
   #works: ((now: Millis) => void)[] = [];
@@ -106,6 +99,11 @@ class Driver<Status> implements Drive<Status> {
   constructor(core: DrivenCore<Status>, ports: DrivePorts) {
     this.#core = core;
     this.#ports = ports;
+  }
+
+  on<Kind extends Output["kind"]>(kinds: Kind | readonly Kind[], listener: Listener<Kind>): void {
+    for (const kind of typeof kinds === "string" ? [kinds] : kinds)
+      this.#listeners.set(kind, [...(this.#listeners.get(kind) ?? []), listener as (output: Output) => void]);
   }
 
   start(): void {
@@ -219,37 +217,8 @@ class Driver<Status> implements Drive<Status> {
   }
 
   #carryOut(output: Exclude<RouterOutput, PersistOutput>): void {
-    switch (output.kind) {
-      case "event":
-        this.#ports.event(output);
-        break;
-      case "process":
-        this.#ports.process(output.message);
-        break;
-      case "fast-path":
-        this.#ports.fastPath(output.kernel);
-        break;
-      case "values-changed":
-        this.#ports.valuesChanged(output.names);
-        break;
-      case "owners-changed":
-        this.#ports.ownersChanged();
-        break;
-      case "members-changed":
-        this.#ports.membersChanged();
-        break;
-      case "describe":
-        this.#ports.describe();
-        break;
-      case "reply":
-        this.#reply(output.request, output.reply);
-        break;
-      case "dial":
-      case "resolve":
-      case "write":
-      case "close":
-        this.#ports.transport(output);
-    }
+    if (output.kind === "reply") this.#reply(output.request, output.reply);
+    else for (const listener of this.#listeners.get(output.kind) ?? []) listener(output);
   }
 
   #reply(request: number, reply: IpamReply): void {

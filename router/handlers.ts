@@ -1,145 +1,245 @@
-/** The handlers of the API's routes, which `api/routes.ts` describes. */
+/** The handlers for the router itself: status, diagnosis, peers and members. Features have their own. */
 
-import type { ExplainView, TraceView } from "../api/diagnosis.ts";
-import type { EventView, FlowsView, MapLinkView, MapView } from "../api/mesh-map.ts";
-import type { MulticastView } from "../api/multicast.ts";
-import type { ReportView } from "../api/report.ts";
-import type { AnswerOf, Handlers, Subscribe } from "../api/routes.ts";
-import type { ReadyView, StatusView, VersionView } from "../api/status.ts";
+import { cpus, release, totalmem } from "node:os";
+import type { Handlers } from "../api/routes.ts";
+import type { FloodFilterView, StatusView } from "../api/status.ts";
+import { version } from "../api/version.ts";
+import { cidrContains, formatEndpoint, type Ipv4 } from "../base/address.ts";
+import { cached } from "../base/cached.ts";
 import { WeaveError } from "../base/error.ts";
 import type { PeerKey } from "../base/peer-name.ts";
-import { answerPlugin } from "../cni/answer.ts";
-import type { CniOverlay } from "../cni/delegations.ts";
-import { answerNetavark } from "../cni/netavark/answer.ts";
-import { type ContainersOperations, containersHandlers, ringTimeoutMs } from "../features/containers/handlers.ts";
-import { namesHandlers } from "../features/dns/handlers.ts";
-import { answerDockersCall } from "../features/docker/docker.ts";
-import type { DockerOverlay } from "../features/docker/network-names.ts";
-import type { HostLan } from "../features/lan/host-lan.ts";
-import { networksHandlers } from "../features/networks/handlers.ts";
-import type { Networks } from "../features/networks/host-networks.ts";
-import { type PolicyOperations, policyHandlers } from "../features/policy/handlers.ts";
-import type { RoutesHandlers } from "../features/subnet-routes/handlers.ts";
-import { type MembersOperations, membersHandlers } from "../mesh/members/handlers.ts";
-import { checkTarget, type LogLevel } from "./config/config.ts";
+import { keyBytes } from "../base/peer-name.ts";
+import { realCrypto } from "../crypto/primitives.ts";
+import type { FastPathCounters } from "../datapath/kernel/fast-path-entries.ts";
+import type { FeatureContext } from "../features/feature.ts";
+import type { SurveyStatus } from "../gossip/survey/survey-types.ts";
+import { overlayBridge } from "../host/bridge.ts";
+import { missingProtections } from "../host/protections.ts";
+import { readPortDrops } from "../host/spoof.ts";
+import { membersHandlers } from "../mesh/members/handlers.ts";
+import type { RouterConfig } from "./config/config.ts";
+import { checkTarget } from "./config/config.ts";
 import type { Drive } from "./drive.ts";
+import type { FeatureList } from "./feature-list.ts";
+import type { Features } from "./features.ts";
+import type { RouterLog } from "./log.ts";
+import { MeshMap } from "./map/mesh-map.ts";
+import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
+import type { Ends } from "./shutdown.ts";
+import { explainView } from "./status/explain-view.ts";
+import { knownHosts } from "./status/peer-lookup.ts";
+import { bridgeTrouble } from "./status/readiness.ts";
+import type { RouterStatus } from "./status/router-status.ts";
+import { type ShellFacts, statusView } from "./status/status-view.ts";
+import { traceView } from "./status/trace.ts";
+import { awaitAnswer, traceEndOf } from "./status/trace-end.ts";
 
-/** What the handlers need of the router. */
-export interface Operations extends Omit<ContainersOperations, "request" | "overlay"> {
-  status(): Promise<StatusView>;
-  report(): Promise<ReportView>;
-  ready(): Promise<ReadyView>;
-  /** From now on. */
-  readonly events: Subscribe<EventView>;
-  /** Of the last hour, oldest first. */
-  pastEvents(): readonly EventView[];
-  /** @throws FLOWS_NOT_COUNTED */
-  flows(): Promise<FlowsView>;
-  multicast(): Promise<MulticastView>;
-  /** The whole mesh; other hosts are asked from now on for a while. */
-  map(): Promise<MapView>;
-  setLogLevel(level: LogLevel): void;
-  /** `from` empty: this host. @throws TRACE_END_UNKNOWN, PEER_AMBIGUOUS */
-  trace(from: string, to: string): Promise<TraceView>;
-  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
-  explain(about: string): ExplainView;
-  /** @throws MAP_NOT_SERVED */
-  mapLink(): MapLinkView;
-  version(): VersionView;
-  ring(): AnswerOf<"GET /v1/ring">;
-  readonly request: Drive<unknown>["request"];
-  readonly networks: Networks;
-  readonly members: MembersOperations;
-  readonly policy: PolicyOperations;
-  readonly routes: RoutesHandlers;
-  readonly lan: Pick<HostLan, "list" | "bridge" | "unbridge">;
-  /** What the runtimes' plugins see of the router. */
-  readonly overlay: CniOverlay & DockerOverlay;
-  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
-  peerKeyOf(peer: string): PeerKey;
-  /** Ends the router after the answer left. */
-  stop(): Promise<void>;
-  /** Hands the addresses over, removes everything, and ends the router; `force`: also when no host can take the addresses. */
-  leave(force: boolean): Promise<void>;
-}
-
+const portDropsFreshMs = 1_000;
 const done = { done: true } as const;
 
-export function apiHandlers(operations: Operations): Handlers {
+interface HandlersParts {
+  readonly config: RouterConfig;
+  readonly log: RouterLog;
+  readonly drive: Drive<RouterStatus>;
+  readonly context: FeatureContext;
+  readonly list: FeatureList;
+  readonly features: Features;
+  readonly ends: Ends;
+  survey(): SurveyStatus;
+  /** Of the interfaces that lead to other hosts. */
+  underlayAddresses(): readonly string[];
+  datapathStarts(): number;
+  /** Of the kernel's own path; undefined without a guard. */
+  fastPath(): Promise<FastPathCounters | undefined>;
+  floodFilter(): Promise<FloodFilterView>;
+  /** Of the last ten minutes. */
+  longestStallMs(): number;
+}
+
+/** The handlers of the router and of all features. */
+export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
+  const { config, log, drive, context, list, ends } = parts;
+  const { containers, names, networks, policy, refusedSenders, ready } = parts.features;
+  const now = () => context.clock.now();
+  const portDrops = cached(portDropsFreshMs, now, readPortDrops);
+  const refusals = async () => refusedSenders.refusals((await portDrops())?.refused ?? []);
+  const status = async (): Promise<StatusView> =>
+    statusView(drive.status(), {
+      now: now(),
+      pid: process.pid,
+      uptimeMs: Math.round(process.uptime() * 1_000),
+      mtu: context.mtu,
+      bridge: overlayBridge,
+      stateDirectory: config.stateDirectory,
+      logFile: config.logFile ?? null,
+      policy: policy.state(),
+      warnings: [...missingProtections(), ...list.warnings(), ...(await refusals()).map(({ text }) => text)],
+      features: await list.statusLines(),
+      datapathStarts: parts.datapathStarts(),
+      longestStallMs: parts.longestStallMs(),
+      portDrops: await portDrops(),
+      floodFilter: await parts.floodFilter(),
+      fastPath: (await parts.fastPath()) ?? null,
+    });
+  const map = meshMapOf(parts, status);
+  drive.on("describe", () => void map.describe());
+  const sources = {
+    status: () => drive.status(),
+    containers: () => containers.list(),
+    networkAt: (address: Ipv4) => networks.separate().find(({ subnet }) => cidrContains(subnet, address))?.name,
+  };
   return {
-    "GET /v1/version": () => operations.version(),
-    "GET /v1/status": () => operations.status(),
-    "GET /v1/ready": () => operations.ready(),
-    "GET /v1/report": () => operations.report(),
+    "GET /v1/version": () => {
+      const { mesh } = drive.status();
+      return { version, protocol: { min: mesh.protocolMin, max: mesh.protocolMax } };
+    },
+    "GET /v1/status": status,
+    "GET /v1/ready": ready,
+    "GET /v1/report": async () => ({
+      status: await status(),
+      containers: await containers.list(),
+      names: names.status(),
+      events: log.counters(),
+      options: optionsShown(config),
+      internals: plain(withoutRecoveryKey(drive.status())),
+      host: { kernel: release(), node: process.version, cpus: cpus().length, memoryBytes: totalmem() },
+    }),
     "PUT /v1/log-level": ({ level }) => {
-      operations.setLogLevel(level);
+      log.setLevel(level);
       return done;
     },
-    "POST /v1/connect": async ({ targets, replace }) => {
+    "POST /v1/connect": ({ targets, replace }) => {
       for (const target of targets) checkTarget(target);
-      await operations.request({ kind: "connect", targets, replace });
-      return done;
+      return drive.request({ kind: "connect", targets, replace }).then(() => done);
     },
-    "POST /v1/forget": async ({ targets }) => {
-      await operations.request({ kind: "forget", targets });
-      return done;
+    "POST /v1/forget": ({ targets }) => drive.request({ kind: "forget", targets }).then(() => done),
+    "DELETE /v1/peers/{peer}": async ({ peer: text, force }, signal) => {
+      const peer = context.peerKeyOf(text);
+      try {
+        const { takenOver } = await drive.request({ kind: "remove-peer", peer, force }, undefined, signal);
+        return { takenOver };
+      } catch (error) {
+        if (!(error instanceof WeaveError) || error.code !== "IPAM_PEER_SEEN") throw error;
+        throw new WeaveError(error.code, `${lastHeard(await status(), peer)}${error.message}`, error.facts, error);
+      }
     },
-    "DELETE /v1/peers/{peer}": ({ peer, force }, signal) =>
-      removePeer(operations, operations.peerKeyOf(peer), force, signal),
-    "POST /v1/stop": () => operations.stop().then(() => done),
-    "POST /v1/leave": ({ force }) => operations.leave(force).then(() => done),
+    "POST /v1/stop": () => ends.stop().then(() => done),
+    "POST /v1/leave": ({ force }) => ends.leave(force).then(() => done),
 
-    "GET /v1/lan-ports": () => operations.lan.list(),
-    "PUT /v1/lan-ports/{port}": (request) => operations.lan.bridge(request),
-    "DELETE /v1/lan-ports/{port}": ({ port }) => operations.lan.unbridge(port).then(() => done),
-
-    "GET /v1/trace": ({ from, to }) => operations.trace(from, to),
-    "GET /v1/map": () => operations.map(),
-    "POST /v1/map/link": () => operations.mapLink(),
-    "GET /v1/flows": () => operations.flows(),
-    "GET /v1/multicast": () => operations.multicast(),
-    "GET /v1/events": () => operations.events,
-    "GET /v1/events/past": () => operations.pastEvents(),
+    "GET /v1/trace": async ({ from, to }) => {
+      const [start, end] = [await traceEndOf(from, sources), await traceEndOf(to, sources)];
+      const other = [end, start].find(({ host }) => host !== context.self);
+      const isOurs = [end, start].some(({ host }) => host === context.self);
+      if (other !== undefined && isOurs) await awaitAnswer(drive, other.host, now);
+      const facts = { bridgeTrouble: await bridgeTrouble(), refusals: await refusals() };
+      return traceView(drive.status(), { now: now(), from: start, to: end, ...facts });
+    },
+    "GET /v1/map": () => map.view(),
+    "GET /v1/events": () => (take) => log.subscribe(take),
+    "GET /v1/events/past": () => log.past(),
 
     "GET /v1/ring": async (_request, signal) => {
-      await operations.request({ kind: "prime" }, ringTimeoutMs, signal);
-      return operations.ring();
+      await context.awaitRing(signal);
+      const { state, range, meshId } = statusView(drive.status(), noShellFacts).ipam;
+      return { state, range, meshId };
     },
-    "GET /v1/ipam/explain": ({ about }) => operations.explain(about),
+    "GET /v1/ipam/explain": ({ about }) => explainView(drive.status(), about),
 
-    ...containersHandlers(operations),
-    ...networksHandlers(operations.networks),
-    ...membersHandlers(operations.members),
-    ...namesHandlers(operations),
-    ...policyHandlers(operations.policy),
-    ...operations.routes,
-    "POST /v1/cni": (request, signal) => answerPlugin(operations.overlay, request, signal),
-    "POST /v1/netavark": (request, signal) => answerNetavark(operations, request, signal),
-    "POST /{call}": (request, signal) => answerDockersCall(operations.overlay, request, signal),
+    ...membersHandlers({
+      crypto: context.crypto,
+      random: context.random,
+      self: context.self,
+      hasPassword: config.password !== undefined,
+      status: context.members,
+      request: drive.request.bind(drive),
+      known: () => Array.from(knownHosts(drive.status()), ([peer, { nickname }]) => ({ peer, nickname })),
+      isReachable: (peer) => drive.status().mesh.peers.get(peer)?.reachable ?? false,
+      peerKeyOf: context.peerKeyOf,
+      network: (name) => networks.get(name),
+      addresses: () =>
+        parts
+          .underlayAddresses()
+          .slice(0, 2)
+          .map((host) => formatEndpoint({ host, port: config.port })),
+      storePhrase: (phrase) => storeRecoveryPhrase(config.stateDirectory, phrase),
+      seconds: () => Math.floor(Date.now() / 1_000),
+    }),
+    ...list.handlers(),
   };
 }
 
-async function removePeer(
-  operations: Operations,
-  peer: PeerKey,
-  force: boolean,
-  signal: AbortSignal,
-): Promise<{ readonly takenOver: number }> {
-  try {
-    const { takenOver } = await operations.request({ kind: "remove-peer", peer, force }, undefined, signal);
-    return { takenOver };
-  } catch (error) {
-    if (!(error instanceof WeaveError) || error.code !== "IPAM_PEER_SEEN") throw error;
-    throw new WeaveError(error.code, `${await lastHeard(operations, peer)}${error.message}`, error.facts, error);
-  }
+function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): MeshMap {
+  const { drive, context, features } = parts;
+  return new MeshMap({
+    status: () => drive.status(),
+    survey: () => parts.survey(),
+    feed: (input) => drive.feed(input),
+    now: () => context.clock.now(),
+    names: () => features.names.status().names,
+    facts: async () => ({
+      mtu: context.mtu,
+      fastPath: (await parts.fastPath()) ?? null,
+      warnings: (await status()).router.warnings,
+      containers: await features.containers.list(),
+      events: parts.log.past(),
+      time: Date.now(),
+      routed: context.ipam().mode === "routed" ? await features.flows.exchanged(context.ipam().parts()) : undefined,
+    }),
+  });
 }
 
 /** Empty: unknown. */
-async function lastHeard(operations: Operations, key: PeerKey): Promise<string> {
-  const { peers, datapath } = await operations.status();
+function lastHeard({ peers, datapath }: StatusView, key: PeerKey): string {
   const peer = peers.find((one) => one.key === key);
   const heardMs = datapath.peers.find(({ name }) => name === peer?.name)?.heardMs ?? null;
   return heardMs === null
     ? ""
     : `${peer?.nickname || peer?.name} was last heard ${Math.round(heardMs / 1_000)} s ago: `;
+}
+
+const noShellFacts: ShellFacts = {
+  now: 0,
+  pid: 0,
+  uptimeMs: 0,
+  mtu: 0,
+  bridge: "",
+  stateDirectory: "",
+  logFile: null,
+  policy: { state: "unused", trouble: null },
+  warnings: [],
+  features: {},
+  datapathStarts: 0,
+  longestStallMs: 0,
+  portDrops: undefined,
+  floodFilter: { mode: "off", xdpInterfaces: [], trouble: null, flooded: [], dropped: 0 },
+  fastPath: null,
+};
+
+function optionsShown(config: RouterConfig): Readonly<Record<string, string | number | boolean>> {
+  const shown: Record<string, string | number | boolean> = {};
+  for (const [name, value] of Object.entries(config)) {
+    if (["password", "join", "joinSetting"].includes(name)) shown[name] = value !== undefined;
+    else if (typeof value === "number" || typeof value === "boolean" || typeof value === "string") shown[name] = value;
+    else if (value !== undefined) shown[name] = JSON.stringify(value);
+  }
+  return shown;
+}
+
+/** The secret of handshakes follows from the key. Its hash still shows whether two hosts have the same one. */
+function withoutRecoveryKey(status: RouterStatus): unknown {
+  const { recoveryKey, ...members } = status.members;
+  const recoveryKeyHash = recoveryKey && realCrypto.sha256(keyBytes(recoveryKey)).subarray(0, 8);
+  return { ...status, members: { ...members, recoveryKeyHash } };
+}
+
+/** Maps, sets and bytes as JSON shows them best. */
+function plain(value: unknown): unknown {
+  return JSON.parse(
+    JSON.stringify(value, (_key, inner: unknown) => {
+      if (inner instanceof Uint8Array) return Buffer.from(inner).toString("hex");
+      if (inner instanceof Map) return Object.fromEntries(inner);
+      if (inner instanceof Set) return [...inner];
+      return inner;
+    }),
+  );
 }

@@ -3,7 +3,7 @@
  *
  * 1. Requirements, the lock on the state directory, identity and store: two routers never use one identity.
  * 2. The host's network, rules before interfaces: no packet passes unfiltered.
- * 3. The modules, in the order of the list below.
+ * 3. The router's own parts and the features (`features.ts`), in the order of the list below.
  * 4. The API, whose first answer means *ready*.
  *
  * A failure at any point ends the launch with its reason.
@@ -13,60 +13,48 @@ import { mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import type { RunPaths } from "../api/paths.ts";
 import { assertUnanswered } from "../api/server/http.ts";
-import { type Cidr, parseHostPort } from "../base/address.ts";
-import { type EventOutput, event } from "../base/machine.ts";
+import { parseHostPort } from "../base/address.ts";
+import type { EventOutput } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
-import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
-import { KernelPath, routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
+import { routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
 import { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
-import { handOverTap } from "../datapath/process-client.ts";
-import { addressOwner } from "../features/containers/owners.ts";
-import { HostMulticast } from "../features/multicast/host-multicast.ts";
-import type { HostNetworks } from "../features/networks/host-networks.ts";
+import type { FeatureContext } from "../features/feature.ts";
+import { systemClock } from "../host/clock.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { watchKernel } from "../host/kernel/watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
-import { sharedTurns, sparingly } from "../host/turns.ts";
-import {
-  addressesOf,
-  possibleUnderlayAddresses,
-  type UnderlayDevice,
-  underlayDevices,
-} from "../host/underlay-devices.ts";
+import { sparingly } from "../host/turns.ts";
+import { underlayDevices } from "../host/underlay-devices.ts";
 import { defaultAcceptedMax, TcpTransport } from "../mesh/tcp.ts";
+import { requestOf } from "./allocations.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
 import { assertRoutingChosen, checkRange, firstBootIgnored } from "./config/first-boot-options.ts";
 import { MeshPasswords } from "./config/mesh-passwords.ts";
 import { isWithinNetworks } from "./confined-values.ts";
-import { containerModules } from "./container-modules.ts";
 import { createRouterCore } from "./core.ts";
-import { controlEndpoints } from "./core-overlay.ts";
-import { superviseProcess } from "./datapath-process.ts";
-import { type Drive, drive, type RememberedInput } from "./drive.ts";
+import { type Drive, drive, type RememberedInput, transportKinds } from "./drive.ts";
+import { meshContextOf } from "./feature-context.ts";
+import { FeatureList } from "./feature-list.ts";
+import { featuresOf } from "./features.ts";
+import { apiHandlers } from "./handlers.ts";
 import { keepHeapSmall } from "./heap.ts";
-import { lanOf } from "./lan-module.ts";
 import type { RouterLog } from "./log.ts";
 import { membershipOf } from "./membership.ts";
 import { Times } from "./metrics/times.ts";
-import { beginModules, type RouterModule } from "./module.ts";
-import { bringUpNetwork, HostNetwork } from "./network.ts";
-import { NetworkPorts } from "./network-ports.ts";
-import { operationsOf } from "./operations.ts";
+import { bringUpNetwork } from "./network.ts";
+import { packetPathOf } from "./packet-path.ts";
 import { recoveryPhraseWarnings } from "./recovery-phrase-file.ts";
-import { requestUnlessRefused } from "./refused-allocations.ts";
-import { avoidingSubnets, networksOf } from "./separate-networks.ts";
 import { Servers } from "./servers.ts";
 import { validateValue } from "./shared-value-validation.ts";
 import { type Ends, endsOf } from "./shutdown.ts";
 import { watchStalls } from "./stalls.ts";
 import { noteTwin, openStateDirectory, readMachineFacts } from "./state-dir.ts";
-import type { RouterStatus } from "./status/router-status.ts";
 import { TokenFile } from "./token-file.ts";
-import { overlayMtuFor, probeCeilingFor, underlayOf } from "./underlay.ts";
+import { overlayMtuFor, underlayOf } from "./underlay.ts";
 
 export interface LaunchParts {
   readonly config: RouterConfig;
@@ -115,8 +103,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   );
   assertRoutingChosen(config, core.ipamStatus());
 
-  const now = () => performance.now();
-  const report = (event: EventOutput) => log.event(now(), event);
+  const clock = systemClock;
+  const report = (event: EventOutput) => log.event(clock.now(), event);
   const kernel = kernelOf();
   kernel.start(report);
   const routed = routedSettingsOf(config, fastPath, name);
@@ -128,200 +116,116 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   for (const warning of [...configWarnings, ...network.warnings]) log.logger.warn(warning);
 
-  const stalls = watchStalls(now);
+  const list = new FeatureList(report);
+  const stalls = watchStalls(() => clock.now());
   const times = new Times();
-  const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings, report);
-
-  const ownersChanged = sparingly(() => updateAll(modules, (module) => module.ownersChanged?.(), report));
-  // The driver feeds all modules, and they feed it: its ports name some that are declared further down.
-  const driver: Drive<RouterStatus> = drive(core, {
-    now,
-    transport: (output) => transport.execute(output),
-    process: (message) => {
-      datapath.send(message);
-      floodFilter.message(message);
-    },
-    fastPath: (kernel) => {
-      kernelPath.want(kernel);
-      floodFilter.fastPath(kernel);
-    },
-    valuesChanged: (names) => updateAll(modules, (module) => module.update?.(names), report),
-    ownersChanged,
-    membersChanged: () => updateAll(modules, (module) => module.membersChanged?.(), report),
-    describe: () => void operations.describe(),
+  const driver = drive(core, {
+    now: () => clock.now(),
     persist: (writes) => store.write(writes),
     allocated: (ms) => times.allocated(ms),
     took: (ms) => stalls.took(ms),
-    event: (event) => {
-      report(event);
-      floodFilter.event(event);
-      if (event.name === "fenced") noteTwin(state.path);
-      if (event.name === "ring-known") kernelPath.ringKnown();
-      if (event.name === "fast-path-left") void mendFastPath();
-    },
     crash: (error, lastInputs) => parts.crash(error, lastInputs),
   });
-  const request = avoidingSubnets(requestUnlessRefused(driver), () => networks);
-  const ipam = () => core.ipamStatus();
-  const addresses = watchKernel();
-  const transport = new TcpTransport(
-    {
-      host: undefined,
-      port: config.port,
-      defaultPort: config.port,
-      acceptedMax: defaultAcceptedMax,
-      mayHaveMoved: () => addresses.take().host,
-    },
-    (input) => driver.feed(input),
+  driver.on("event", report);
+  driver.on("fenced", () => noteTwin(state.path));
+  driver.on("values-changed", ({ names }) => list.notify((feature) => feature.update?.(names)));
+  driver.on(
+    "owners-changed",
+    sparingly(() => list.notify((feature) => feature.ownersChanged?.())),
   );
-  const datapath = superviseProcess(parts, probeCeilingFor(devices, mtu), fastPath.settings.mode, (input) => {
-    if (input.kind === "process") times.take(input.message);
-    if (input.kind === "process") floodFilter.message(input.message);
-    driver.feed(input);
-    ports.heard(input);
-    if (input.kind === "process") multicast.take(input.message);
-  });
-  const multicast = new HostMulticast({
-    self: key,
-    values: core.values,
-    share: (name, value) => request({ kind: "share", name, value }),
-    peers: () => core.topology()?.peers,
-    isRouted: () => kernelPath.isRouted,
-    ownNetworks: () => core.confinementOf(key),
-    send: (message) => datapath.send(message),
-    event: report,
-  });
-  let underlayAddresses: readonly string[] = [];
-  const useUnderlay = (found: readonly UnderlayDevice[]) => {
-    underlayAddresses = addressesOf(found);
-    floodFilter.underlay(found);
-    datapath.setUnderlay(probeCeilingFor(found, mtu), underlayAddresses);
-    driver.feed({ kind: "own-addresses", addresses: underlayAddresses });
-  };
-  const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
+  driver.on("members-changed", () => list.notify((feature) => feature.membersChanged?.()));
+  const request = requestOf(driver, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
 
-  const kernelPath = new KernelPath({
-    settings: fastPath.settings,
-    routed,
-    mac: name,
-    encrypted: !config.open,
-    event: report,
-    feed: (input) => driver.feed(input),
-    async allocateHostAddress(device) {
-      const owner = addressOwner("this-host", device);
-      const given = await request({ kind: "allocate", owner, subnet: undefined });
-      return (given.addresses[0] as Cidr).address;
-    },
-    ownership: () => core.ownership(),
-  });
-  const ports = new NetworkPorts({
-    bridge: network.bridge,
-    kernelPath,
-    send: (message) => datapath.send(message),
-    handOver: (tap, number) => handOverTap(paths.datapathSocket, tap, number),
-    event: report,
-  });
-  const hostNetwork = new HostNetwork({
-    mac: name,
-    warnings: network.warnings,
-    log,
-    isRouted: () => kernelPath.isRouted,
-    hasSeparateNetworks: () => ports.present().length > 0,
-    foreignControlPorts() {
-      const topology = core.topology();
-      // The rules close this host's own port at every address.
-      return topology ? controlEndpoints(topology).filter(({ port }) => port !== config.port) : [];
-    },
-  });
-  /** Another program may have flushed the rules or changed the bridge's MAC; the next sweep would be late. */
-  const mendFastPath = sharedTurns(async () => {
-    try {
-      await hostNetwork.restoreBridge();
-      await kernelPath.mend();
-    } catch (error) {
-      report(event("warn", "fast-path-not-mended", { reason: (error as Error).message }));
-    }
-  });
-  const networks: HostNetworks = networksOf({ config, core, key, request, devices: ports, report });
-  networks.watch(() => hostNetwork.allowForwarding());
-  const { policy, dnsAddress, names, docker, containers, exposure, flows, refusedSenders, ...more } = containerModules({
-    config,
-    paths,
+  const transport = transportOf(driver, config.port);
+  const path = packetPathOf({
+    ...parts,
     core,
-    store,
-    key,
+    driver,
+    request,
+    list,
+    report,
     name,
     mtu,
-    now,
-    report,
-    request,
-    networks,
-    kernelPath,
-    allowForwarding: () => hostNetwork.allowForwarding(),
+    fastPath,
+    routed,
+    network,
+    devices,
   });
-  const lan = lanOf({ config, core, driver, identity, networks, event: report });
+  const context: FeatureContext = {
+    ...meshContextOf(core, request, config),
+    identity,
+    mac: name,
+    mtu,
+    port: config.port,
+    kernel,
+    clock,
+    random: systemRandom,
+    crypto: realCrypto,
+    store,
+    event: report,
+    datapath: path.context,
+    hooks: list,
+    allowForwarding: () => path.hostNetwork.allowForwarding(),
+  };
+  const features = featuresOf(context, config, paths, () => driver.status());
+  const servers = new Servers(parts);
+  const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
-  const modules: readonly RouterModule[] = [
+  list.all.push(
+    {
+      name: "configuration",
+      warnings: () => [
+        ...configWarnings,
+        ...recoveryPhraseWarnings(config.stateDirectory),
+        ...firstBootIgnored(config, core.ipamStatus()),
+      ],
+    },
+    { name: "times", processMessage: (message) => times.take(message) },
     // Tells the datapath which kernel path there is, before the first peer connects.
-    { name: "kernel path's devices", begin: () => kernelPath.start(network) },
-    ports,
-    { name: "MTU of LAN ports", begin: () => lan.announceMtu() },
-    floodFilter,
-    { name: "control port", begin: () => transport.listen() },
-    { name: "datapath process", begin: () => datapath.start() },
+    { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
+    path.ports,
+    path.floodFilter,
+    {
+      name: "control port",
+      begin() {
+        for (const feature of list.all) feature.beforeConnect?.();
+        return transport.listen();
+      },
+    },
+    { name: "datapath process", begin: () => path.process.start() },
     {
       name: "protocols",
       begin() {
-        useUnderlay(devices);
+        path.useUnderlay(devices);
         tellTime();
         driver.start();
       },
       tasks: [{ everyMs: tellTimeEveryMs, run: async () => tellTime() }],
     },
-    networks,
-    // In force before a container is attached. Those that are here have had their rules all along.
-    policy,
-    lan,
-    flows,
-    more.machines,
-    // Claims the addresses that containers have, before the API can give them to others.
-    containers,
-    more.floating,
-    dnsAddress,
-    names,
-    more.entrances,
-    exposure,
-    // Allocates this host's own address, so it comes after the claims.
-    kernelPath,
-    more.routes,
-    hostNetwork,
-    underlayOf({
-      targets,
-      peers: () => core.peerAddresses(),
-      changed: useUnderlay,
-    }),
-    docker,
-    multicast,
-    refusedSenders,
+    ...features.list,
+    // Allocates this host's own address, so it comes after the containers' claims.
+    path.kernelPath,
+    path.hostNetwork,
+    underlayOf({ targets, peers: () => core.peerAddresses(), changed: path.useUnderlay }),
     passwords,
     new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
-  ];
+    servers,
+  );
 
-  const servers = new Servers(parts);
   const tasksEnd = new AbortController();
   const ends = endsOf(
     {
       drive: driver,
-      datapath,
-      leaveDocker: () => docker.leave(),
-      closeFastPath: () => kernelPath.end(),
+      datapath: path.process,
+      leaveDocker: () => features.docker.leave(),
+      closeFastPath: () => path.kernelPath.end(),
       closeTransport: () => transport.stop(),
-      closeApi: () => servers.close(),
+      closeApi: () => servers.end(),
       closeState: () => {
         // A task would restore the rules that `weave reset` removes next.
         tasksEnd.abort();
         kernel.close();
-        for (const module of modules) module.close?.();
+        for (const feature of list.all) feature.close?.();
         store.close();
         state[Symbol.dispose]();
       },
@@ -330,55 +234,31 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     },
     () => parts.exit(),
   );
-  const operations = operationsOf({
+  const handlers = apiHandlers({
     config,
-    mtu,
+    log,
     drive: driver,
-    request,
-    networks,
-    ipam,
-    now,
-    containers,
-    machines: more.machines,
-    entrances: more.entrances,
-    exposure,
-    policy,
-    lan,
-    names,
-    dockerNetworks: docker.networks,
-    flows,
-    multicast,
-    refusedSenders,
-    routes: more.routesApi,
-    survey: () => core.survey(),
+    context,
+    list,
+    features,
     ends,
-    warnings: () => [
-      ...configWarnings,
-      ...recoveryPhraseWarnings(config.stateDirectory),
-      ...firstBootIgnored(config, ipam()),
-      ...modules.flatMap((module) => module.warnings?.() ?? []),
-      ...servers.warnings(),
-    ],
-    underlayAddresses: () => (underlayAddresses.length > 0 ? underlayAddresses : possibleUnderlayAddresses()),
-    datapathStarts: () => datapath.starts(),
-    eventCounters: () => log.counters(),
-    events: (take) => log.subscribe(take),
-    mapLink: () => servers.mapLink(),
-    pastEvents: () => log.past(),
-    setLogLevel: (level) => log.setLevel(level),
-    assurePassage: () => hostNetwork.allowForwarding(),
-    fastPath: () => kernelPath.counters(),
-    floodFilter: () => floodFilter.view(),
+    survey: () => core.survey(),
+    underlayAddresses: path.underlayAddresses,
+    datapathStarts: () => path.process.starts(),
+    fastPath: () => path.kernelPath.counters(),
+    floodFilter: () => path.floodFilter.view(),
     longestStallMs: () => stalls.longestMs(),
   });
 
-  await beginModules(modules, network.attached, report);
-  const tasks = modules.flatMap((module) => module.tasks ?? []);
-  startTasks(tasks, report, tasksEnd.signal);
+  await list.begin(network.attached);
+  startTasks(
+    list.all.flatMap((feature) => feature.tasks ?? []),
+    report,
+    tasksEnd.signal,
+  );
   keepHeapSmall();
-  await servers.open(operations, async () => ({
-    policy: await policy.status(),
-    names: names.status(),
+  await servers.open(handlers, async () => ({
+    features: await list.metrics(),
     times: times.read(driver.status().gossip),
   }));
   stalls.begin();
@@ -398,18 +278,13 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
 /** Neighbours learn soon when this host's clock is set. */
 const tellTimeEveryMs = 5_000;
 
-/** Other hosts wrote what the modules read, and it is stored: an exception here would end this router at each start. */
-function updateAll(
-  modules: readonly RouterModule[],
-  update: (module: RouterModule) => void,
-  report: (event: EventOutput) => void,
-): void {
-  for (const module of modules)
-    try {
-      update(module);
-    } catch (error) {
-      report(event("warn", "values-not-read", { module: module.name, reason: (error as Error).message }));
-    }
+function transportOf(driver: Drive<unknown>, port: number): TcpTransport {
+  const addresses = watchKernel();
+  const mayHaveMoved = () => addresses.take().host;
+  const options = { host: undefined, port, defaultPort: port, acceptedMax: defaultAcceptedMax, mayHaveMoved };
+  const transport = new TcpTransport(options, (input) => driver.feed(input));
+  driver.on(transportKinds, (output) => transport.execute(output));
+  return transport;
 }
 
 function hostsIn(targets: readonly string[]): readonly string[] {

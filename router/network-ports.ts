@@ -6,12 +6,11 @@
 import { EventEmitter, once } from "node:events";
 import { WeaveError } from "../base/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
-import type { ToProcess } from "../datapath/process-messages.ts";
+import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import { showLinks } from "../host/link.ts";
 import { bridgeOf, defaultNetwork, networksPerHostMax, separateNetworks, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../host/turns.ts";
-import type { RouterInput } from "./core-types.ts";
 import { type BridgeSettings, ensureSeparateDevices, removeSeparateDevices } from "./network.ts";
 
 interface NetworkPortsParts {
@@ -90,14 +89,16 @@ export class NetworkPorts {
     });
   }
 
-  /** Follows the datapath process. */
-  heard(input: RouterInput): void {
-    const message = input.kind === "process" ? input.message : undefined;
-    if (input.kind === "process-down") this.#process = "down";
-    else if (message?.kind !== "state" && message?.kind !== "networks") return;
-    else this.#process = new Set(message.networks);
+  processMessage(message: FromProcess): void {
+    if (message.kind !== "state" && message.kind !== "networks") return;
+    this.#process = new Set(message.networks);
     this.#events.emit("process");
-    if (message !== undefined) void this.#reconnect();
+    void this.#reconnect();
+  }
+
+  processDown(): void {
+    this.#process = "down";
+    this.#events.emit("process");
   }
 
   warnings(): readonly string[] {

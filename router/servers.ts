@@ -3,18 +3,15 @@
  * router is ready. A port that another program has taken is a warning and does not stop the router.
  */
 import type { Server } from "node:http";
-import type { MapLinkView } from "../api/mesh-map.ts";
 import type { RunPaths } from "../api/paths.ts";
+import { type Handlers, routes } from "../api/routes.ts";
 import { createApiServer, listenOn } from "../api/server/http.ts";
+import { assert } from "../base/assert.ts";
 import type { RouterConfig } from "./config/config.ts";
-import { apiHandlers, type Operations } from "./handlers.ts";
 import type { RouterLog } from "./log.ts";
 import { type MapServer, serveMap } from "./map/map-server.ts";
 import { serveMetrics } from "./metrics/metrics-server.ts";
 import type { Reading } from "./metrics/reading.ts";
-
-/** What metrics show beside the status, the events and the process. */
-type FurtherReading = Pick<Reading, "policy" | "names" | "times">;
 
 interface ServersParts {
   readonly config: RouterConfig;
@@ -23,6 +20,7 @@ interface ServersParts {
 }
 
 export class Servers {
+  readonly name = "servers";
   readonly #parts: ServersParts;
   readonly #warnings: string[] = [];
   readonly #beside: { close(): void }[] = [];
@@ -37,35 +35,33 @@ export class Servers {
     return this.#warnings;
   }
 
-  /** @throws ROUTER_ALREADY_RUNNING */
-  async open(operations: Operations, further: () => Promise<FurtherReading>): Promise<void> {
+  /** `further`: the measurements that the status lacks. @throws ROUTER_ALREADY_RUNNING */
+  async open(given: Partial<Handlers>, further: () => Promise<Pick<Reading, "features" | "times">>): Promise<void> {
     const { config, paths, log } = this.#parts;
+    // Callers use the API, which opens after the map.
+    const handlers = complete({ ...given, "POST /v1/map/link": () => (this.#map as MapServer).link() });
+    const { signal } = new AbortController();
+    const status = async () => handlers["GET /v1/status"](undefined, signal);
+    const ready = async () => handlers["GET /v1/ready"](undefined, signal);
     const reading = async () => ({
-      status: await operations.status(),
-      ready: await operations.ready(),
+      status: await status(),
+      ready: await ready(),
       events: log.counters(),
       residentBytes: process.memoryUsage.rss(),
       cpuSeconds: cpuSeconds(),
       ...(await further()),
     });
-    this.#add(await serveMetrics(config.metricsAt, { ready: () => operations.ready(), reading }));
-    const handlers = apiHandlers(operations);
+    this.#add(await serveMetrics(config.metricsAt, { ready, reading }));
     const onFault = (error: unknown) => log.logger.error({ error: (error as Error).stack }, "api-fault");
-    const { name: self } = (await operations.status()).router;
+    const { name: self } = (await status()).router;
     this.#map = await serveMap({ port: config.mapPort, self, keyFile: paths.mapKey }, handlers, onFault);
     this.#add(this.#map);
     this.#api = createApiServer(handlers, onFault);
     await listenOn(this.#api, paths.socket);
   }
 
-  /** @throws MAP_NOT_SERVED */
-  mapLink(): MapLinkView {
-    // Callers use the API, which opens after the map.
-    return (this.#map as MapServer).link();
-  }
-
   /** Done when callers have their answers. */
-  async close(): Promise<void> {
+  async end(): Promise<void> {
     for (const server of this.#beside) server.close();
     if (this.#api !== undefined) await closeServer(this.#api);
   }
@@ -76,6 +72,11 @@ export class Servers {
     this.#warnings.push(server.warning);
     this.#parts.log.logger.warn(server.warning);
   }
+}
+
+function complete(handlers: Partial<Handlers>): Handlers {
+  for (const name of Object.keys(routes)) assert(name in handlers, `a feature has a handler for ${name}`);
+  return handlers as Handlers;
 }
 
 function cpuSeconds(): number {

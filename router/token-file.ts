@@ -7,9 +7,9 @@ import { isAbsolute, normalize } from "node:path";
 import { installedTokenFile } from "../api/launch-options.ts";
 import type { RunPaths } from "../api/paths.ts";
 import { type EventOutput, event } from "../base/machine.ts";
+import type { Feature } from "../features/feature.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterRequest } from "./core-types.ts";
-import type { RouterModule } from "./module.ts";
 
 interface TokenFileParts {
   readonly config: Pick<RouterConfig, "join" | "joinSetting">;
@@ -19,7 +19,7 @@ interface TokenFileParts {
   report(event: EventOutput): void;
 }
 
-export class TokenFile implements RouterModule {
+export class TokenFile implements Feature {
   readonly name = "token file";
   readonly #parts: TokenFileParts;
   #state: "joining" | "deleting" | "done" = "joining";

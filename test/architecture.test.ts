@@ -35,6 +35,7 @@ describe("the import rules", () => {
     low: { job: "", imports: [], shells: { "shell.ts": ["node:fs"] } },
     high: { job: "", imports: ["low"] },
     "low/own": { job: "", imports: [] },
+    "many/*": { job: "", imports: ["low"] },
   };
   const broken: readonly [string, Source[], RegExp][] = [
     ["a forbidden import", [{ path: "low/a.ts", text: 'import { b } from "../high/b.ts";' }], /low may not import/],
@@ -51,6 +52,7 @@ describe("the import rules", () => {
       [{ path: "high/a.ts", text: 'import "../low/own/a.ts";' }],
       /may not/,
     ],
+    ["two folders of a default row", [{ path: "many/a/a.ts", text: 'import "../b/b.ts";' }], /many\/a may not/],
     ["an unknown folder", [{ path: "attic/a.ts", text: "" }], /no attic/],
     ["a clock in a pure file", [{ path: "low/a.ts", text: "export const t = Date.now();" }], /pure file uses/],
     [

@@ -35,7 +35,7 @@ export function importViolations(modules: Modules, sources: readonly Source[]): 
 function violationsOf(modules: Modules, source: Source): string[] {
   if (!source.path.includes("/")) return [];
   const name = moduleOf(modules, source.path);
-  const module = modules[name];
+  const module = modules[name] ?? defaultRowOf(modules, name);
   if (!module) return [`${source.path}: the table of modules has no ${name}`];
   const file = source.path.slice(name.length + 1);
   const violations: string[] = [];
@@ -63,8 +63,13 @@ function isPure(module: Module, file: string): boolean {
 
 function mayImport(modules: Modules, from: string, to: string, isTest: boolean): boolean {
   if (from === to) return true;
-  const allowed = modules[from]?.imports ?? [];
-  return allowed.includes(to) || allowed.includes("*") || isTest;
+  const allowed = [modules[from], defaultRowOf(modules, from)].flatMap((row) => row?.imports ?? []);
+  return isTest || allowed.some((name) => (name.endsWith("*") ? to.startsWith(name.slice(0, -1)) : name === to));
+}
+
+/** The row for all folders beside this one. */
+function defaultRowOf(modules: Modules, name: string): Module | undefined {
+  return modules[`${path.dirname(name)}/*`];
 }
 
 function packageViolations(module: Module, at: string, file: string, imported: string, isTest: boolean): string[] {
@@ -78,7 +83,9 @@ function packageViolations(module: Module, at: string, file: string, imported: s
 function moduleOf(modules: Modules, sourcePath: string): string {
   const folders = path.dirname(sourcePath).split("/");
   const names = folders.map((_, at) => folders.slice(0, at + 1).join("/"));
-  return names.findLast((name) => modules[name] !== undefined) ?? (folders[0] as string);
+  return (
+    names.findLast((name) => (modules[name] ?? defaultRowOf(modules, name)) !== undefined) ?? (folders[0] as string)
+  );
 }
 
 /** Circles between files, types included, each found once: a depth-first search over the import graph. */

@@ -5,7 +5,7 @@
 
 export interface Module {
   readonly job: string;
-  /** Modules that its product code may import; `*`: all. */
+  /** Modules that its product code may import. An asterisk stands for any name. A feature's list adds to the default row. */
   readonly imports: readonly string[];
   /**
    * Present in a pure module, which has no clock, entropy, files or sockets: the files that are exceptions, each with the Node
@@ -81,22 +81,25 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   host: { job: "everything that changes the host's network", imports: ["base"] },
   api: { job: "the HTTP API, and files and options that router and commands share", imports: ["base"] },
-  features: { job: "one folder for each feature", imports: [] },
-  "features/networks": {
-    job: "separate networks: which ones the mesh has, and which ones this host uses",
-    imports: ["base", "host", "api", "gossip", "ipam-crdt"],
+  features: {
+    job: "the interface between the router and its features",
+    imports: ["base", "crypto", "gossip", "mesh/members", "mesh", "ipam-crdt", "datapath", "host", "api"],
+  },
+  "features/*": {
+    job: "each feature. It needs a row of its own only to import more",
+    imports: ["base", "crypto", "gossip", "mesh/members", "mesh", "ipam-crdt", "datapath", "host", "api", "features"],
   },
   "features/containers": {
     job: "attach, detach, adopt, expose: what the API, CNI and Docker have in common",
-    imports: ["base", "host", "api", "ipam-crdt", "features/dns", "features/networks"],
+    imports: ["features/dns", "features/networks"],
   },
   cni: {
     job: "the CNI plugins: their executable, and the router's answers to it",
-    imports: ["base", "host", "api", "features/networks", "features/containers"],
+    imports: ["base", "host", "api", "features", "features/networks", "features/containers"],
   },
   "features/docker": {
     job: "the router as Docker's network and address plugin",
-    imports: ["base", "host", "api", "features/containers"],
+    imports: ["features/containers", "features/dns"],
   },
   "cni/netavark": {
     job: "the router as podman's network plugin (netavark)",
@@ -104,9 +107,10 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/dns": {
     job: "names of containers: publishes this host's, and answers DNS questions",
-    imports: ["base", "host", "api", "gossip"],
+    imports: ["features/networks"],
     shells: {
       "dns-address.ts": [],
+      "feature.ts": [],
       "datagram-socket.ts": ["node:dgram"],
       "host-names.ts": ["node:os"],
       "handlers.ts": [],
@@ -129,23 +133,23 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/policy": {
     job: "NetworkPolicy on this host: applies the compiled rules and admits containers",
-    imports: ["base", "host", "api", "ipam-crdt", "gossip", "features/policy/objects", "features/policy/compiler"],
+    imports: ["features/policy/objects", "features/policy/compiler"],
   },
   "features/lan": {
     job: "LAN ports: elects the port that forwards for a LAN, and takes over",
-    imports: ["base", "crypto", "gossip", "host", "api", "features/networks"],
+    imports: ["features/networks"],
   },
   "features/flows": {
     job: "counts which addresses communicate",
-    imports: ["base", "host", "api", "ipam-crdt", "features/policy"],
+    imports: ["features/policy"],
   },
   "features/multicast": {
     job: "which hosts listen to which multicast groups",
-    imports: ["base", "host", "api", "gossip", "mesh", "datapath"],
+    imports: ["features/networks"],
   },
   "features/subnet-routes": {
     job: "routes to networks behind hosts: announcements, the choice of gateways, failover",
-    imports: ["base", "host", "api", "ipam-crdt", "gossip", "features/containers", "datapath/kernel"],
+    imports: ["features/containers", "datapath/kernel"],
   },
   kube: {
     job: "the Kubernetes agent, a process beside the router",
@@ -186,7 +190,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "router/metrics": {
     job: "metrics for Prometheus",
-    imports: ["base", "gossip", "datapath", "api", "features/dns", "features/policy"],
+    imports: ["base", "gossip", "datapath", "api"],
   },
   "router/map": {
     job: "the map's data and its web server",
@@ -207,19 +211,10 @@ export const modules: Readonly<Record<string, Module>> = {
       "datapath/flood-filter",
       "host",
       "api",
-      "features/networks",
-      "features/containers",
+      "features",
+      "features/*",
       "cni",
-      "features/docker",
       "cni/netavark",
-      "features/dns",
-      "features/policy",
-      "features/policy/objects",
-      "features/policy/compiler",
-      "features/lan",
-      "features/flows",
-      "features/multicast",
-      "features/subnet-routes",
       "router/status",
       "router/metrics",
       "router/map",

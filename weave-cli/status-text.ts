@@ -60,6 +60,7 @@ function routerText(status: StatusView): string {
         `${peers.length} (with ${plural(links, "established connection")}${stale > 0 ? `, ${stale} stale` : ""})`,
       ],
       ["Policy", policyStateText(router.policy)],
+      ...Object.entries(router.features),
       ["Up", `${duration(router.uptimeMs)}, process ${router.pid}, port ${router.port}`],
     ],
     width,

@@ -8,7 +8,7 @@ import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
 import { type AddressOwner, isDockers, isKept } from "../../features/containers/owners.ts";
-import type { NamesOperations } from "../../features/dns/handlers.ts";
+import type { HostNames } from "../../features/dns/host-names.ts";
 import { checkedAddress } from "../../features/dns/user-input.ts";
 import { type Attachment, findAttachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
@@ -17,7 +17,7 @@ import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupp
 
 interface Parts {
   readonly overlay: Overlay;
-  readonly names: NamesOperations;
+  readonly names: HostNames;
 }
 
 /** The executable prints the text. Errors that have a code become an answer; others are faults and pass. */

@@ -6,6 +6,7 @@
 import { isIP } from "node:net";
 import type { FloodFilterView } from "../../api/status.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
+import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
@@ -63,7 +64,7 @@ export class FloodFilter {
   /** The datapath process has reported the sessions of the earlier router. */
   #isComplete = false;
   /** The addresses of control connections, by peer. */
-  readonly #neighbours = new Map<unknown, string>();
+  readonly #neighbours = new Map<PeerKey, string>();
   /** Addresses of ended connections, oldest first. A peer behind a NAT must dial again itself, also during a flood of SYNs. */
   readonly #formerNeighbours = new Set<string>();
   #fastPath: FastPathKernel | undefined;
@@ -109,10 +110,21 @@ export class FloodFilter {
     void this.#write();
   }
 
-  event({ name, facts }: EventOutput): void {
-    if (name === "connection-down") this.#neighbourDown(facts["peer"]);
-    else if (name === "connection-up") this.#neighbours.set(facts["peer"], hostOf(String(facts["address"])));
-    else return;
+  /** `address`: the remote address of the control connection. */
+  neighbourUp(peer: PeerKey, address: string): void {
+    this.#neighbours.set(peer, address.replace(/%.*/, ""));
+    void this.#write();
+  }
+
+  neighbourDown(peer: PeerKey): void {
+    const address = this.#neighbours.get(peer);
+    if (address === undefined) return;
+    this.#neighbours.delete(peer);
+    const former = this.#formerNeighbours;
+    former.delete(address);
+    former.add(address);
+    const [oldest = ""] = former;
+    if (former.size > formerNeighboursMax) former.delete(oldest);
     void this.#write();
   }
 
@@ -145,17 +157,6 @@ export class FloodFilter {
   close(): void {
     this.#isClosed = true;
     this.#closeXdp();
-  }
-
-  #neighbourDown(peer: unknown): void {
-    const address = this.#neighbours.get(peer);
-    if (address === undefined) return;
-    this.#neighbours.delete(peer);
-    const former = this.#formerNeighbours;
-    former.delete(address);
-    former.add(address);
-    const [oldest = ""] = former;
-    if (former.size > formerNeighboursMax) former.delete(oldest);
   }
 
   async #lookForFlood(): Promise<void> {
@@ -229,6 +230,3 @@ export class FloodFilter {
     this.#xdp = undefined;
   }
 }
-
-/** @example hostOf("[fe80::1%eth0]:6783") // "fe80::1" */
-const hostOf = (endpoint: string) => endpoint.replace(/^\[|(%.*)?\]?:\d+$/g, "");

@@ -6,18 +6,8 @@
 import { type AddressRequest, parseAddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4 } from "../../base/address.ts";
-import type { Millis } from "../../base/time.ts";
-import type { AddressOwner, IpamRequest, ReplyOf } from "../../ipam-crdt/ipam-types.ts";
-
-/**
- * Sends a request to this host's address management and waits for the reply.
- * @throws the reply's code, IPAM_TIMEOUT, API_TOO_MANY_REQUESTS, API_ROUTER_ENDING
- */
-export type RequestIpam = <R extends IpamRequest>(
-  request: R,
-  timeoutMs?: Millis,
-  signal?: AbortSignal,
-) => Promise<ReplyOf<R>>;
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import type { RequestIpam } from "../feature.ts";
 
 /** None means one of the mesh's range. @throws ADDRESS_INVALID */
 export function addressRequestsOf(texts: readonly string[]): readonly AddressRequest[] {

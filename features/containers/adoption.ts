@@ -13,7 +13,7 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import type { RequestIpam } from "./address-requests.ts";
+import type { RequestIpam } from "../feature.ts";
 
 export interface AdoptionPorts {
   readonly request: RequestIpam;

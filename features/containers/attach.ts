@@ -7,6 +7,7 @@
  * address of a container that is gone is released after `goneAfterMs`, unless another owner keeps it (`addressOwner`,
  * the API's callers).
  */
+
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type {
   AttachRequest as ApiAttachRequest,
@@ -17,27 +18,20 @@ import type {
 import { apiError } from "../../api/error.ts";
 import type { Labelled } from "../../api/policy-types.ts";
 import { formatCidr } from "../../base/address.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type AttachExtras, type AttachRequest, attachContainer, detachContainer } from "../../host/attach.ts";
+import { type AttachExtras, attachContainer, detachContainer } from "../../host/attach.ts";
 import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../../host/attachment.ts";
-import { type Container, resolveContainer } from "../../host/container.ts";
+import { resolveContainer } from "../../host/container.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { showLink } from "../../host/link.ts";
-import type { Task } from "../../host/periodic.ts";
+import { assertProtected } from "../../host/protections.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
-import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import type { AttachHooks, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
-import {
-  addressesFor,
-  addressRequestsOf,
-  distinct,
-  giveBack,
-  heldBy,
-  longestOf,
-  type RequestIpam,
-} from "./address-requests.ts";
+import { addressesFor, addressRequestsOf, distinct, giveBack, heldBy, longestOf } from "./address-requests.ts";
 import { adoptionOf, claimBorne } from "./adoption.ts";
 import { idOf, notAttached } from "./container-id.ts";
 import { assertOwnMacs, macFor, takeMac } from "./container-mac.ts";
@@ -49,26 +43,9 @@ import type { Machines } from "./machines.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 
-export interface AttachPorts {
-  readonly request: RequestIpam;
+export interface AttachPorts extends FeatureContext {
   readonly networks: Networks;
   readonly machines: Pick<Machines, "admit" | "interfaces">;
-  /** Before an interface is made: the host is as the mesh's mode wants it, and the container's policies are in force. */
-  prepare(
-    container: Omit<Attachment, "hostInterface"> & Pick<ApiAttachRequest, "labelled">,
-    signal: AbortSignal | undefined,
-  ): Promise<void>;
-  /** After `attach`: gives the container its names. Returns warnings for the user. */
-  attached(
-    container: Container,
-    attachment: Attachment,
-    names: readonly string[] | undefined,
-  ): Promise<readonly string[]>;
-  /** After it is gone, or could not be made. */
-  departed(container: Pick<AttachRequest, "containerId" | "interface">): void;
-  ipam(): IpamStatus;
-  now(): Millis;
-  event(event: EventOutput): void;
 }
 
 /** A container to be attached, whose id and network namespace are known. */
@@ -99,9 +76,7 @@ export interface AttachOptions {
   readonly mac: string;
 }
 
-export interface Containers {
-  readonly name: string;
-  readonly tasks: readonly Task[];
+export interface Containers extends Feature {
   attach(request: ApiAttachRequest, signal?: AbortSignal): Promise<AttachedView>;
   /** The same for callers that know the container's id and namespace. */
   join(joining: Joining, signal?: AbortSignal): Promise<Attachment>;
@@ -115,10 +90,6 @@ export interface Containers {
   /** Releases the addresses of a container that has no interface any more. */
   releaseIfGone(owner: AddressOwner): Promise<void>;
   list(): Promise<readonly ContainerView[]>;
-  /** Claims the addresses of attached containers; does not wait for the claims, which need a ring. */
-  begin(attached: readonly Attachment[]): void;
-  /** What is in the way of addresses that containers bear, for people. */
-  warnings(): readonly string[];
   /**
    * Restores missing anti-spoofing rules, repeats refused claims, adds IPv6 addresses to containers that are older than
    * the ring, and releases the addresses of containers that are gone. Reads the kernel only when it changed.
@@ -159,13 +130,20 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       if (now === undefined) return;
       const request = { ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu };
       // Policies must apply to the new addresses first.
-      await ports.prepare(request, undefined);
+      await prepare(request, undefined);
       await attachContainer(request);
       ports.event(event("info", "ipv6-given", { container: containerId, interface: name }));
     }).catch((error: Error) => {
       ports.event(event("info", "ipv6-not-given", { container: containerId, interface: name, reason: error.message }));
     });
   }
+
+  /** Before an interface is created: the host's devices fit the mesh's mode, and all rules for the container are in force. */
+  const prepare: AttachHooks["beforeAttach"] = async (container, signal) => {
+    await ports.datapath.changedOver();
+    await ports.hooks.beforeAttach(container, signal);
+    assertProtected();
+  };
 
   function join(joining: Joining, signal?: AbortSignal): Promise<Attachment> {
     return ports.networks.during(joining.network ?? defaultNetworkName, (network) => joinTo(network, joining, signal));
@@ -221,7 +199,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           ...placeOf(ports.ipam(), addresses, joining.ipv6),
         };
         assertOwnMacs(ports.ipam(), request);
-        await ports.prepare(request, signal);
+        await prepare(request, signal);
         const attachment = await inKernel(() => attachContainer(request));
         // Still in the container's turn: what comes next for it is another's.
         if (isAbandoned() && existing === undefined) {
@@ -230,7 +208,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         }
         return attachment;
       } catch (error) {
-        if (existing === undefined) ports.departed(name);
+        if (existing === undefined) ports.hooks.afterDetach(name);
         await giveBack(
           ports.request,
           owner,
@@ -246,7 +224,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     adoption.forget(owner);
     const gone = { containerId: owner.container, interface: owner.interface };
     await inKernel(() => detachContainer(gone));
-    ports.departed(gone);
+    ports.hooks.afterDetach(gone);
     departures++;
     swept = swept.filter((one) => !isOf(one, owner));
     await ports.networks.prune();
@@ -269,7 +247,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const name = request.interface ?? interfaceFor(ports.networks.get(network));
       const extras = { labelled: request.labelled, allowed: request.allowedAddresses, ...routesOf(request) };
       const attachment = await join({ id, netns, interface: name, network, addressRequests, mtu, extras }, signal);
-      const warnings = await ports.attached(container, attachment, request.names);
+      const warnings = await ports.hooks.afterAttach(container, attachment, request.names);
       return {
         ...viewOf(attachment, ports.networks),
         warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())],
@@ -304,7 +282,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       });
     },
 
-    takeMac: (owner, mac) => oneAtATime(owner.container, () => takeMac(ports, owner, mac)),
+    takeMac: (owner, mac) => oneAtATime(owner.container, () => takeMac({ ...ports, prepare }, owner, mac)),
     leave: (owner) => oneAtATime(owner.container, () => remove(owner)),
     unplug: (owner) => oneAtATime(owner.container, () => unplug(owner)),
     releaseIfGone: (owner) =>
@@ -342,7 +320,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       for (const name of ipv6Tried.keys()) if (!here.has(name)) ipv6Tried.delete(name);
       const { ipv6Prefix, mode } = ports.ipam();
       if (mode === "bridged") for (const attachment of attached) await giveIpv6(attachment, ipv6Prefix);
-      const now = ports.now();
+      const now = ports.clock.now();
       const owners = [...ports.ipam().allocations.map(({ owner }) => owner), ...ports.machines.interfaces()];
       const gone = owners.filter((owner) => !isKept(owner) && !isIn(attached, owner));
       const names = new Set(gone.map(nameOf));

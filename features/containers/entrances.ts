@@ -1,10 +1,10 @@
 /** Keeps the guard of features/containers/entrance-rules.ts in step with the host's addresses on the mesh, its routes, and `weave expose --from`. */
+
 import { apiError } from "../../api/error.ts";
-import { type Cidr, formatIpv4 } from "../../base/address.ts";
+import { formatIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { jsonIn } from "../../base/fields.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import type { SqliteStore } from "../../base/store.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { allAddresses } from "../../host/link.ts";
 import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
@@ -13,25 +13,13 @@ import { removeTable } from "../../host/nftables/remove-table.ts";
 import type { Task } from "../../host/periodic.ts";
 import { protecting, recordProtection } from "../../host/protections.ts";
 import { sharedTurns } from "../../host/turns.ts";
-import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import { rangesOf } from "../../ipam-crdt/range.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { type EntranceGuard, entrancesTable, guardEntrances, isOrigin } from "./entrance-rules.ts";
 import { cniPrefix, gatewayOwner, hostsPrefix } from "./owners.ts";
-import { rangesOf } from "./placement.ts";
 
-export interface EntrancesPorts {
-  readonly store: SqliteStore;
-  readonly networks: Pick<Networks, "here">;
-  ipam(): IpamStatus;
-  routes(): Promise<Pick<EntranceGuard, "announced" | "twoWay">>;
-}
-
-export interface EntrancesOptions {
-  /** Until the mesh has a ring. */
-  readonly range: Cidr;
-  /** `weave launch --expose-from`, for the default network. */
-  readonly origins: readonly string[];
-}
+type EntrancesPorts = FeatureContext & { readonly networks: Pick<Networks, "here"> };
 
 const keyPrefix = "expose/from/";
 const originsMax = 64;
@@ -44,12 +32,15 @@ export class Entrances {
     { everyMs: checkEveryMs, run: async ({ rules }) => (rules && this.#isNeeded ? this.apply() : undefined) },
   ];
   readonly #ports: EntrancesPorts;
-  readonly #options: EntrancesOptions;
+  /** `weave launch --expose-from`, for the default network. */
+  readonly #origins: readonly string[];
+  /** The networks to which this host forwards. Subnet routes set it. */
+  routes = async (): Promise<Pick<EntranceGuard, "announced" | "twoWay">> => ({ announced: [], twoWay: [] });
   #isNeeded = true;
 
-  constructor(ports: EntrancesPorts, options: EntrancesOptions) {
+  constructor(ports: EntrancesPorts, origins: readonly string[]) {
     this.#ports = ports;
-    this.#options = options;
+    this.#origins = origins;
   }
 
   begin(): Promise<void> {
@@ -67,7 +58,7 @@ export class Entrances {
       recordProtection(protection, undefined);
       return this.#removeUnlessAddressed();
     }
-    const { range = this.#options.range, ipv6Prefix } = ipam;
+    const { range = this.#ports.settings().range, ipv6Prefix } = ipam;
     const delegated = ipam.allocations.flatMap((one) =>
       one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
     );
@@ -79,13 +70,13 @@ export class Entrances {
       ]),
       origins: Object.fromEntries(own.map(({ owner }) => [owner.interface, this.originsOf(owner.interface)])),
       gateways: own.flatMap(({ owner }) => (owner.container === gatewayOwner ? owner.interface : [])),
-      ...(await this.#ports.routes()),
+      ...(await this.routes()),
     };
     await protecting(protection, () => guardEntrances(guard));
   });
 
   warnings(): readonly string[] {
-    if (this.#options.origins.length === 0 || this.#ports.ipam().mode !== "routed") return [];
+    if (this.#origins.length === 0 || this.#ports.ipam().mode !== "routed") return [];
     return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
   }
 
@@ -93,7 +84,7 @@ export class Entrances {
   originsOf(bridge: string): readonly string[] {
     const stored = jsonIn(this.#ports.store.get(keyPrefix + bridge));
     const named = Array.isArray(stored) ? stored.map(String).filter(isOrigin) : [];
-    return [...new Set([...(bridge === overlayBridge ? this.#options.origins : []), ...named])];
+    return [...new Set([...(bridge === overlayBridge ? this.#origins : []), ...named])];
   }
 
   /** Replaces the stored origins of a bridge; `apply` puts them in force. */

@@ -14,7 +14,7 @@ import { apiError } from "../../api/error.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { type Cidr, cidrContains, formatCidr, subnetOf } from "../../base/address.ts";
 import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { overlayBridge } from "../../host/bridge.ts";
@@ -26,10 +26,11 @@ import { anyBridge, bridgeOf, defaultNetwork, networkOfBridge } from "../../host
 import type { Task } from "../../host/periodic.ts";
 import { routesOverlapping } from "../../host/route.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
-import { addressRequestsOf, granted, type RequestIpam } from "./address-requests.ts";
+import { addressRequestsOf, granted } from "./address-requests.ts";
 import { assertOrigins, type Entrances } from "./entrances.ts";
 import {
   addBridgeAddresses,
@@ -42,16 +43,13 @@ import {
 import { gatewayOwner } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
-export interface ExposurePorts {
-  readonly request: RequestIpam;
+interface ExposurePorts extends FeatureContext {
   readonly networks: Networks;
   readonly entrances: Pick<Entrances, "apply" | "originsOf" | "setOrigins">;
-  ipam(): IpamStatus;
-  event(event: EventOutput): void;
-  /** The bridge lost addresses, and with the last one all its routes. */
-  hidden(): Promise<void>;
-  /** The host may hold other addresses now. */
-  changed(): Promise<void>;
+  /** Its routes go with the last address of a bridge. */
+  readonly dnsAddress: { restore(): Promise<void> };
+  /** They depend on the addresses that the host holds. */
+  readonly routes: { follow(): Promise<void> };
 }
 
 /** An address of the host's own, as containers of its subnet use it. */
@@ -102,7 +100,6 @@ export interface ExposureOptions {
   readonly mtu: number;
   /** The bridge's. */
   readonly mac: string;
-  readonly range: Cidr;
 }
 
 export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Exposure {
@@ -153,7 +150,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     const all = held().filter(({ network }) => ports.networks.here().includes(network));
     await ports.entrances.apply();
     await setForwarding(all.length > 0);
-    await ports.changed();
+    await ports.routes.follow();
     let isIncomplete = false;
     for (const network of new Set(all.map((one) => one.network)))
       if (await addAddresses(bridgeOf(network), heldIn(network))) isIncomplete = true;
@@ -166,7 +163,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       ipv6: (await ipv6For([subnet]))[0],
     });
     const changed = await ensureTranslation(anyBridge, {
-      range: await translated(ports.ipam().range ?? options.range),
+      range: await translated(ports.settings().range),
       leaving: await Promise.all(leaving.map(translated)),
       entering: await Promise.all(entering.map(translated)),
     });
@@ -180,7 +177,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     if (isRouted()) {
       throw apiError("EXPOSE_REFUSED", "a host cannot have an address on a routed mesh (--mode routed)");
     }
-    if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, ports.ipam().range ?? options.range);
+    if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, ports.settings().range);
     const [address] = await granted(ports.request, owner, requested, signal);
     return address as Cidr;
   }
@@ -232,8 +229,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     for (const address of await ipv4Addresses(bridgeOf(network))) {
       // A single address is not the gateway of a subnet. It is the address for routes (features/subnet-routes/gateway-routes.ts).
       if (address.prefixLength === 32) continue;
-      if (known.has(formatCidr(address)) || !cidrContains(ports.ipam().range ?? options.range, address.address))
-        continue;
+      if (known.has(formatCidr(address)) || !cidrContains(ports.settings().range, address.address)) continue;
       ports
         .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
         .catch((error: Error) =>
@@ -306,7 +302,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
           if (!heldBy(exposed).some((one) => one.network === network)) ports.entrances.setOrigins(owner.interface, []);
         }
         await apply();
-        await ports.hidden();
+        await ports.dnsAddress.restore();
         // Without an address here the host is no way out any more.
         for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
       });

@@ -7,25 +7,18 @@
 import { apiError } from "../../api/error.ts";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Task } from "../../host/periodic.ts";
 import { atMost, oneAtATime } from "../../host/turns.ts";
 import { givable } from "../../ipam-crdt/address-checks.ts";
-import type { AddressUsers } from "../../ipam-crdt/address-users.ts";
 import { floatingOwner, type IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { type Range, within } from "../../ipam-crdt/range.ts";
 import { loansMax } from "../../ipam-crdt/record.ts";
-import { heldBy, type RequestIpam } from "./address-requests.ts";
+import type { FeatureContext } from "../feature.ts";
+import { heldBy } from "./address-requests.ts";
 import { isKept } from "./owners.ts";
-
-export interface FloatingPorts {
-  readonly request: RequestIpam;
-  ipam(): IpamStatus;
-  addressUsers(): AddressUsers | undefined;
-  event(event: EventOutput): void;
-}
 
 type Interface = Pick<Attachment, "containerId" | "interface">;
 type Container = Interface & Pick<Attachment, "allowed" | "addresses">;
@@ -38,7 +31,7 @@ const reconcileEveryMs = 5_000;
 export class FloatingAddresses {
   readonly name = "floating addresses";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
-  readonly #ports: FloatingPorts;
+  readonly #ports: FeatureContext;
   /** The containers that may use further addresses, by interface. */
   readonly #containers = new Map<string, Container>();
   readonly #inTurn = oneAtATime();
@@ -47,7 +40,7 @@ export class FloatingAddresses {
   #borrowed: string | undefined;
   #failure: string | undefined;
 
-  constructor(ports: FloatingPorts) {
+  constructor(ports: FeatureContext) {
     this.#ports = ports;
   }
 
@@ -56,8 +49,8 @@ export class FloatingAddresses {
   }
 
   /** Call it before the container may use the addresses. @throws IPAM_ADDRESS_IN_USE and the other errors of a claim */
-  async admit(container: Container, signal?: AbortSignal): Promise<void> {
-    if (!container.allowed?.length) return this.dismiss(container);
+  async beforeAttach(container: Container, signal?: AbortSignal): Promise<void> {
+    if (!container.allowed?.length) return this.afterDetach(container);
     await this.#inTurn(async () => {
       const own = floatingIn(container, this.#ports.ipam());
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
@@ -67,13 +60,13 @@ export class FloatingAddresses {
       await this.#reserve(own, signal);
       this.#note(container);
       await this.#borrow().catch((error) => {
-        this.dismiss(container);
+        this.afterDetach(container);
         throw error;
       });
     });
   }
 
-  dismiss(container: Interface): void {
+  afterDetach(container: Interface): void {
     this.#containers.delete(keyOf(container));
   }
 

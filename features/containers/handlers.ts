@@ -1,4 +1,5 @@
 /** The API's handlers for containers, for this host's addresses on the mesh, and for addresses without an interface. */
+
 import type {
   AddressesView,
   AllocateRequest,
@@ -15,18 +16,18 @@ import type { Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { formatCidr, formatIpv4 } from "../../base/address.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";
-import { hostItself, type NamesOperations } from "../dns/handlers.ts";
-import type { RequestIpam } from "./address-requests.ts";
+import { hostItself } from "../dns/handlers.ts";
+import type { HostNames } from "../dns/host-names.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { Containers } from "./attach.ts";
 import type { Exposure } from "./exposure.ts";
 import type { Overlay } from "./overlay.ts";
 import { addressOwner } from "./owners.ts";
 
-export interface ContainersOperations {
-  readonly request: RequestIpam;
+interface ContainersOperations extends FeatureContext {
   readonly containers: Pick<Containers, "attach" | "detach" | "list">;
   readonly exposure: Pick<Exposure, "expose" | "hide" | "addresses">;
-  readonly names: NamesOperations;
+  readonly names: HostNames;
   readonly overlay: Pick<Overlay, "isRouted" | "subnet" | "gateway">;
 }
 
@@ -34,9 +35,6 @@ type ContainersRoute = Extract<
   keyof Handlers,
   `${string} /v1/${"containers" | "addresses" | "expose" | "hide" | "gateway"}${string}`
 >;
-
-/** First boot waits until enough hosts have met. */
-export const ringTimeoutMs = 3_600_000;
 
 export function containersHandlers(operations: ContainersOperations): Pick<Handlers, ContainersRoute> {
   const { containers, request: ask } = operations;
@@ -93,10 +91,10 @@ async function hide(
 }
 
 async function gateway(
-  { request, overlay, exposure }: ContainersOperations,
+  { awaitRing, overlay, exposure }: ContainersOperations,
   signal: AbortSignal,
 ): Promise<ExposedView> {
-  await request({ kind: "prime" }, ringTimeoutMs, signal);
+  await awaitRing(signal);
   if (overlay.isRouted()) return { addresses: [] };
   await overlay.gateway({ kind: "subnet", subnet: overlay.subnet() }, false);
   return { addresses: await exposure.addresses() };

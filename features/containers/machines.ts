@@ -8,29 +8,27 @@ import type { AddressRequest } from "../../api/address-notation.ts";
 import type { PodObject } from "../../api/policy-types.ts";
 import { type Cidr, cidrContains, formatCidr, type Ipv4 } from "../../base/address.ts";
 import { low32Bits, parseIp } from "../../base/ip.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import { parsePeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, hostInterfaceName, recordTag } from "../../host/attachment.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime } from "../../host/turns.ts";
-import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { granted, heldBy, type RequestIpam } from "./address-requests.ts";
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import { rangesOf } from "../../ipam-crdt/range.ts";
+import type { FeatureContext } from "../feature.ts";
+import { granted, heldBy } from "./address-requests.ts";
 import { type MachineClaim, type MachinePod, planMachines } from "./machine-plan.ts";
 import { listMigrationPorts, type MigrationState, setMigrationState } from "./migration-targets.ts";
 import { isMachine, machineOwner } from "./owners.ts";
-import { rangesOf } from "./placement.ts";
 
-export interface MachinesPorts {
-  readonly request: RequestIpam;
-  /** The bridge's. */
-  readonly mac: string;
-  ipam(): IpamStatus;
-  /** Waits for the pod's object; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
-  pod(uid: string, signal: AbortSignal): Promise<PodObject | undefined>;
-  /** The cluster's pods that belong to a machine; undefined: not known. */
-  pods(): readonly PodObject[] | undefined;
-  event(event: EventOutput): void;
+interface MachinesPorts extends FeatureContext {
+  readonly policy: {
+    /** Waits for the pod's object; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
+    podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined>;
+    /** The cluster's pods that belong to a machine; undefined: not known. */
+    machinePods(): readonly PodObject[] | undefined;
+  };
 }
 
 type Interface = Pick<Attachment, "containerId" | "interface">;
@@ -84,7 +82,7 @@ export class Machines {
 
   /** Undefined: the pod runs no machine that can move. In a routed mesh none can. @throws POLICY_POD_UNKNOWN */
   async podOf(uid: string, signal: AbortSignal): Promise<MachinePod | undefined> {
-    const object = await this.#ports.pod(uid, signal);
+    const object = await this.#ports.policy.podObject(uid, signal);
     const [pod] = object === undefined ? [] : machinePodOf(object);
     return pod !== undefined && this.#ports.ipam().mode === "routed" ? undefined : pod;
   }
@@ -100,7 +98,7 @@ export class Machines {
   ): Promise<Cidr> {
     const { request } = this.#ports;
     const owner = machineOwner(pod.machine);
-    const [reported] = (this.#ports.pods() ?? [])
+    const [reported] = (this.#ports.policy.machinePods() ?? [])
       .flatMap(machinePodOf)
       .filter(({ machine, tag }) => machine === pod.machine && tag !== pod.tag)
       .flatMap(({ addresses }) => addresses.map(ipv4Of))
@@ -119,7 +117,7 @@ export class Machines {
   }
 
   /** After an interface is gone, or was not made. */
-  dismiss({ containerId, interface: name }: Interface): void {
+  afterDetach({ containerId, interface: name }: Interface): void {
     this.#here.delete(hostInterfaceName(containerId, name));
   }
 
@@ -139,7 +137,7 @@ export class Machines {
     const { request } = this.#ports;
     const { allocations } = this.#ports.ipam();
     this.#mayHold = this.#here.size + this.#claiming.size > 0 || allocations.some(({ owner }) => isMachine(owner));
-    const pods = this.#ports.pods();
+    const pods = this.#ports.policy.machinePods();
     if (pods === undefined) return;
     const ports = Array.from(this.#here, ([name, { pod, address }]) => {
       return { name, pod, address, isTarget: this.#targets.has(name), hasArrived: arrived.has(name) };

@@ -6,11 +6,14 @@ import type { Cidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { type Attachment, listAttached } from "../../host/attachment.ts";
 import { carriesIpv6 } from "../../host/sysctl.ts";
-import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
+import type { HostNames } from "../dns/host-names.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
-import { granted, type RequestIpam } from "./address-requests.ts";
+import { granted } from "./address-requests.ts";
 import type { Containers, Joining } from "./attach.ts";
+import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
 import type { Machines } from "./machines.ts";
 
@@ -63,23 +66,14 @@ export interface Overlay {
   ready(): Promise<ReadyView>;
 }
 
-export interface OverlayParts {
+interface OverlayParts extends FeatureContext {
   readonly containers: Containers;
   readonly machines: Machines;
   readonly exposure: Exposure;
   readonly networks: Networks;
-  readonly request: RequestIpam;
-  ipam(): IpamStatus;
+  readonly names: HostNames;
+  readonly entrances: Entrances;
   ready(): Promise<ReadyView>;
-  readonly mtu: number;
-  readonly mac: string;
-  /** These two before a ring tells. */
-  readonly subnet: Cidr;
-  readonly range: Cidr;
-  recordsChanged(): Promise<void>;
-  assurePassage(): Promise<void>;
-  /** Addresses without an interface of ours were given or released. */
-  delegationsChanged(): Promise<void>;
 }
 
 export function overlayOfRouter(parts: OverlayParts): Overlay {
@@ -89,8 +83,8 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     mac: parts.mac,
     networks: parts.networks,
     machines: parts.machines,
-    subnet: () => parts.ipam().defaultSubnet ?? parts.subnet,
-    range: () => parts.ipam().range ?? parts.range,
+    subnet: () => parts.settings().defaultSubnet,
+    range: () => parts.settings().range,
     async ensureNetwork(name = defaultNetworkName, subnet, signal) {
       if (name === defaultNetworkName) return subnet ?? parts.networks.get(name).subnet;
       return (await parts.networks.create(name, subnet, signal)).subnet;
@@ -98,10 +92,10 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     isRouted: () => parts.ipam().mode === "routed",
     async join(joining, signal) {
       const attachment = await containers.join(joining, signal);
-      await parts.recordsChanged();
+      await parts.names.readClients();
       return attachment;
     },
-    recordsChanged: () => parts.recordsChanged(),
+    recordsChanged: () => parts.names.readClients(),
     takeMac: (owner, mac) => containers.takeMac(owner, mac),
     leave: (owner) => containers.leave(owner),
     unplug: (owner) => containers.unplug(owner),
@@ -110,17 +104,17 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     gateway: (requested, masquerade, network) => exposure.gateway(requested, masquerade, network),
     async allocate(owner, requested, signal) {
       const [first] = await granted(request, owner, requested, signal);
-      await parts.delegationsChanged();
+      await parts.entrances.apply();
       const ipv4 = first as Cidr;
       const prefix = parts.ipam().ipv6Prefix;
       return { ipv4, ipv6: prefix === undefined || !carriesIpv6(mtu) ? undefined : ipv6Of(prefix, ipv4) };
     },
     async release(owner) {
       await request({ kind: "release", owner, address: undefined });
-      await parts.delegationsChanged();
+      await parts.entrances.apply();
     },
     held: () => parts.ipam().allocations,
-    assurePassage: () => parts.assurePassage(),
+    assurePassage: () => parts.allowForwarding(),
     ready: () => parts.ready(),
   };
 }

@@ -2,7 +2,7 @@
 import type { AddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
+import { ipv6Of } from "../../base/ipv6.ts";
 import { type AttachRequest, containerInterface } from "../../host/attach.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
@@ -51,11 +51,6 @@ export function placeOf(
   if (mode !== "routed" || range === undefined) return { addresses, ipv6: ipv6 ?? ipv6For(ipv6Prefix, addresses) };
   const own = addresses.map(({ address }) => ({ address, prefixLength: 32 }));
   return { addresses: own, ipv6: [], gateway: { address: linkLocalAddress, range } };
-}
-
-/** The mesh's range in each family, as networks; none without a ring. */
-export function rangesOf({ range, ipv6Prefix }: Pick<IpamStatus, "range" | "ipv6Prefix">): readonly string[] {
-  return [...(range ? [formatCidr(range)] : []), ...(ipv6Prefix ? [formatIpv6Prefix(ipv6Prefix)] : [])];
 }
 
 export function ipv6For(prefix: Uint8Array | undefined, addresses: readonly Cidr[]): readonly string[] {

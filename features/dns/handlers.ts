@@ -5,34 +5,16 @@ import { apiError } from "../../api/error.ts";
 import type { NameRequest, RegisteredName, RemoveNamesRequest } from "../../api/names.ts";
 import type { Handlers } from "../../api/routes.ts";
 import type { Parsed } from "../../api/schema.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { listAttached } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { HostNames } from "./host-names.ts";
 import type { Registration } from "./registration.ts";
 import { checkedAddress, checkedService } from "./user-input.ts";
 
-export type NamesOperations = Pick<
-  HostNames,
-  | "status"
-  | "servedDomain"
-  | "publish"
-  | "whole"
-  | "add"
-  | "remove"
-  | "started"
-  | "networkAt"
-  | "viewOf"
-  | "refusalOf"
-  | "approve"
-  | "revoke"
->;
-
-interface Parts {
-  readonly names: NamesOperations;
+export interface NamesParts extends Pick<FeatureContext, "peerKeyOf"> {
+  readonly names: HostNames;
   readonly containers: { list(): Promise<readonly ContainerView[]> };
-  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
-  peerKeyOf(host: string): PeerKey;
 }
 
 /** The owner of names that belong to no container. */
@@ -42,7 +24,7 @@ export const hostItself = "weave:expose";
 
 type NamesRoute = Extract<keyof Handlers, `${string} /v1/names${string}`>;
 
-export function namesHandlers(parts: Parts): Pick<Handlers, NamesRoute> {
+export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
   return {
     "GET /v1/names": () => parts.names.started().then(() => parts.names.status()),
     "POST /v1/names": (request) => add(parts, request),
@@ -54,7 +36,7 @@ export function namesHandlers(parts: Parts): Pick<Handlers, NamesRoute> {
   };
 }
 
-async function add({ names, containers }: Parts, request: Parsed<typeof NameRequest>): Promise<RegisteredName> {
+async function add({ names, containers }: NamesParts, request: Parsed<typeof NameRequest>): Promise<RegisteredName> {
   const { container, name, addresses, services } = request;
   const who = await ownerOf(container, containers);
   const given = addresses.map(checkedAddress);
@@ -74,7 +56,7 @@ async function add({ names, containers }: Parts, request: Parsed<typeof NameRequ
 }
 
 async function remove(
-  { names, containers }: Parts,
+  { names, containers }: NamesParts,
   { container, name, addresses: given }: Parsed<typeof RemoveNamesRequest>,
 ): Promise<{ readonly removed: number }> {
   const addresses = given.map(checkedAddress);
@@ -93,7 +75,7 @@ interface Owner {
   readonly name: string | undefined;
 }
 
-async function ownerOf(container: string | undefined, containers: Parts["containers"]): Promise<Owner> {
+async function ownerOf(container: string | undefined, containers: NamesParts["containers"]): Promise<Owner> {
   if (container === undefined || container === extern) return { owner: extern, name: undefined };
   if (container === hostItself) return { owner: hostItself, name: undefined };
   const { id, name, runtime } = await resolveContainer(container);
@@ -105,7 +87,7 @@ async function ownerOf(container: string | undefined, containers: Parts["contain
 }
 
 /** On the mesh. @throws CONTAINER_UNKNOWN, API_REQUEST_INVALID */
-async function addressesOf(owner: string, containers: Parts["containers"]): Promise<readonly string[]> {
+async function addressesOf(owner: string, containers: NamesParts["containers"]): Promise<readonly string[]> {
   if (owner === extern) throw missing("addresses", "container or addresses");
   const own = (await containers.list()).filter(({ id }) => id === owner);
   const addresses = own.flatMap((one) => [...one.addresses, ...one.ipv6]).map(checkedAddress);

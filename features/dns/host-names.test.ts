@@ -21,9 +21,8 @@ function namesOn(
     share: async (name, value) => told.set(name, value),
     host: () => ({ name: "a", nickname: "a", isAway: false }),
     isAdmin,
-    separateNetworks: () => [],
-    networkName: () => undefined,
-    warn: (what) => expect.fail(what),
+    networks: { usedHere: () => [], find: () => undefined },
+    event: ({ name }) => expect.fail(name),
   });
 }
 
@@ -46,7 +45,7 @@ const named = (owner: string, name: string, last: number) => ({
 test("a container whose name DNS cannot have gets another one, and the user learns it", async () => {
   const names = namesOn(new Map());
   const greet = (name: string, wanted?: readonly string[]) =>
-    names.greet({ id: name, name, runtime: "docker" } as Container, attached(name, 1), wanted);
+    names.afterAttach({ id: name, name, runtime: "docker" } as Container, attached(name, 1), wanted);
   expect([await greet("web"), await greet("Web.Weave.Local"), await greet("db-", ["db"])]).toEqual([[], [], []]);
   const [warning, ...others] = await greet("web-");
   expect([warning, others]).toEqual([

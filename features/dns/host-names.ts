@@ -10,9 +10,10 @@ import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
+import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
-import { isShareable, type SharedValuesView } from "../../gossip/shared-values.ts";
+import { isShareable } from "../../gossip/shared-values.ts";
 import { type Attachment, listAttached } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
@@ -20,9 +21,10 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { resolvConf } from "../../host/resolv-conf.ts";
 import { sharedTurns } from "../../host/turns.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
 import { approval, approvalName, countedNames, type Publisher, readApprovalName, refusalOf } from "./approval.ts";
 import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
-import type { Segment } from "./dns-address.ts";
 import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax } from "./registration.ts";
 import { RegistrationPages } from "./registration-pages.ts";
 import { NameService } from "./service.ts";
@@ -36,11 +38,7 @@ export interface NamesOptions {
   readonly listenAt: readonly string[];
 }
 
-export interface NamesPorts {
-  readonly values: SharedValuesView;
-  /** Durable when it returns; without a value it is withdrawn. */
-  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
-  readonly self: PeerKey;
+export interface NamesPorts extends Pick<FeatureContext, "self" | "values" | "share" | "host" | "isAdmin" | "event"> {
   /** The mesh's addresses; undefined before the mesh has a ring. */
   ipam(): {
     readonly range: Cidr | undefined;
@@ -48,15 +46,7 @@ export interface NamesPorts {
     /** The same object until an address has another owner. `isOwner`: undefined for addresses that are not of the mesh. */
     readonly addressOwners: { isOwner(host: PeerKey, address: string): boolean | undefined } | undefined;
   };
-  /** Undefined: the mesh has forgotten it. */
-  host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
-  /** True for all hosts of a mesh without admins. */
-  isAdmin(host: PeerKey): boolean;
-  /** The separate networks that have a bridge on this host. */
-  separateNetworks(): readonly Segment[];
-  /** Undefined: the mesh has no network of this number. */
-  networkName(network: number): string | undefined;
-  warn(what: string, facts: Readonly<Record<string, string>>): void;
+  readonly networks: Pick<Networks, "usedHere" | "find">;
 }
 
 type AddressOwners = ReturnType<NamesPorts["ipam"]>["addressOwners"];
@@ -106,7 +96,7 @@ export class HostNames {
     const zone = { domain: options.domain, ttl: options.ttl };
     this.#service = new NameService(
       { zone, port, resolvConf },
-      { failed: (reason) => ports.warn("name-server-restarts", { reason }) },
+      { failed: (reason) => ports.event(event("warn", "name-server-restarts", { reason })) },
     );
   }
 
@@ -131,8 +121,8 @@ export class HostNames {
   /** Tells the name server which networks each container is on. Without separate networks it does not ask the kernel. */
   readonly readClients = sharedTurns(async () => {
     const { ipv6Prefix } = this.#ports.ipam();
-    const subnets = this.#ports
-      .separateNetworks()
+    const subnets = this.#ports.networks
+      .usedHere()
       .flatMap(({ number, subnet }) => [
         { network: number, range: formatCidr(subnet) },
         ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
@@ -168,7 +158,7 @@ export class HostNames {
    * Gives an attached container the `wanted` names, or else those that it has in its runtime. Returns warnings for the user.
    * @throws NAME_INVALID
    */
-  async greet(
+  async afterAttach(
     container: Container,
     attachment: Attachment,
     wanted: readonly string[] | undefined,
@@ -347,7 +337,7 @@ export class HostNames {
     const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
     await this.#service
       .listen(this.#options.listenAt, ranges)
-      .catch(({ message }: Error) => this.#ports.warn("name-server-restarts", { reason: message }));
+      .catch(({ message }: Error) => this.#ports.event(event("warn", "name-server-restarts", { reason: message })));
   }
 
   /** `db`, or `db.weave.local`, as everybody then finds it. @throws NAME_INVALID */
@@ -362,7 +352,7 @@ export class HostNames {
 
   viewOf({ network, ...registration }: Registration): RegisteredName {
     if (network === defaultNetwork) return registration;
-    return { ...registration, network: this.#ports.networkName(network) ?? String(network) };
+    return { ...registration, network: this.#ports.networks.find(network)?.name ?? String(network) };
   }
 
   status(): NamesView {
@@ -443,7 +433,8 @@ export class HostNames {
     const told = JSON.stringify(failures);
     if (told === this.#failures) return;
     this.#failures = told;
-    for (const [address, reason] of Object.entries(failures)) this.#ports.warn("names-not-served", { address, reason });
+    for (const [address, reason] of Object.entries(failures))
+      this.#ports.event(event("warn", "names-not-served", { address, reason }));
   }
 }
 

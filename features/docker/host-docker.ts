@@ -77,7 +77,7 @@ export class HostDocker {
   }
 
   /** Before a container gets its interface, so that its first question is answered. */
-  async prepare(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
+  async beforeAttach(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
     if (!(await needsRedirection([container]))) return;
     this.#usedAt = performance.now();
     await this.#redirect();

@@ -2,13 +2,12 @@
  * What a port needs to take over a LAN: on which side each MAC is. Switches learn a MAC's new place only from its frames, so the new
  * forwarder sends one in the name of each. Without that, frames for a device that only receives would still go to the old forwarder.
  */
-import { setTimeout as sleep } from "node:timers/promises";
-import type { Millis } from "../../base/time.ts";
+import type { Clock, Millis } from "../../base/time.ts";
 import { showLink } from "../../host/link.ts";
 import { announcementOf, groupQueries, macsPerHelloMax } from "./hello.ts";
 import { forgetBehindTap, type LanMac, listLanMacs, setLanMacs } from "./lan-macs.ts";
 import { lanMacsMax } from "./lan-rules.ts";
-import type { LanSocket } from "./lan-socket.ts";
+import type { LanFrames } from "./lan-socket.ts";
 
 const listEveryMs = 500;
 /** Longer than the hellos take to list all MACs (5.5 s), and a takeover. */
@@ -21,12 +20,14 @@ const pauseMs = 20;
 
 export class Handover {
   readonly #port: string;
+  readonly #clock: Clock;
   /** From the forwarder's hellos, the most recent one last. */
   readonly #heard = new Map<string, LanMac & { readonly at: Millis }>();
   #unsent: readonly LanMac[] = [];
   #listedAt: Millis = 0;
 
-  constructor(port: string) {
+  constructor(port: string, clock: Clock) {
+    this.#clock = clock;
     this.#port = port;
   }
 
@@ -61,20 +62,20 @@ export class Handover {
   }
 
   /** When the port has begun to forward: announces devices to the mesh, and the others to the LAN. Ends when `goesOn` is false. */
-  async announce(socket: LanSocket, tap: string, goesOn: () => boolean): Promise<void> {
+  async announce(socket: LanFrames, tap: string, goesOn: () => boolean): Promise<void> {
     const tapIndex = (await showLink(tap))?.ifindex ?? 0;
     const macs = await listLanMacs(this.#port);
     const send = async (some: readonly LanMac[]) => {
       // The mesh sends a group's frames to this host only after a device has reported it here.
       for (const query of groupQueries) if (goesOn()) socket.send(query);
       for (const [index, { mac, isDevice }] of some.entries()) {
-        if (index % framesAtOnce === framesAtOnce - 1) await sleep(pauseMs);
+        if (index % framesAtOnce === framesAtOnce - 1) await this.#clock.sleep(pauseMs);
         if (goesOn()) socket.send(announcementOf(mac), isDevice ? tapIndex : undefined);
       }
     };
     const devices = macs.filter(({ isDevice }) => isDevice).map(({ mac }) => mac);
     await Promise.all([forgetBehindTap(tap, devices), send(macs)]);
-    await sleep(againAfterMs, undefined, { ref: false });
+    await this.#clock.sleep(againAfterMs);
     if (goesOn()) await send(await listLanMacs(this.#port));
   }
 }

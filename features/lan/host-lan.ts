@@ -1,17 +1,15 @@
 /** The LAN ports of this host: stores what `weave bridge` asks for, and keeps each port at work while its interface is usable. */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
-import type { Cidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
-import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { interfaceNamePattern, showLink } from "../../host/link.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listRules } from "../../host/nftables/listing.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime } from "../../host/turns.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { helloEveryMs, silenceMs } from "./election.ts";
@@ -20,17 +18,8 @@ import { isOpen, LanPort, type LanPortParts } from "./lan-port.ts";
 import { type LanFilter, lanMtu, lanRuleCount, lanRules, lanTableOf } from "./lan-rules.ts";
 import { decodeSettings, encodeSettings, lanPortsMax, type PortSetting, settingsName } from "./settings.ts";
 
-export interface HostLanParts extends Omit<LanPortParts, "isKnown" | "isOwnSession"> {
-  readonly values: SharedValuesView;
-  /** Durable when it returns. */
-  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
+interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "openSocket"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
-  mesh(): { readonly isRouted: boolean; readonly range: Cidr; readonly ipv6Prefix: Uint8Array | undefined };
-  /** Undefined: the host is not in the topology. */
-  readonly nicknameOf: (host: PeerKey) => string | undefined;
-  mayUseNetwork(host: PeerKey, network: number): boolean;
-  /** Lets other hosts send packets of this size to this one; undefined: only of the containers' size. */
-  acceptMtu(mtu: number | undefined): void;
 }
 
 const lookEveryMs = 2_000;
@@ -60,9 +49,9 @@ export class HostLan {
     this.#settings = decodeSettings(parts.values.get(settingsName(parts.identity.key)));
   }
 
-  /** Also before the router's first handshake: devices would remember the smaller MTU of an ICMP error for minutes. */
-  announceMtu(): void {
-    this.#parts.acceptMtu(this.#settings.length > 0 ? lanMtu : undefined);
+  /** Announces the MTU, also after each change. Devices would remember the smaller MTU of an ICMP error for minutes. */
+  beforeConnect(): void {
+    this.#parts.datapath.acceptMtu(this.#settings.length > 0 ? lanMtu : undefined);
   }
 
   async begin(): Promise<void> {
@@ -75,6 +64,14 @@ export class HostLan {
   close(): void {
     this.#isClosed = true;
     for (const port of this.#working.values()) void port.stop();
+  }
+
+  statusLine(): string | undefined {
+    return (
+      this.list()
+        .map(({ port, state }) => `${port} ${state}`)
+        .join(", ") || undefined
+    );
   }
 
   warnings(): readonly string[] {
@@ -93,8 +90,9 @@ export class HostLan {
   async bridge(wanted: Omit<PortSetting, "network"> & { readonly network?: string | undefined }): Promise<LanPortView> {
     const setting = { port: wanted.port, network: wanted.network ?? defaultNetworkName, shareDhcp: wanted.shareDhcp };
     await this.#inTurn(() => this.#add(setting));
-    const deadline = this.#parts.now() + 2 * silenceMs;
-    while (this.#viewOf(setting).state === "listening" && this.#parts.now() < deadline) await sleep(helloEveryMs);
+    const deadline = this.#parts.clock.now() + 2 * silenceMs;
+    while (this.#viewOf(setting).state === "listening" && this.#parts.clock.now() < deadline)
+      await this.#parts.clock.sleep(helloEveryMs);
     return this.#viewOf(setting);
   }
 
@@ -108,14 +106,14 @@ export class HostLan {
   }
 
   #viewOf(setting: PortSetting): LanPortView {
-    const { nicknameOf, networks } = this.#parts;
+    const { networks } = this.#parts;
     const working = this.#working.get(setting.port);
     return {
       ...setting,
       state: working?.state() ?? "unusable",
       reason: this.#unusable.get(setting.port) ?? null,
       neighbours: (working?.neighbours() ?? []).map(({ host, port, network, role }) => ({
-        host: nicknameOf(host) ?? host.slice(0, 12),
+        host: this.#parts.host(host)?.nickname ?? host.slice(0, 12),
         port,
         network: networks.find(network)?.name ?? `number ${network}`,
         forwards: role === "forwarding",
@@ -157,7 +155,7 @@ export class HostLan {
     const sorted = settings.toSorted((a, b) => (a.port < b.port ? -1 : 1));
     await this.#parts.share(settingsName(this.#parts.identity.key), encodeSettings(sorted));
     this.#settings = sorted;
-    this.announceMtu();
+    this.beforeConnect();
   }
 
   async #look(hasKernelChanged: boolean): Promise<void> {
@@ -189,7 +187,7 @@ export class HostLan {
 
   async #ensure(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
-    if (this.#parts.mesh().isRouted) return routedRefusal;
+    if (this.#parts.settings().isRouted) return routedRefusal;
     const link = await showLink(port);
     if (link === undefined) return "the interface is missing";
     const refusal = await refusalOf(link);
@@ -232,17 +230,16 @@ export class HostLan {
   }
 
   #filterOf({ shareDhcp }: PortSetting): LanFilter {
-    const { range, ipv6Prefix } = this.#parts.mesh();
-    return { range, ipv6Prefix, sharesDhcp: shareDhcp };
+    return { range: this.#parts.settings().range, ipv6Prefix: this.#parts.ipam().ipv6Prefix, sharesDhcp: shareDhcp };
   }
 
   #portParts(): LanPortParts {
-    const { values, nicknameOf } = this.#parts;
+    const { values } = this.#parts;
     return {
       ...this.#parts,
       isKnown: (host, network) =>
         this.#parts.mayUseNetwork(host, network) &&
-        (nicknameOf(host) !== undefined || values.get(settingsName(host)) !== undefined),
+        (this.#parts.host(host) !== undefined || values.get(settingsName(host)) !== undefined),
       isOwnSession: (session) => [...this.#working.values()].some((port) => port.session === session),
     };
   }

@@ -3,30 +3,25 @@
  * also opens or blocks the port (features/lan/lan-rules.ts). It is in the bridge only while it claims or forwards, so a standby port makes no
  * loop when another program flushes the rules.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import type { LanPortView } from "../../api/lan.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
-import type { Identity } from "../../crypto/identity.ts";
 import type { LinkRecord } from "../../host/link.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { listElements } from "../../host/nftables/listing.ts";
+import type { FeatureContext } from "../feature.ts";
 import { Election, helloEveryMs, type Neighbour, silenceMs } from "./election.ts";
 import { Handover } from "./handover.ts";
 import { decodeHello, encodeHello } from "./hello.ts";
 import { joinBridge, leaveBridge } from "./lan-interface.ts";
 import { type LanRole, lanSets, lanTableOf } from "./lan-rules.ts";
-import { LanSocket } from "./lan-socket.ts";
+import type { LanFrames } from "./lan-socket.ts";
 
-export interface LanPortParts {
-  readonly crypto: Crypto;
-  readonly random: Random;
-  readonly identity: Identity;
-  now(): Millis;
-  event(event: EventOutput): void;
+export interface LanPortParts extends Pick<FeatureContext, "crypto" | "random" | "identity" | "clock" | "event"> {
+  /** `port`: the index of the interface. @throws HOST_REQUIREMENT_MISSING */
+  openSocket(port: number): LanFrames;
   /** Whether the host's hellos count. */
   isKnown(host: PeerKey, network: number): boolean;
   /** Whether a port of this host has this session now. */
@@ -49,7 +44,7 @@ export class LanPort {
   readonly link: LinkRecord;
   readonly network: number;
   readonly #parts: LanPortParts;
-  readonly #socket: LanSocket;
+  readonly #socket: LanFrames;
   readonly #election: Election;
   readonly #handover: Handover;
   readonly #running: Promise<void>;
@@ -66,9 +61,9 @@ export class LanPort {
     this.link = link;
     this.network = network;
     this.session = parts.random.uint32();
-    this.#socket = new LanSocket(link.ifindex);
-    this.#election = new Election(parts.now(), { host: parts.identity.key, session: this.session }, isForwarding);
-    this.#handover = new Handover(link.ifname);
+    this.#socket = parts.openSocket(link.ifindex);
+    this.#election = new Election(parts.clock.now(), { host: parts.identity.key, session: this.session }, isForwarding);
+    this.#handover = new Handover(link.ifname, parts.clock);
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#isInBridge = link.master !== undefined;
     this.#running = this.#run();
@@ -81,7 +76,7 @@ export class LanPort {
   }
 
   neighbours(): readonly Neighbour[] {
-    return this.#election.neighbours(this.#parts.now());
+    return this.#election.neighbours(this.#parts.clock.now());
   }
 
   /** Another program may have taken the port out of the bridge. */
@@ -102,11 +97,12 @@ export class LanPort {
         (error: Error) => {
           this.#failed(error);
           // Silent for so long that another port takes over.
-          this.#election.restart(this.#parts.now() + silenceMs);
+          this.#election.restart(this.#parts.clock.now() + silenceMs);
           return 2 * silenceMs;
         },
       );
-      for (let left = pauseMs; left > 0 && !this.#isStopped; left -= helloEveryMs) await sleep(helloEveryMs);
+      for (let left = pauseMs; left > 0 && !this.#isStopped; left -= helloEveryMs)
+        await this.#parts.clock.sleep(helloEveryMs);
     }
     this.#socket.close();
   }
@@ -116,9 +112,9 @@ export class LanPort {
     const { ifname: port, address } = this.link;
     const { session, network } = this;
     const hasListeners = this.#role === "forwarding" && this.neighbours().length > 0;
-    const macs = hasListeners ? await this.#handover.nextPage(this.#parts.now()) : [];
+    const macs = hasListeners ? await this.#handover.nextPage(this.#parts.clock.now()) : [];
     // Before the socket is read: a delay after that must not count as silence.
-    const now = this.#parts.now();
+    const now = this.#parts.clock.now();
     this.#receive(now);
     this.#hasCarrier = this.#socket.hasCarrier();
     if (!this.#hasCarrier) this.#election.restart(now);

@@ -6,6 +6,9 @@ import { sleeveMark } from "../../host/bridge.ts";
 import { hostError } from "../../host/error.ts";
 import { helloEtherType } from "./lan-rules.ts";
 
+/** The public part of the socket, which a simulator can implement. */
+export type LanFrames = Pick<LanSocket, keyof LanSocket>;
+
 export class LanSocket {
   readonly #port: number;
   #descriptor: number;

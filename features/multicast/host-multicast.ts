@@ -2,32 +2,19 @@
  * Multicast on this host: shares the groups that the datapath process finds here, and gives the process those of the other hosts.
  * The process keeps both while no router runs.
  */
+
 import type { MulticastView } from "../../api/multicast.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import { Pacing } from "../../base/pacing.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { FromProcess, NetworkGroups, PeerCounters, ToProcess } from "../../datapath/process-messages.ts";
-import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { listAttached } from "../../host/attachment.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
+import type { FeatureContext } from "../feature.ts";
 import { listGroupPorts } from "./group-ports.ts";
 import { encodeMemberships, readMemberships, valueNameOf } from "./memberships.ts";
 import { type GroupRate, multicastView } from "./view.ts";
-
-export interface MulticastPorts {
-  readonly self: PeerKey;
-  readonly values: SharedValuesView;
-  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
-  /** Of the topology, with this host. */
-  peers(): ReadonlyMap<PeerKey, PeerView> | undefined;
-  /** A routed mesh has no multicast between hosts. */
-  isRouted(): boolean;
-  /** The only networks that this host may use; undefined: all. */
-  ownNetworks(): readonly { readonly number: number }[] | undefined;
-  send(message: ToProcess): void;
-  event(event: EventOutput): void;
-}
 
 /** A value of the largest size each second takes less than half of the rate that other hosts accept (gossip/record-rates.ts). */
 const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
@@ -36,26 +23,25 @@ const ratesFreshMs = 2_000;
 
 export class HostMulticast {
   readonly name = "multicast";
-  readonly #ports: MulticastPorts;
+  readonly #ports: FeatureContext;
   readonly #pacing = new Pacing(sharePacing);
   #isOn = false;
   /** Undefined: unknown, so this host needs all groups. */
   #own: readonly NetworkGroups[] | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelShare: (() => void) | undefined;
   /** By short id, the value from which the process has a peer's groups, and whether it was valid. */
   #pushed = new Map<number, { readonly value: Uint8Array | undefined; readonly hasGroups: boolean }>();
   #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
 
-  constructor(ports: MulticastPorts) {
+  constructor(ports: FeatureContext) {
     this.#ports = ports;
   }
 
-  /** For each event of the datapath process. */
-  take(message: FromProcess): void {
+  processMessage(message: FromProcess): void {
     if (message.kind === "state") this.#connected();
     else if (message.kind === "groups") this.#found(message.networks);
     else if (message.kind === "counters") this.#reconcile(message.peers);
-    else if (message.kind === "group-rates") this.#rates = { at: performance.now(), rates: message.rates };
+    else if (message.kind === "group-rates") this.#rates = { at: this.#ports.clock.now(), rates: message.rates };
   }
 
   update(names: ReadonlySet<string>): void {
@@ -69,12 +55,12 @@ export class HostMulticast {
   }
 
   close(): void {
-    clearTimeout(this.#timer);
+    this.#cancelShare?.();
   }
 
   async view(networkName: (network: number) => string): Promise<MulticastView> {
     const [groupPorts, attached] = await Promise.all([listGroupPorts(), listAttached()]);
-    const hosts = [...(this.#ports.isRouted() ? [] : (this.#ports.peers()?.values() ?? []))]
+    const hosts = [...(this.#ports.datapath.isRouted() ? [] : (this.#ports.peers()?.values() ?? []))]
       .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
       .map(({ key, name, nickname }) => ({
         name,
@@ -82,14 +68,14 @@ export class HostMulticast {
         networks: readMemberships(this.#ports.values.get(valueNameOf(key))),
       }));
     const rates =
-      this.#rates !== undefined && performance.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
+      this.#rates !== undefined && this.#ports.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
     return multicastView({ hosts, groupPorts, attached, rates }, networkName);
   }
 
   #connected(): void {
-    this.#isOn = !this.#ports.isRouted();
+    this.#isOn = !this.#ports.datapath.isRouted();
     this.#pushed.clear();
-    if (this.#isOn) this.#ports.send({ kind: "start-multicast" });
+    if (this.#isOn) this.#ports.datapath.send({ kind: "start-multicast" });
     else this.#found(undefined);
   }
 
@@ -99,21 +85,22 @@ export class HostMulticast {
   }
 
   #shareSoon(): void {
-    this.#timer ??= setTimeout(() => this.#share(), Math.max(0, this.#pacing.notBefore - performance.now()));
+    const { clock } = this.#ports;
+    this.#cancelShare ??= clock.after(Math.max(0, this.#pacing.notBefore - clock.now()), () => this.#share());
   }
 
   #share(): void {
-    this.#timer = undefined;
+    this.#cancelShare = undefined;
     const name = valueNameOf(this.#ports.self);
     const shared = this.#ports.values.get(name);
-    const allowed = this.#ports.ownNetworks();
+    const allowed = this.#ports.confinement();
     // The process also reports the default network, whose bridge every host has.
     const own = this.#own?.filter(({ network }) => allowed?.some(({ number }) => number === network) ?? true);
     const value = own && encodeMemberships(own);
     // A host without a value gets all groups anyway.
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
     if (shared === undefined ? !isKnown : value !== undefined && bytesEqual(shared, value)) return;
-    this.#pacing.took(performance.now(), this.#ports.peers()?.size);
+    this.#pacing.took(this.#ports.clock.now(), this.#ports.peers()?.size);
     const report = ({ message }: Error) =>
       this.#ports.event(event("warn", "multicast-groups-not-shared", { reason: message }));
     this.#ports.share(name, value).catch((error: Error) => {
@@ -143,6 +130,6 @@ export class HostMulticast {
     const value = this.#ports.values.get(valueNameOf(key));
     const networks = readMemberships(value);
     this.#pushed.set(shortId, { value, hasGroups: networks !== undefined });
-    this.#ports.send({ kind: "groups", peer: shortId, networks });
+    this.#ports.datapath.send({ kind: "groups", peer: shortId, networks });
   }
 }

@@ -1,7 +1,9 @@
 /** What the lab cannot show: a declaration that no honest router writes. */
+
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
+import { seededRandom } from "../../base/random.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { writeDeclarations } from "./declaration.ts";
 import { HostNetworks } from "./host-networks.ts";
@@ -18,14 +20,15 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     values: { get: (name) => values.get(name), all: () => values.entries() },
     share: unexpected,
     present: () => new Set(),
-    nicknameOf: (host) => host,
+    host: () => undefined,
     ipam: () => ({ range }) as IpamStatus,
     async awaitRing() {
       range = meshRange;
     },
     confinement: () => undefined,
-    confinedTo: () => [],
-    defaultSubnet: meshRange,
+    members: unexpected,
+    random: seededRandom(1),
+    settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
     devices: { ensure: unexpected, remove: unexpected, present: () => [] },
     event: unexpected,
   });

@@ -3,15 +3,14 @@
  * network has a container here or a holder, such as a LAN port. The kernel's list of attachments tells which containers there
  * are, so nothing is counted or stored.
  */
-import { randomBytes } from "node:crypto";
+
 import { apiError } from "../../api/error.ts";
 import type { NetworkView } from "../../api/networks.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { bytesEqual } from "../../base/bytes.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { bytesEqual, toHex } from "../../base/bytes.ts";
+import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
-import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { type Attachment, listAttached } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -19,7 +18,8 @@ import type { Task } from "../../host/periodic.ts";
 import { protecting } from "../../host/protections.ts";
 import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
-import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { Terms } from "../../mesh/members/terms.ts";
+import type { DatapathContext, FeatureContext } from "../feature.ts";
 import {
   declarationsMax,
   type HostDeclarations,
@@ -32,31 +32,22 @@ import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
 import { isolateNetworks } from "./network-isolation.ts";
 import { assertUsable, newNetwork, refused } from "./new-network.ts";
 
-export interface NetworksPorts {
-  readonly self: PeerKey;
-  readonly values: SharedValuesView;
-  /** Durable when it returns; without a value it is withdrawn. */
-  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
-  /** The reachable hosts; the same object until the topology changes. */
-  present(): ReadonlySet<PeerKey>;
-  nicknameOf(host: PeerKey): string;
-  ipam(): IpamStatus;
-  /** The only networks that this host may use, as an admin signed them; undefined: it may use all. */
-  confinement(): readonly Network[] | undefined;
-  /** The members and open invitations that are confined to a network, by their names for people. */
-  confinedTo(name: string): readonly string[];
-  /** Returns when the mesh's range is known. */
-  awaitRing(signal: AbortSignal | undefined): Promise<unknown>;
-  /** Of the default network, until a ring tells it. */
-  readonly defaultSubnet: Cidr;
-  /** The bridges and TAP devices of separate networks. */
-  readonly devices: {
-    ensure(network: number): Promise<void>;
-    remove(network: number): Promise<void>;
-    present(): readonly number[];
-  };
-  event(event: EventOutput): void;
-}
+type NetworksPorts = Pick<DatapathContext, "devices"> &
+  Pick<
+    FeatureContext,
+    | "self"
+    | "values"
+    | "share"
+    | "present"
+    | "host"
+    | "ipam"
+    | "settings"
+    | "awaitRing"
+    | "confinement"
+    | "members"
+    | "random"
+    | "event"
+  >;
 
 /** What other modules use. All methods also take the default network. */
 export type Networks = Pick<
@@ -125,10 +116,14 @@ export class HostNetworks {
     return used.flatMap((network) => mesh.conflictsOf(network)).slice(0, namedMax);
   }
 
+  /** So that a container can be on several networks. If members declared the whole range, only this host's networks count. */
+  avoidedSubnets(): readonly (readonly Cidr[])[] {
+    return [this.separate(), this.usedHere()].map((list) => list.map(({ subnet }) => subnet));
+  }
+
   find(nameOrNumber: string | number): Network | undefined {
     if (nameOrNumber === defaultNetworkName || nameOrNumber === defaultNetwork) {
-      const subnet = this.#ports.ipam().defaultSubnet ?? this.#ports.defaultSubnet;
-      return { name: defaultNetworkName, number: defaultNetwork, subnet };
+      return { name: defaultNetworkName, number: defaultNetwork, subnet: this.#ports.settings().defaultSubnet };
     }
     // The subnet in which this host gets addresses, whatever other hosts declare.
     const granted = this.#ports
@@ -168,7 +163,7 @@ export class HostNetworks {
       { ...shown(this.get(defaultNetworkName)), hosts: null, warnings: [] },
       ...mesh.all.map((network, at) => ({
         ...shown(network),
-        hosts: network.users.map((host) => this.#ports.nicknameOf(host)).toSorted(),
+        hosts: network.users.map((host) => this.#nicknameOf(host)).toSorted(),
         // Each check reads all networks, and members can declare many.
         warnings: at < 4 * declarationsMax ? mesh.conflictsOf(network) : [],
       })),
@@ -195,7 +190,7 @@ export class HostNetworks {
       if (networks.length >= declarationsMax)
         throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
       await this.#share({
-        networks: [...networks, { id: newId(), name, subnet: network.subnet, used: false }],
+        networks: [...networks, { id: this.#newId(), name, subnet: network.subnet, used: false }],
         removed,
       });
       return network;
@@ -214,7 +209,7 @@ export class HostNetworks {
     if (this.#ports.confinement() !== undefined)
       throw refusal("this host is confined. Run the command on another host");
     // Their records keep its subnet, which another network must not get.
-    const confined = this.#ports.confinedTo(name);
+    const confined = this.#confinedTo(name);
     if (confined.length > 0)
       throw refusal(`it is granted to ${listed(confined)}. Eject its hosts and cancel its invitations first`);
     await this.prune();
@@ -312,7 +307,7 @@ export class HostNetworks {
   }
 
   #revised(): HostDeclarations {
-    return this.#mesh().revised(this.usedHere(), newId);
+    return this.#mesh().revised(this.usedHere(), () => this.#newId());
   }
 
   readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
@@ -327,13 +322,31 @@ export class HostNetworks {
     this.#read([name]);
   }
 
+  #newId(): string {
+    return toHex(this.#ports.random.bytes(4));
+  }
+
+  #nicknameOf(host: PeerKey): string {
+    return this.#ports.host(host)?.nickname || host.slice(0, 12);
+  }
+
+  /** The members and open invitations that are confined to a network, by their names for people. */
+  #confinedTo(name: string): readonly string[] {
+    const { hosts, invitations } = this.#ports.members();
+    const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);
+    return [
+      ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => host.nickname || host.name),
+      ...invitations.filter(isGranted).map(({ invitation }) => `invitation ${invitation.slice(0, 12)}`),
+    ];
+  }
+
   #inUse(name: string, users: readonly PeerKey[]): Error {
     const holders = [...this.#holds].flatMap(([holder, network]) =>
       typeof holder === "string" && network.name === name ? [holder] : [],
     );
     const remedy =
       holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
-    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#ports.nicknameOf(host)))}. ${remedy}`;
+    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#nicknameOf(host)))}. ${remedy}`;
     return apiError("NETWORK_IN_USE", text, { network: name });
   }
 
@@ -393,8 +406,4 @@ export class HostNetworks {
 function listed(names: readonly string[]): string {
   const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
   return names.toSorted().slice(0, namedMax).join(", ") + more;
-}
-
-function newId(): string {
-  return randomBytes(4).toString("hex");
 }

@@ -1,11 +1,16 @@
 /** Waits for objects that another process sends. */
-import type { Millis } from "../../base/time.ts";
+import type { Clock, Millis } from "../../base/time.ts";
 
 /** How often waiting callers check the other conditions that end the wait. */
 const lookMs: Millis = 1_000;
 
 export class Arrivals {
   readonly #waiting = new Set<() => void>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Something came: all who wait look whether it is theirs. */
   came(): void {
@@ -14,8 +19,8 @@ export class Arrivals {
 
   /** False when `isThere` was not to be within `patienceMs`, or before `signal`. */
   async until(isThere: () => boolean, patienceMs: Millis, signal: AbortSignal | undefined): Promise<boolean> {
-    for (const deadline = performance.now() + patienceMs; !isThere(); ) {
-      const left = deadline - performance.now();
+    for (const deadline = this.#clock.now() + patienceMs; !isThere(); ) {
+      const left = deadline - this.#clock.now();
       if (left <= 0 || signal?.aborted === true) return false;
       await this.#next(Math.min(left, lookMs));
     }
@@ -25,11 +30,11 @@ export class Arrivals {
   #next(ms: Millis): Promise<void> {
     return new Promise((resolve) => {
       const wake = () => {
-        clearTimeout(timer);
+        cancel();
         this.#waiting.delete(wake);
         resolve();
       };
-      const timer = setTimeout(wake, ms);
+      const cancel = this.#clock.after(ms, wake);
       this.#waiting.add(wake);
     });
   }

@@ -4,14 +4,9 @@ import type { Handlers } from "../../api/routes.ts";
 import type { HostPolicy } from "./host-policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 
-export type PolicyOperations = Pick<
-  HostPolicy,
-  "status" | "verdict" | "openings" | "replace" | "change" | "apply" | "withdraw"
->;
-
 type PolicyRoute = Extract<keyof Handlers, `${string} /v1/policy${string}`>;
 
-export function policyHandlers(policy: PolicyOperations): Pick<Handlers, PolicyRoute> {
+export function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {
     "GET /v1/policy": () => policy.status(),
     "GET /v1/policy/verdict": ({ from, to, protocol, port }) => policy.verdict(from, to, { protocol, port }),

@@ -2,6 +2,7 @@
  * NetworkPolicy on this host: policies, the pods that are here, and the rules that follow. A pod starts when its labels are known and
  * its rules are in force. While the router is down the rules stay in the kernel, and the objects in a file.
  */
+
 import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
@@ -28,14 +29,16 @@ import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { ownAddresses } from "../../host/underlay-devices.ts";
+import { rangesOf } from "../../ipam-crdt/range.ts";
+import type { FeatureContext } from "../feature.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import { dropGroup, type Established } from "./compiler/frame.ts";
 import { type DropLog, openDropLog } from "./drop-log.ts";
 import { Enforcement } from "./enforcement.ts";
 import { GroupGuard } from "./group-guard.ts";
-import { KubernetesObjects, type PolicyStore } from "./kubernetes-objects.ts";
-import { MeshObjects, type MeshPorts } from "./mesh-objects.ts";
+import { KubernetesObjects } from "./kubernetes-objects.ts";
+import { MeshObjects } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
 import { nameOf, type PlacedInterface, type PodInterface, placed } from "./pod-interface.ts";
@@ -51,13 +54,9 @@ import { forgetConnections } from "./tracked-connections.ts";
 import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
 
 export interface PolicyOptions {
-  /** For the objects from the Kubernetes agent. */
-  readonly store: PolicyStore;
   readonly established: Established;
   /** Somebody will hand objects in, so pods wait for theirs from the first launch on. */
   readonly isExpected: boolean;
-  /** The CIDRs from which the mesh gives addresses, as far as they are known. */
-  readonly podRanges: () => readonly string[];
   /** Called after a burst of changes: memory may be collected now. */
   readonly rest: () => void;
 }
@@ -79,7 +78,7 @@ export class HostPolicy {
     { everyMs: recallMs, run: () => this.#recall() },
   ];
   readonly #options: PolicyOptions;
-  readonly #ports: MeshPorts;
+  readonly #ports: FeatureContext;
   /** From the Kubernetes agent, and from the mesh. */
   readonly #handedIn = new Objects();
   readonly #shared = new Objects("mesh");
@@ -90,21 +89,22 @@ export class HostPolicy {
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
   readonly #here = new Map<string, PlacedInterface>();
-  readonly #arrivals = new Arrivals();
+  readonly #arrivals: Arrivals;
   readonly #settle = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
   #compiled: Compiled | undefined;
   #trouble: string | undefined;
   #isLookOwed = false;
   #lookAfter: Millis = 0;
-  #aligning: NodeJS.Timeout | undefined;
-  #resting: NodeJS.Timeout | undefined;
+  #cancelAlign = () => {};
+  #cancelRest = () => {};
 
-  constructor(options: PolicyOptions, ports: MeshPorts) {
+  constructor(options: PolicyOptions, ports: FeatureContext) {
     this.#options = options;
     this.#ports = ports;
-    this.#kubernetes = new KubernetesObjects(this.#handedIn, options.store, (told) => ports.event(told));
-    this.#mesh = new MeshObjects(this.#shared, ports);
+    this.#kubernetes = new KubernetesObjects(this.#handedIn, ports.store, (told) => ports.event(told));
+    this.#mesh = new MeshObjects(this.#shared, { ...ports, addressOwners: () => ports.ipam().addressOwners });
+    this.#arrivals = new Arrivals(ports.clock);
     this.#log = openLog(ports);
     this.#compiler = new Compiler(options.established, this.#log !== undefined);
   }
@@ -199,7 +199,7 @@ export class HostPolicy {
    * none and has no labels is beyond policies. But a host that cannot enforce its policies admits no container at all.
    * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
    */
-  async admit(
+  async beforeAttach(
     container: PodInterface & { readonly labelled?: Labelled | undefined },
     signal?: AbortSignal,
   ): Promise<void> {
@@ -210,7 +210,7 @@ export class HostPolicy {
     if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
   }
 
-  /** Waits for it as `admit` does; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
+  /** Waits for it as `beforeAttach` does; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
   async podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined> {
     if (this.#isOfKubernetes) await this.#objectOf(recordTag(uid), signal);
     return this.#handedIn.podObject(uid);
@@ -222,7 +222,7 @@ export class HostPolicy {
   }
 
   /** After an interface is gone, or was not made. Its address rests before anybody else has it, so nobody waits for this. */
-  dismiss(container: Pick<PodInterface, "containerId" | "interface">): void {
+  afterDetach(container: Pick<PodInterface, "containerId" | "interface">): void {
     const gone = this.#here.get(nameOf(container));
     if (gone === undefined) return;
     this.#here.delete(nameOf(container));
@@ -275,8 +275,8 @@ export class HostPolicy {
   }
 
   close(): void {
-    clearTimeout(this.#aligning);
-    clearTimeout(this.#resting);
+    this.#cancelAlign();
+    this.#cancelRest();
     this.#log?.close();
   }
 
@@ -309,7 +309,7 @@ export class HostPolicy {
       if (tag !== undefined) here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
     }
     this.#objects.place(here);
-    this.#handedIn.setPodRanges(this.#options.podRanges());
+    this.#handedIn.setPodRanges(rangesOf(this.#ports.ipam()));
     try {
       // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
       if (this.#isKnown) await this.#writeRules();
@@ -340,10 +340,10 @@ export class HostPolicy {
 
   /** Once no change has come for a while; after a failure the next one begins with what the kernel has. */
   #alignLater(): void {
-    clearTimeout(this.#aligning);
-    clearTimeout(this.#resting);
-    this.#aligning = setTimeout(() => void this.#enforcement.align().catch(() => {}), alignAfterMs).unref();
-    this.#resting = setTimeout(this.#options.rest, restAfterMs).unref();
+    this.#cancelAlign();
+    this.#cancelRest();
+    this.#cancelAlign = this.#ports.clock.after(alignAfterMs, () => void this.#enforcement.align().catch(() => {}));
+    this.#cancelRest = this.#ports.clock.after(restAfterMs, this.#options.rest);
   }
 
   /** Of all of a container's interfaces. */
@@ -395,18 +395,18 @@ export class HostPolicy {
 
   /** Of a large cluster the listing takes a while, so it waits for its turn. */
   async #isAsLeft(): Promise<boolean> {
-    const began = performance.now();
+    const began = this.#ports.clock.now();
     if (!this.#isLookOwed || began < this.#lookAfter) return true;
     this.#isLookOwed = false;
     const holds = await this.#enforcement.holds();
-    const now = performance.now();
+    const now = this.#ports.clock.now();
     this.#lookAfter = now + looksShare * (now - began);
     return holds;
   }
 }
 
 /** Undefined: the kernel counts dropped packets, and does not report them. */
-function openLog(ports: MeshPorts): DropLog | undefined {
+function openLog(ports: FeatureContext): DropLog | undefined {
   try {
     return openDropLog(dropGroup);
   } catch (error) {

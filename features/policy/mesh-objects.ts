@@ -3,6 +3,7 @@
  * host. Both are shared values, so every host has them, and keeps them. A value that changed is read, and no other; its cost grows
  * with the containers of its host and not with the mesh.
  */
+
 import { apiError } from "../../api/error.ts";
 import {
   type ClusterPolicyObject,
@@ -16,10 +17,10 @@ import {
 } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
 import { jsonIn } from "../../base/fields.ts";
-import type { EventOutput } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import { isShareable, type SharedValuesView } from "../../gossip/shared-values.ts";
+import { isShareable } from "../../gossip/shared-values.ts";
 import type { AddressOwners } from "../../ipam-crdt/address-owners.ts";
+import type { FeatureContext } from "../feature.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
 import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
@@ -27,16 +28,9 @@ import { nameIn, namespaceOf, readLabelled } from "./objects/read-objects.ts";
 import { type Container, containersIn, objectsIn, uidOf } from "./objects/shared-values.ts";
 import { PodNames } from "./pod-names.ts";
 
-export interface MeshPorts {
-  readonly values: SharedValuesView;
-  /** Durable when it returns; without a value it is withdrawn. */
-  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
-  readonly self: PeerKey;
-  /** Hosts that are reached now: of others nobody knows who has their containers' addresses. */
-  present(): ReadonlySet<PeerKey>;
+export interface MeshPorts extends Pick<FeatureContext, "self" | "values" | "share" | "present" | "event"> {
   /** Undefined before the mesh has a ring; the same object until an address has another owner. */
   addressOwners(): Pick<AddressOwners, "isOwner"> | undefined;
-  event(event: EventOutput): void;
 }
 
 interface MeshNow {

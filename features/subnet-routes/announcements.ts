@@ -1,12 +1,13 @@
 /** The routes that all hosts announce, and the changes that this host makes to them. */
+
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import type { FeatureContext } from "../feature.ts";
 import {
   type AnnouncedRoute,
   type Announcement,
@@ -20,12 +21,7 @@ import { type Approval, approval, approvalName, approvalsIn, isApprovalName } fr
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 
-export interface AnnouncementsPorts {
-  readonly self: PeerKey;
-  readonly values: SharedValuesView;
-  /** Resolves when the value is stored. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
-  share(name: string, value: Uint8Array | undefined): Promise<unknown>;
-}
+type AnnouncementsPorts = Pick<FeatureContext, "self" | "values" | "share">;
 
 export interface HostRoute extends AnnouncedRoute {
   readonly host: PeerKey;

@@ -1,31 +1,22 @@
 /** The API's handlers for `weave route`. */
+
 import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
-import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import { keyBytes } from "../../base/peer-name.ts";
+import { peerNameOf } from "../../crypto/identity.ts";
 import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
-import { ringTimeoutMs } from "../containers/handlers.ts";
+import type { FeatureContext } from "../feature.ts";
 import type { HostRoute } from "./announcements.ts";
 import { destinationText, isDefault, overlap, parseDestination } from "./destinations.ts";
 import { compareCandidates, compareNetworks, type Election } from "./election.ts";
-import type { MeshRoutes, MeshRoutesPorts } from "./mesh-routes.ts";
+import type { MeshRoutes } from "./mesh-routes.ts";
 import { conflictOf } from "./plan.ts";
 
-export type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
+type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
 
-export interface RoutesParts extends Pick<MeshRoutesPorts, "self" | "request" | "ipam" | "host"> {
-  readonly routes: MeshRoutes;
-  /** Undefined in a bridged mesh. */
-  ownership(): Ownership | undefined;
-  /** False in Kubernetes, where the only admin is the controller. */
-  canBeApproved(): boolean;
-  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
-  peerKeyOf(peer: string): PeerKey;
-  /** The name that a key stands for. */
-  nameOf(key: PeerKey): string;
-}
+type RoutesParts = FeatureContext & { readonly routes: MeshRoutes };
 
 export function routesHandlers(parts: RoutesParts): RoutesHandlers {
   const { routes } = parts;
@@ -34,7 +25,7 @@ export function routesHandlers(parts: RoutesParts): RoutesHandlers {
     "GET /v1/routes": () => routesView(parts),
     "PUT /v1/routes": async ({ network: text, twoWay }, signal) => {
       const network = parseDestination(text);
-      await parts.request({ kind: "prime" }, ringTimeoutMs, signal);
+      await parts.awaitRing(signal);
       assertPossible(parts, network, twoWay);
       await routes.announcements.add(network, twoWay);
       await routes.apply();
@@ -60,7 +51,7 @@ function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): voi
     });
   if (range !== undefined && !isDefault(network) && overlap(network, range))
     throw refuse(`it overlaps the mesh's range ${formatCidr(range)}. Announce smaller networks`);
-  if (mode !== "routed" && !parts.canBeApproved())
+  if (mode !== "routed" && parts.members().joinsByKey === true)
     throw refuse("an admin must approve it, and the admin of a Kubernetes cluster is its controller, which cannot");
   if (mode === "routed" && !twoWay)
     throw refuse(
@@ -87,7 +78,7 @@ function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
   const { range } = parts.ipam();
   return (range === undefined ? [] : parts.routes.announcements.approvedWithin(range)).map(({ host, network }) => ({
     network: destinationText(network),
-    host: { name: parts.nameOf(host), nickname: parts.host(host)?.nickname ?? "" },
+    host: { name: peerNameOf(parts.crypto, keyBytes(host)), nickname: parts.host(host)?.nickname ?? "" },
     state: "active",
     twoWay: true,
     conflict: null,
@@ -102,7 +93,7 @@ function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Ele
   const conflict = isForHost ? conflictOf(network, { networks: parts.routes.networks() }) : undefined;
   return {
     network: destinationText(network),
-    host: { name: parts.nameOf(host), nickname: parts.host(host)?.nickname ?? "" },
+    host: { name: peerNameOf(parts.crypto, keyBytes(host)), nickname: parts.host(host)?.nickname ?? "" },
     state,
     twoWay,
     conflict: conflict === undefined ? null : formatCidr(conflict),

@@ -2,48 +2,35 @@
  * The router's module for routes: keeps the kernel's state that of the announcements and of the gateways that answer. A host
  * whose mesh has no routes starts no program, and has no address and no rule for them.
  */
+
 import { type Cidr, formatCidr, type Ipv4, parseIpv4, subnetOf } from "../../base/address.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { overlayBridge } from "../../host/bridge.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { ownNetworks } from "../../host/route.ts";
 import { sharedTurns } from "../../host/turns.ts";
-import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import type { RequestIpam } from "../containers/address-requests.ts";
 import type { EntranceGuard } from "../containers/entrance-rules.ts";
 import { type AddressOwner, hostsPrefix } from "../containers/owners.ts";
-import { Announcements, type AnnouncementsPorts } from "./announcements.ts";
+import type { FeatureContext } from "../feature.ts";
+import { Announcements } from "./announcements.ts";
 import { destinationText } from "./destinations.ts";
 import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { forwardsEverywhere } from "./forwarding-interfaces.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
-import { Probes, probeEveryMs } from "./probes.ts";
+import { type Probe, Probes, probeEveryMs } from "./probes.ts";
 import { hasRouteGuard, removeRouteGuard, routedRouteGuard, setRouteGuard } from "./route-guard.ts";
 
-export interface MeshRoutesPorts extends AnnouncementsPorts {
-  readonly request: RequestIpam;
-  ipam(): IpamStatus;
-  /** Undefined: the topology does not have the host. */
-  host(key: PeerKey): { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
-  /** Control connections lead to the host, directly or through other hosts. */
-  isConnected(key: PeerKey): boolean;
-  /** The addresses or names at which this host reaches other hosts. */
-  underlayPeers(): readonly string[];
-  /** Whether a datagram of any other host arrived in the last seconds. */
-  hearsPeers(): boolean;
-  /** False on a host that is confined to other networks. */
-  mayUseDefaultNetwork(): boolean;
-  /** The control and VXLAN ports, which containers must not reach. */
-  readonly hostPorts: readonly number[];
-  /** Updates the guard that reads `destinations`. */
-  guardEntrances(): Promise<void>;
-  /** The bridge got its address for routes, or lost it and perhaps all its routes. */
-  addressChanged(): Promise<void>;
-  event(event: EventOutput): void;
+export interface MeshRoutesPorts extends FeatureContext {
+  /** Its guard reads `destinations`. */
+  readonly entrances: { apply(): Promise<void> };
+  /** Its routes go with the last address of the bridge. */
+  readonly dnsAddress: { restore(): Promise<void> };
+  readonly probe: Probe;
 }
 
 type Container = Pick<Attachment, "containerId" | "interface">;
@@ -55,6 +42,8 @@ const sweepEveryMs = 5_000;
 const claimAfterRounds = 6;
 /** Each probed gateway costs every host two packets a second. */
 const probedMax = 64;
+/** Other hosts probe each gateway twice a second, and this host gets a report of it once a second. */
+const heardWithinMs = 2_500;
 
 export class MeshRoutes {
   readonly name = "routes";
@@ -72,8 +61,8 @@ export class MeshRoutes {
   ];
   readonly announcements: Announcements;
   readonly #ports: MeshRoutesPorts;
-  readonly #probes = new Probes();
-  #probing: NodeJS.Timeout | undefined;
+  readonly #probes: Probes;
+  #cancelProbe: (() => void) | undefined;
   /** The addresses of containers that use routes, by interface. */
   readonly #containers = new Map<string, readonly Ipv4[]>();
   #isRunning = false;
@@ -93,6 +82,7 @@ export class MeshRoutes {
 
   constructor(ports: MeshRoutesPorts) {
     this.#ports = ports;
+    this.#probes = new Probes(ports.probe);
     this.announcements = new Announcements(ports);
   }
 
@@ -130,11 +120,11 @@ export class MeshRoutes {
   }
 
   /** Call it before a container gets its interface, so that no packet takes another way. @throws as `apply` */
-  async admit(container: RoutedContainer): Promise<void> {
+  async beforeAttach(container: RoutedContainer): Promise<void> {
     if (this.#note(container)) await this.apply();
   }
 
-  dismiss(container: Container): void {
+  afterDetach(container: Container): void {
     if (this.#containers.delete(keyOf(container))) void this.follow();
   }
 
@@ -144,7 +134,7 @@ export class MeshRoutes {
 
   close(): void {
     this.#isRunning = false;
-    clearTimeout(this.#probing);
+    this.#cancelProbe?.();
   }
 
   elections(): readonly Election[] {
@@ -181,7 +171,8 @@ export class MeshRoutes {
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
     const isNeeded = own.routes.length + this.elections().length + this.#containers.size > 0;
-    if (!isNeeded || !this.#ports.mayUseDefaultNetwork()) return this.#removeBridged();
+    const isAllowed = this.#ports.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
+    if (!isNeeded || !isAllowed) return this.#removeBridged();
     this.#isUsed = true;
     const address = this.#heldAddress() ?? (await this.#allocate());
     const surroundings = await this.#surroundings();
@@ -198,7 +189,7 @@ export class MeshRoutes {
     });
     // The kernel does not report a change of this setting.
     await this.#change([plan, await forwardsEverywhere()], async () => {
-      await this.#ports.guardEntrances();
+      await this.#ports.entrances.apply();
       await setGatewayRoutes(plan);
     });
     await this.#useAddress(address);
@@ -212,9 +203,9 @@ export class MeshRoutes {
     this.#applied = undefined;
     await removeGatewayRoutes();
     this.#address = undefined;
-    await this.#ports.addressChanged();
+    await this.#addressChanged();
     await this.#ports.request({ kind: "release", owner, address: undefined });
-    await this.#ports.guardEntrances();
+    await this.#ports.entrances.apply();
     this.#reportGateways([]);
     this.#networks = undefined;
     this.#peers = undefined;
@@ -227,8 +218,10 @@ export class MeshRoutes {
     if (routes.length === 0 && this.#isUsed !== true) return;
     this.#isUsed = true;
     const forwarded = forwardedBy(routes, { range, ...(await this.#surroundings()) });
+    // The control port, and those of the fast path and the tunnels. Containers must not reach them.
+    const hostPorts = [0, 1, 2].map((offset) => this.#ports.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
-      if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, formatCidr(range), this.#ports.hostPorts));
+      if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, formatCidr(range), hostPorts));
       await setOutsideNetworks(forwarded);
       if (routes.length === 0) await removeRouteGuard();
     });
@@ -261,8 +254,17 @@ export class MeshRoutes {
   }
 
   async #useAddress(address: Ipv4): Promise<void> {
-    if (address !== this.#address) await this.#ports.addressChanged();
+    if (address !== this.#address) await this.#addressChanged();
     this.#address = address;
+  }
+
+  /** The bridge got its address for routes, or lost it and perhaps all its routes. */
+  async #addressChanged(): Promise<void> {
+    await Promise.all([this.#ports.dnsAddress.restore(), this.#ports.allowForwarding()]);
+  }
+
+  #hearsPeers(): boolean {
+    return this.#ports.datapath.status().peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs);
   }
 
   #exposedSubnets(): readonly Cidr[] {
@@ -281,12 +283,12 @@ export class MeshRoutes {
   }
 
   #probeLater(): void {
-    if (this.#isRunning) this.#probing ??= setTimeout(() => this.#probe(), probeEveryMs).unref();
+    if (this.#isRunning) this.#cancelProbe ??= this.#ports.clock.after(probeEveryMs, () => this.#probe());
   }
 
   /** One round. Only networks with several gateways need probes; without any, the rounds end until the next change. */
   #probe(): void {
-    this.#probing = undefined;
+    this.#cancelProbe = undefined;
     const contested = () => this.elections().filter(({ candidates }) => candidates.length > 1);
     const gateways = new Map<Ipv4, { isPresent: boolean }>();
     for (const { host, address } of contested().flatMap(({ candidates }) => candidates)) {
@@ -305,11 +307,15 @@ export class MeshRoutes {
   /** A host that hears no other host may be the one that failed. It claims nothing, so that the gateway stays. */
   #claim(elections: readonly Election[]): void {
     const claims = elections.flatMap((election) => {
-      const term = termToClaim(election, this.#ports.self, (host) => this.#ports.isConnected(host));
+      const term = termToClaim(
+        election,
+        this.#ports.self,
+        (host) => this.#ports.peers()?.get(host)?.reachable === true,
+      );
       return term === undefined ? [] : [{ network: election.network, term }];
     });
     const rounds = new Map<string, number>();
-    for (const { network, term } of claims.length > 0 && this.#ports.hearsPeers() ? claims : []) {
+    for (const { network, term } of claims.length > 0 && this.#hearsPeers() ? claims : []) {
       const count = (this.#claimRounds.get(formatCidr(network)) ?? 0) + 1;
       if (count < claimAfterRounds) rounds.set(formatCidr(network), count);
       else

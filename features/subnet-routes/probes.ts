@@ -15,9 +15,26 @@ export const probeEveryMs: Millis = 500;
 const unansweredMax = 5;
 const probeTimeoutMs: Millis = unansweredMax * probeEveryMs;
 
+/** Sends one probe, and calls `answered` if the gateway answers. */
+export type Probe = (address: Ipv4, answered: () => void) => void;
+
+export const probeByTcp: Probe = (address, answered) => {
+  const socket = connect({ host: formatIpv4(address), port: probePort, timeout: probeTimeoutMs }).unref();
+  socket.on("connect", () => socket.destroy());
+  socket.on("timeout", () => socket.destroy());
+  socket.on("error", ({ code }: NodeJS.ErrnoException) => {
+    if (code === "ECONNREFUSED") answered();
+  });
+};
+
 export class Probes {
+  readonly #send: Probe;
   /** By address, the probes that were sent since the last answer. */
   #unanswered = new Map<Ipv4, number>();
+
+  constructor(send: Probe) {
+    this.#send = send;
+  }
 
   /** True also for an address that was not probed yet. */
   answers(address: Ipv4): boolean {
@@ -34,11 +51,8 @@ export class Probes {
   }
 
   #probe(address: Ipv4): void {
-    const socket = connect({ host: formatIpv4(address), port: probePort, timeout: probeTimeoutMs }).unref();
-    socket.on("connect", () => socket.destroy());
-    socket.on("timeout", () => socket.destroy());
-    socket.on("error", ({ code }: NodeJS.ErrnoException) => {
-      if (code === "ECONNREFUSED" && this.#unanswered.has(address)) this.#unanswered.set(address, 0);
+    this.#send(address, () => {
+      if (this.#unanswered.has(address)) this.#unanswered.set(address, 0);
     });
   }
 }

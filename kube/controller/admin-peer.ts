@@ -2,6 +2,7 @@
  * The controller's place in the mesh: a router's state machines without port, datapath and disk. It dials the nodes' routers,
  * and reads the members and the address ring from them after each start.
  */
+
 import { type EventOutput, event } from "../../base/machine.ts";
 import { realCrypto, systemRandom } from "../../crypto/primitives.ts";
 import { TcpTransport } from "../../mesh/tcp.ts";
@@ -9,7 +10,7 @@ import { noPort } from "../../mesh/wire.ts";
 import type { RouterConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore } from "../../router/core.ts";
-import { type Drive, drive } from "../../router/drive.ts";
+import { type Drive, drive, transportKinds } from "../../router/drive.ts";
 import { validateValue } from "../../router/shared-value-validation.ts";
 import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Keys } from "./keys.ts";
@@ -53,20 +54,10 @@ export function startAdminPeer(
   );
   const driver = drive(core, {
     now: () => performance.now(),
-    transport(output) {
-      if (mayAct()) transport.execute(output);
-    },
-    event: report,
     crash(error) {
       throw error;
     },
     persist: ignore,
-    process: ignore,
-    fastPath: ignore,
-    valuesChanged: ignore,
-    ownersChanged: ignore,
-    membersChanged: ignore,
-    describe: ignore,
     allocated: ignore,
     took: ignore,
   });
@@ -74,6 +65,10 @@ export function startAdminPeer(
     { host: undefined, port: noPort, defaultPort: config.port, acceptedMax: 0 },
     (input) => driver.feed(input),
   );
+  driver.on("event", report);
+  driver.on(transportKinds, (output) => {
+    if (mayAct()) transport.execute(output);
+  });
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
   tellTime();
   driver.start();

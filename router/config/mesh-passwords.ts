@@ -5,13 +5,13 @@
  */
 import { type EventOutput, event } from "../../base/machine.ts";
 import { stretchPassword } from "../../crypto/primitives.ts";
-import type { RouterModule } from "../module.ts";
+import type { Feature } from "../../features/feature.ts";
 import type { RouterConfig } from "./config.ts";
 import { readPasswords } from "./settings.ts";
 
 const readEveryMs = 3_000;
 
-export class MeshPasswords implements RouterModule {
+export class MeshPasswords implements Feature {
   readonly name = "passwords";
   readonly tasks = [{ everyMs: readEveryMs, run: async () => this.read() }];
   readonly #file: RouterConfig["passwordFile"];

@@ -11,7 +11,7 @@ import { closeNow, isAskedByAddress, isLoopback, listenAt } from "../../api/serv
 import type { ReadyView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import type { Distribution } from "../../base/histogram.ts";
-import type { Metric } from "../../base/metric.ts";
+import { type Metric, withReading } from "../../base/metric.ts";
 import { metrics } from "./metrics.ts";
 import type { Reading } from "./reading.ts";
 
@@ -98,15 +98,12 @@ function send(response: ServerResponse, status: number, type: string, text: stri
 
 /** The text of a scrape (exposition format 0.0.4 of Prometheus), and its content type. */
 export function metricsText(reading: Reading): { readonly type: string; readonly text: string } {
-  const text = metrics.map((metric) => metricText(metric, metric.read(reading))).join("");
+  const text = [...withReading(metrics, reading), ...reading.features].map(metricText).join("");
   return { type: "text/plain; version=0.0.4; charset=utf-8", text };
 }
 
-function metricText(
-  { name, kind, help, labels }: Metric<Reading>,
-  samples: ReturnType<Metric<Reading>["read"]>,
-): string {
-  const lines = samples.flatMap(([value, given = {}]) => {
+function metricText({ name, kind, help, labels, read }: Metric<void>): string {
+  const lines = read().flatMap(([value, given = {}]) => {
     if (value === null) return [];
     if (typeof value === "number") return [`${name}${labelsText(labels, given)} ${value}\n`];
     return distributionLines(name, labels, given, value);

@@ -1,9 +1,12 @@
 /** What a scrape holds: names, bounds, and that the documentation lists every metric. */
+
 import { get } from "node:http";
 import { expect, test } from "vitest";
 import type { PolicyStateView, PolicyView } from "../../api/policy.ts";
 import type { DatapathPeerView, StatusView } from "../../api/status.ts";
-import { rulesMax } from "../../features/policy/metrics.ts";
+import { withReading } from "../../base/metric.ts";
+import { namesMetrics } from "../../features/dns/metrics.ts";
+import { policyMetrics, rulesMax } from "../../features/policy/metrics.ts";
 import type { GossipStatus } from "../../gossip/gossip-types.ts";
 import { metrics } from "./metrics.ts";
 import { metricsText, serveMetrics } from "./metrics-server.ts";
@@ -70,20 +73,8 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     },
   } as unknown as StatusView;
   const ready = { ready: true, checks: [{ name: "bridge", ok: true, detail: "" }] } as const;
-  const policy = { state: "unused", trouble: null, dropped: { egress: 0, ingress: 0 }, policies: [] } as const;
-  const questions = { answered: 3, unknown: 1, forwarded: 2, failed: 0 };
-  const names = {
-    domain: "weave.local",
-    ttl: 1,
-    listening: [],
-    failures: {},
-    upstream: [],
-    questions,
-    names: [],
-    approvals: [],
-  };
   const times = new Times().read({ channels: [{ channel: "ring", lag }] } as unknown as GossipStatus);
-  return { status, ready, policy, names, times, events: { "direct-path-died": 1 }, residentBytes: 1, cpuSeconds: 1 };
+  return { status, ready, features: [], times, events: { "direct-path-died": 1 }, residentBytes: 1, cpuSeconds: 1 };
 }
 
 const lag = { upTo: [[0.5, 2] as const, [1, 3] as const], count: 4, sum: 9.5 };
@@ -144,7 +135,10 @@ function policyReading(rules: number, state: PolicyStateView = inForce): Reading
     rules: Array.from({ length: rules }, (_, at) => ({ rule: `ingress ${at + 1}`, connections: at })),
   });
   const policies = [policy("here", ["shop/db"]), policy("elsewhere", [])];
-  return { ...reading([]), policy: { ...state, dropped: { egress: null, ingress: 5 }, policies } };
+  return {
+    ...reading([]),
+    features: withReading(policyMetrics, { policy: { ...state, dropped: { egress: null, ingress: 5 }, policies } }),
+  };
 }
 const policyLines = (of: Reading) =>
   metricsText(of)
@@ -160,7 +154,7 @@ test("policies are counted by rule where they select a pod of this host, and wha
     "weave_policy_rules_omitted 0",
   ]);
   expect(policyLines(policyReading(1, { state: "failing", trouble: "nft" }))[0]).toBe("weave_policy_in_force 0");
-  expect(policyLines(reading([]))).toEqual([]);
+  expect(policyLines(policyReading(0, { state: "unused", trouble: null }))).toEqual([]);
 });
 
 test("the rules that allowed most have series, and the others are counted", () => {
@@ -177,7 +171,7 @@ test("what has no value has no sample", () => {
 });
 
 test("names follow the conventions", () => {
-  for (const { name, kind } of metrics)
+  for (const { name, kind } of [...metrics, ...policyMetrics, ...namesMetrics])
     expect(name).toMatch(kind === "counter" ? /^weave_\w+_total$/ : /^weave_(?!.*_total$)\w+$/);
 });
 

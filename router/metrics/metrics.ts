@@ -8,8 +8,6 @@
  */
 
 import { bothWays, counter, dropPrefix, drops, gauge, type Metric, seconds, snake, whole } from "../../base/metric.ts";
-import { namesMetrics } from "../../features/dns/metrics.ts";
-import { policyMetrics } from "../../features/policy/metrics.ts";
 import { peerMetrics } from "./peer-metrics.ts";
 import type { Reading } from "./reading.ts";
 import { timeMetrics } from "./times.ts";
@@ -226,8 +224,6 @@ export const metrics: readonly Metric<Reading>[] = [
       .map(([name, count]) => [count, { event: snake(name) }]),
   ),
   ...timeMetrics,
-  ...policyMetrics,
-  ...namesMetrics,
   ...peerMetrics,
 ];
 

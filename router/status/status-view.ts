@@ -39,7 +39,9 @@ const longStallMs = 1_000;
 
 /** Facts that the shell knows and the machines do not. */
 export interface ShellFacts
-  extends Required<Pick<RouterView, "pid" | "uptimeMs" | "mtu" | "bridge" | "stateDirectory" | "logFile" | "policy">> {
+  extends Required<
+    Pick<RouterView, "pid" | "uptimeMs" | "mtu" | "bridge" | "stateDirectory" | "logFile" | "policy" | "features">
+  > {
   /** The current time on the machines' clock. Ages are relative to it, not to a machine's last step. */
   readonly now: number;
   readonly warnings: readonly string[];
@@ -125,6 +127,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     stateDirectory: facts.stateDirectory,
     logFile: facts.logFile,
     policy: facts.policy,
+    features: facts.features,
     fenced: mesh.fenced
       ? `${mesh.fenced.reason}${mesh.fenced.addresses.length > 0 ? ` (seen at ${mesh.fenced.addresses.join(" and ")})` : ""}`
       : null,

@@ -1,13 +1,16 @@
 /** Alerts and dashboard speak of metrics that there are, with labels that they have. */
+
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
+import { namesMetrics } from "../../features/dns/metrics.ts";
+import { policyMetrics } from "../../features/policy/metrics.ts";
 import { metrics } from "../../router/metrics/metrics.ts";
 
 const read = (name: string) => readFileSync(new URL(`../../deploy/monitoring/${name}`, import.meta.url), "utf8");
 /** A histogram's series have names and a label of their own. */
 const known = new Map(
-  metrics.flatMap(({ name, kind, labels }) =>
+  [...metrics, ...policyMetrics, ...namesMetrics].flatMap(({ name, kind, labels }) =>
     kind === "histogram"
       ? [
           [`${name}_bucket`, [...labels, "le"]] as const,

@@ -4,7 +4,8 @@ import type { RouterOutput } from "../../router/core-types.ts";
 
 /** Something changes that may change who owns what, or whether this host gives. */
 export function touchesSpace(output: RouterOutput): boolean {
-  if (output.kind === "event") return output.name.startsWith("store-") || output.name === "fenced";
+  if (output.kind === "event") return output.name.startsWith("store-");
+  if (output.kind === "fenced") return true;
   return output.kind === "persist" && output.writes.some(({ key }) => ownershipKey.test(key));
 }
 

@@ -352,9 +352,14 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       }
       case "event":
         this.events++;
-        this.fenced ||= output.name === "fenced";
         this.#ports.onEvent(output);
         return;
+      case "fenced":
+        this.fenced = true;
+        return;
+      case "neighbour-up":
+      case "neighbour-down":
+      case "ring-known":
       case "values-changed":
       case "owners-changed":
       case "members-changed":
@@ -363,6 +368,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
         this.#inlet.take({ kind: "description", description: this.#description });
         return;
       case "fast-path":
+      case "fast-path-left":
         assert(false, "a simulated router has no fast path");
         return;
       case "persist":

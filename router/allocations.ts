@@ -1,5 +1,7 @@
-/** Fails requests for addresses on a host that all other hosts refuse. They would otherwise wait until their timeout. */
+/** The rules that the router adds to each request for an address. */
+
 import { apiError } from "../api/error.ts";
+import type { Cidr } from "../base/address.ts";
 import type { Drive } from "./drive.ts";
 import { joinRefusalOf } from "./status/join-refusal.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -8,8 +10,12 @@ const checkEveryMs = 1_000;
 
 type Request = Drive<RouterStatus>["request"];
 
-/** As `drive.request`. @throws NOT_A_MEMBER */
-export function requestUnlessRefused(drive: Pick<Drive<RouterStatus>, "request" | "status">): Request {
+/**
+ * As `drive.request`, but an allocation stays out of the subnets of `avoided`. It also fails on a host that all others refuse, where it
+ * would wait until its timeout.
+ * @throws NOT_A_MEMBER
+ */
+export function requestOf(drive: Drive<RouterStatus>, avoided: () => readonly (readonly Cidr[])[]): Request {
   return async (body, timeoutMs, signal) => {
     if (body.kind !== "allocate") return drive.request(body, timeoutMs, signal);
     const refused = new AbortController();
@@ -21,7 +27,8 @@ export function requestUnlessRefused(drive: Pick<Drive<RouterStatus>, "request" 
       if (refusal !== undefined) refused.abort(apiError("NOT_A_MEMBER", refusal));
     }, checkEveryMs);
     try {
-      return await drive.request(body, timeoutMs, signal ? AbortSignal.any([signal, refused.signal]) : refused.signal);
+      const ended = signal ? AbortSignal.any([signal, refused.signal]) : refused.signal;
+      return await drive.request({ ...body, avoid: avoided() }, timeoutMs, ended);
     } catch (error) {
       throw refused.signal.aborted ? refused.signal.reason : error;
     } finally {

@@ -2,13 +2,25 @@
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { type IncomingMessage, request, type Server } from "node:http";
 import { tmpdir } from "node:os";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { WeaveClient } from "../api/client.ts";
-import { isProblem } from "../api/error.ts";
-import { openApi } from "../api/generate-openapi.ts";
-import { createApiServer, listenOn } from "../api/server/http.ts";
-import { apiHandlers } from "./handlers.ts";
-import { listeners, noObjects, operations, status } from "./testing/operations.ts";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { WeaveClient } from "../client.ts";
+import { apiError, isProblem } from "../error.ts";
+import { openApi } from "../generate-openapi.ts";
+import type { EventView } from "../mesh-map.ts";
+import { type Handlers, routes } from "../routes.ts";
+import { createApiServer, listenOn } from "./http.ts";
+
+const listeners = new Set<(event: EventView) => void>();
+/** Answers with the request as the handler got it. */
+const echo = (parsed: unknown) => parsed ?? {};
+const handlers = {
+  ...Object.fromEntries(Object.keys(routes).map((name) => [name, echo])),
+  "GET /v1/events": () => (take) => {
+    listeners.add(take);
+    return () => listeners.delete(take);
+  },
+  "POST /v1/stop": () => Promise.reject(apiError("API_ROUTER_ENDING", "the router is ending")),
+} satisfies Partial<Handlers>;
 
 const folder = mkdtempSync(`${tmpdir()}/weave-http-`);
 const socket = `${folder}/weave.sock`;
@@ -16,7 +28,7 @@ let server: Server;
 const client = new WeaveClient({ socket });
 
 beforeAll(async () => {
-  server = createApiServer(apiHandlers(operations), () => {});
+  server = createApiServer(handlers, () => {});
   await listenOn(server, socket, "no-such-group");
 });
 afterAll(() => {
@@ -43,7 +55,7 @@ function ask(method: string, path: string, body?: string): Promise<{ status: num
 }
 
 test("openapi.yaml is as routes.ts has the API", () => {
-  const file = readFileSync(new URL("../api/openapi.yaml", import.meta.url), "utf8");
+  const file = readFileSync(new URL("../openapi.yaml", import.meta.url), "utf8");
   expect(file, "run: node api/generate-openapi.ts").toBe(openApi());
 });
 
@@ -67,27 +79,21 @@ test("events arrive, until the caller hangs up", async () => {
 
 describe("a request", () => {
   test("has its query's texts as the schema wants them", async () => {
-    const verdict = vi.spyOn(operations.policy, "verdict");
-    await client.call("GET /v1/policy/verdict", { from: "n/a b&c", to: "10.32.0.1", port: 80 });
-    expect(verdict).toHaveBeenCalledWith("n/a b&c", "10.32.0.1", { port: 80, protocol: "TCP" });
-    const remove = vi.spyOn(operations.names, "remove");
-    await client.call("DELETE /v1/names", { addresses: ["10.32.0.9", "10.32.0.8"] });
-    expect(remove).toHaveBeenCalledWith(expect.anything(), ["10.32.0.9", "10.32.0.8"]);
+    const asked = { from: "n/a b&c", to: "10.32.0.1", port: 80 };
+    expect(await client.call("GET /v1/policy/verdict", asked)).toEqual({ ...asked, protocol: "TCP" });
+    const addresses = ["10.32.0.9", "10.32.0.8"];
+    expect(await client.call("DELETE /v1/names", { addresses })).toEqual({ addresses });
   });
 
   test("has the path's parameters, the body's known fields, and defaults", async () => {
-    const attach = vi.spyOn(operations.containers, "attach");
-    await ask("POST", "/v1/containers", '{"container":"c","other":1,"__proto__":{"mtu":600}}');
-    expect(attach).toHaveBeenCalledWith({ container: "c", addresses: [] }, expect.any(AbortSignal));
-    const sent = vi.spyOn(operations, "request");
-    await client.call("PUT /v1/addresses/{container}/{interface}", {
-      container: "a/b",
-      interface: "eth0",
+    const { value } = await ask("POST", "/v1/containers", '{"container":"c","other":1,"__proto__":{"mtu":600}}');
+    expect(value).toEqual({ container: "c", addresses: [] });
+    const owner = { container: "a/b", interface: "eth0" };
+    const parsed = await client.call("PUT /v1/addresses/{container}/{interface}", {
+      ...owner,
       address: "10.32.0.9/12",
     });
-    const owner = { container: "api:a/b", interface: "eth0" };
-    const address = { address: 0x0a200009, prefixLength: 12 };
-    expect(sent).toHaveBeenCalledWith({ kind: "claim", owner, address }, undefined, expect.any(AbortSignal));
+    expect(parsed).toEqual({ ...owner, address: { address: 0x0a200009, prefixLength: 12 } });
   });
 
   test.each([
@@ -116,7 +122,6 @@ describe("a request", () => {
     ["POST", "/v1/connect", "{", 400, /^the body is not valid JSON: /],
     ["POST", "/v1/connect", "[]", 400, "the body must be a JSON object"],
     ["POST", "/v1/connect", '{"targets":[1]}', 400, "targets.0 must be a string of 1 to 4096 characters, not 1"],
-    ["POST", "/v1/connect", '{"targets":["a b"]}', 400, /a b/],
     ["POST", "/v1/containers", "{}", 400, "container is missing"],
     [
       "POST",
@@ -144,9 +149,8 @@ describe("a request", () => {
 });
 
 test("a client gets answers, and errors with the router's code", async () => {
-  expect(await client.call("GET /v1/status")).toEqual(status);
-  expect(await client.call("PUT /v1/policy/kubernetes", noObjects)).toEqual({ revision: "r" });
-  await expect(client.call("POST /v1/connect", { targets: ["a b"] })).rejects.toMatchObject({ code: "CONFIG_INVALID" });
+  expect(await client.call("PUT /v1/log-level", { level: "warn" })).toEqual({ level: "warn" });
+  await expect(client.call("POST /v1/stop")).rejects.toMatchObject({ code: "API_ROUTER_ENDING" });
   await expect(new WeaveClient({ socket: `${folder}/none` }).call("GET /v1/status")).rejects.toMatchObject({
     code: "API_UNREACHABLE",
   });

@@ -1,0 +1,38 @@
+/** DNS: the names of containers, and the address at which containers reach the DNS server. */
+import { withReading } from "../../base/metric.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { DnsAddress } from "./dns-address.ts";
+import { type NamesParts, namesHandlers } from "./handlers.ts";
+import { HostNames, type NamesOptions } from "./host-names.ts";
+import { namesMetrics } from "./metrics.ts";
+
+export function namesFeature(
+  context: FeatureContext,
+  options: NamesOptions,
+  { networks, containers }: { readonly networks: Networks; readonly containers: NamesParts["containers"] },
+): HostNames & Feature {
+  const names = new HostNames(options, { ...context, networks });
+  networks.watch(() => names.readClients());
+  return Object.assign(names, {
+    handlers: namesHandlers({ ...context, names, containers }),
+    metrics: async () => withReading(namesMetrics, { names: names.status() }),
+    beforeAttach: () => names.started(),
+  });
+}
+
+/** The same address is the gateway of virtual machines. */
+export function dnsAddressFeature(
+  context: FeatureContext,
+  { listenAt }: NamesOptions,
+  { networks, machines }: { readonly networks: Networks; readonly machines: { interfaces(): readonly unknown[] } },
+): DnsAddress & Feature {
+  const address = new DnsAddress(() =>
+    listenAt.length > 0 || machines.interfaces().length > 0
+      ? [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()]
+      : [],
+  );
+  networks.watch(() => address.follow());
+  return Object.assign(address, { beforeAttach: () => address.follow() });
+}

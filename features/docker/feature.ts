@@ -1,0 +1,27 @@
+/** The router as the network and address plugin of this host's Docker. */
+import { formatCidr } from "../../base/address.ts";
+import type { Overlay } from "../containers/overlay.ts";
+import type { HostNames } from "../dns/host-names.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
+import { answerDockersCall } from "./docker.ts";
+import { HostDocker } from "./host-docker.ts";
+
+/** `socket`: the path of the router's API. */
+export function dockerFeature(
+  { store, settings, event }: FeatureContext,
+  socket: string,
+  { overlay, names }: { readonly overlay: Overlay; readonly names: HostNames },
+): HostDocker & Feature {
+  const docker = new HostDocker(
+    { socket, domain: names.servedDomain(), store },
+    {
+      subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
+      createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
+      publish: (attachment, wanted, former) => names.publish(attachment, wanted, former),
+      event,
+    },
+  );
+  const served = { ...overlay, dockerNetworks: docker.networks };
+  const handlers: Feature["handlers"] = { "POST /{call}": (call, signal) => answerDockersCall(served, call, signal) };
+  return Object.assign(docker, { handlers });
+}

@@ -1,0 +1,176 @@
+/** The interface between the router and its features. README.md shows how to add a feature. */
+
+import type { Labelled } from "../api/policy-types.ts";
+import type { Handlers } from "../api/routes.ts";
+import type { Cidr } from "../base/address.ts";
+import type { DurableState, DurableWrite, EventOutput } from "../base/machine.ts";
+import type { Metric } from "../base/metric.ts";
+import type { PeerKey, PeerName } from "../base/peer-name.ts";
+import type { Random } from "../base/random.ts";
+import type { Clock, Millis } from "../base/time.ts";
+import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Identity } from "../crypto/identity.ts";
+import type { DatapathStatus } from "../datapath/datapath-types.ts";
+import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
+import type { SharedValuesView } from "../gossip/shared-values.ts";
+import type { Attachment } from "../host/attachment.ts";
+import type { Container } from "../host/container.ts";
+import type { Kernel } from "../host/kernel/state.ts";
+import type { Task } from "../host/periodic.ts";
+import type { AddressUsers } from "../ipam-crdt/address-users.ts";
+import type { IpamRequest, IpamStatus, Ownership, ReplyOf } from "../ipam-crdt/ipam-types.ts";
+import type { MembersStatus } from "../mesh/members/members-types.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
+import type { PeerView } from "../mesh/mesh-types.ts";
+
+/** A part of the router. The router calls each member for all features, in the order of `router/features.ts`. */
+export interface Feature extends Partial<AttachHooks> {
+  /** For the log, and the label of the status line. */
+  readonly name: string;
+  /** Called before the router connects to other hosts, and before any feature begins. */
+  beforeConnect?(): void;
+  /** `attached`: the containers' interfaces from before this launch. An exception ends the launch. */
+  begin?(attached: readonly Attachment[]): void | Promise<void>;
+  /** Stops timers and closes sockets. The kernel's state stays, so that a restart loses no packet. */
+  close?(): void;
+  /** Repeated after all features have begun. */
+  readonly tasks?: readonly Task[];
+
+  /** Handlers for operations in `api/routes.ts`. */
+  readonly handlers?: Partial<Handlers>;
+  /** One line for `weave status`; undefined: none. */
+  statusLine?(): string | undefined | Promise<string | undefined>;
+  /** Problems for `weave status`, a sentence each. */
+  warnings?(): readonly string[];
+  /** Called for each scrape. */
+  metrics?(): Promise<readonly Metric<void>[]>;
+
+  /** Hosts changed or withdrew the shared values with these names. */
+  update?(names: ReadonlySet<string>): void;
+  /** Addresses of the mesh have other owners (`IpamStatus.addressOwners`). */
+  ownersChanged?(): void;
+  /** Hosts joined, left, or got other rights. */
+  membersChanged?(): void;
+  /** The datapath process sent a message. */
+  processMessage?(message: FromProcess): void;
+  /** The connection to the datapath process ended. The next process begins with the message `state`. */
+  processDown?(): void;
+  /** Lists of subnets that allocations in a wider subnet avoid. A later list is the fallback if an earlier one leaves no address. */
+  avoidedSubnets?(): readonly (readonly Cidr[])[];
+}
+
+export interface AttachHooks {
+  /** Called before a container gets its interface. An exception refuses the container. */
+  beforeAttach(
+    container: Omit<Attachment, "hostInterface"> & { readonly labelled?: Labelled | undefined },
+    signal: AbortSignal | undefined,
+  ): Promise<void>;
+  /** Called after `weave attach`, with the DNS names that the user asked for. Returns warnings for the user. */
+  afterAttach(
+    container: Container,
+    attachment: Attachment,
+    names: readonly string[] | undefined,
+  ): Promise<readonly string[]>;
+  /** Called after an interface is gone, or could not be created. */
+  afterDetach(container: Pick<Attachment, "containerId" | "interface">): void;
+}
+
+/**
+ * The ports through which a feature reaches the router, the mesh and the machine. A simulator can implement all of them. It is a
+ * plain object of functions, so a feature can spread it, or `Pick` a part.
+ */
+export interface FeatureContext extends MeshContext {
+  readonly identity: Identity;
+  /** The MAC of the bridges, which is also this host's name. */
+  readonly mac: PeerName;
+  /** Of containers' interfaces, in bytes. */
+  readonly mtu: number;
+  /** The control port. */
+  readonly port: number;
+  /** Keeps tables and other state in the kernel. Use the name of the feature as the owner. */
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly crypto: Crypto;
+  /** This host's private state. A write is durable when it returns. */
+  readonly store: DurableState & { write(writes: readonly DurableWrite[]): void };
+  /** Writes to the log. No code may act on these events. */
+  readonly event: (event: EventOutput) => void;
+  readonly datapath: DatapathContext;
+  /** Calls the hooks of all features. */
+  readonly hooks: AttachHooks;
+  /** Updates the exceptions in other programs' firewalls now. */
+  readonly allowForwarding: () => Promise<void>;
+}
+
+/** The state of the protocols. */
+export interface MeshContext {
+  /** This host's key. */
+  readonly self: PeerKey;
+  readonly values: SharedValuesView;
+  /** Shares a value with all hosts, or withdraws it. Resolves when it is durable. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
+  readonly share: (name: string, value: Uint8Array | undefined) => Promise<unknown>;
+
+  readonly ipam: () => IpamStatus;
+  /** The mesh's settings. Until there is a ring, they are those of `weave launch`. */
+  readonly settings: () => { readonly range: Cidr; readonly defaultSubnet: Cidr; readonly isRouted: boolean };
+  readonly request: RequestIpam;
+  /** Resolves when the mesh has a ring. At first boot that takes until enough hosts have met. */
+  readonly awaitRing: (signal: AbortSignal | undefined) => Promise<unknown>;
+  /** The address blocks of each host; undefined unless the mesh is routed. */
+  readonly ownership: () => Ownership | undefined;
+  /** Which hosts may use which addresses; undefined without a ring. */
+  readonly addressUsers: () => AddressUsers | undefined;
+
+  /** The hosts of the topology, with this one. */
+  readonly peers: () => ReadonlyMap<PeerKey, PeerView> | undefined;
+  /** The hosts that are reachable. The same object until the topology changes. */
+  readonly present: () => ReadonlySet<PeerKey>;
+  /** Undefined: the topology does not have the host. */
+  readonly host: (
+    key: PeerKey,
+  ) => { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  /** Finds the host that a user names. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+  readonly peerKeyOf: (text: string) => PeerKey;
+  /** The underlay addresses or names at which this host reaches others. O(hosts). */
+  readonly underlayPeers: () => readonly string[];
+
+  /** O(hosts). */
+  readonly members: () => MembersStatus;
+  /** True for all hosts of a mesh without admins. */
+  readonly isAdmin: (host: PeerKey) => boolean;
+  /** Whether the host is a member that may use the network with this number. */
+  readonly mayUseNetwork: (host: PeerKey, network: number) => boolean;
+  /** The only networks that this host may use, as an admin signed them; undefined: it may use all. */
+  readonly confinement: () => readonly GrantedNetwork[] | undefined;
+}
+
+/**
+ * Sends a request to this host's address management and waits for the reply.
+ * @throws the reply's code, IPAM_TIMEOUT, API_TOO_MANY_REQUESTS, API_ROUTER_ENDING
+ */
+export type RequestIpam = <R extends IpamRequest>(
+  request: R,
+  timeoutMs?: Millis,
+  signal?: AbortSignal,
+) => Promise<ReplyOf<R>>;
+
+/** The packet process and the kernel's own path to other hosts. */
+export interface DatapathContext {
+  /** O(hosts). */
+  status(): DatapathStatus;
+  /** The message is dropped while no process runs. */
+  send(message: ToProcess): void;
+  /** Lets other hosts send packets of this size to this one; undefined: only of the containers' size. */
+  acceptMtu(mtu: number | undefined): void;
+  /** Whether the host's devices are those of a routed mesh. */
+  isRouted(): boolean;
+  /** Resolves when no change of the devices to a routed mesh is under way. */
+  changedOver(): Promise<void>;
+  /** The bridges and TAP devices of separate networks, by number. */
+  readonly devices: {
+    ensure(network: number): Promise<void>;
+    remove(network: number): Promise<void>;
+    present(): readonly number[];
+  };
+}

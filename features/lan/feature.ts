@@ -1,0 +1,42 @@
+/** LAN ports: `weave bridge`. */
+import type { Feature, FeatureContext } from "../feature.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { HostLan } from "./host-lan.ts";
+import { type LanFrames, LanSocket } from "./lan-socket.ts";
+
+/** The status costs time for each host of the mesh. */
+const reachEveryMs = 300;
+/** The datapath process reports once a second. */
+const processSilentMsMax = 2_500;
+
+/** `openSocket` gets the index of a port's interface. */
+export function lanFeature(
+  context: FeatureContext,
+  networks: Networks,
+  openSocket = (port: number): LanFrames => new LanSocket(port),
+): Feature {
+  let last = { reach: 0, at: Number.NEGATIVE_INFINITY };
+  const reach = () => {
+    const now = context.clock.now();
+    if (now - last.at >= reachEveryMs) last = { reach: reachOf(context), at: now };
+    return last.reach;
+  };
+  const lan = new HostLan({ ...context, networks, openSocket, reach });
+  const handlers: Feature["handlers"] = {
+    "GET /v1/lan-ports": () => lan.list(),
+    "PUT /v1/lan-ports/{port}": (request) => lan.bridge(request),
+    "DELETE /v1/lan-ports/{port}": ({ port }) => lan.unbridge(port).then(() => ({ done: true })),
+  };
+  return Object.assign(lan, { handlers });
+}
+
+/** The datapath notices a dead uplink within seconds, and the topology much later. */
+function reachOf({ datapath, clock, present }: FeatureContext): number {
+  const { asOf, process, peers } = datapath.status();
+  const silentMs = clock.now() - asOf + (process?.answeredMs ?? Number.POSITIVE_INFINITY);
+  // Each relayed path begins with a direct one.
+  const hasDirectPath = peers.some(({ candidates }) =>
+    candidates.some(({ kind, state }) => kind === "sleeve" && (state === "in-use" || state === "ready")),
+  );
+  return hasDirectPath && silentMs < processSilentMsMax ? present().size : 0;
+}

@@ -1,0 +1,10 @@
+/** Separate networks: `weave network`. */
+import type { Feature, FeatureContext } from "../feature.ts";
+import { networksHandlers } from "./handlers.ts";
+import { HostNetworks, type Networks } from "./host-networks.ts";
+
+export function networksFeature(context: FeatureContext): Networks & Feature {
+  const networks = new HostNetworks({ ...context, devices: context.datapath.devices });
+  networks.watch(context.allowForwarding);
+  return Object.assign(networks, { handlers: networksHandlers(networks) });
+}

@@ -1,0 +1,23 @@
+/** NetworkPolicy: `weave policy`. */
+import { withReading } from "../../base/metric.ts";
+import type { Feature, FeatureContext } from "../feature.ts";
+import type { Established } from "./compiler/frame.ts";
+import { policyHandlers } from "./handlers.ts";
+import { HostPolicy } from "./host-policy.ts";
+import { policyMetrics } from "./metrics.ts";
+
+/** `rest` is called after a burst of changes, when memory may be collected. */
+export function policyFeature(
+  context: FeatureContext,
+  config: { readonly policyEstablished: Established; readonly expectPolicy: boolean },
+  rest: () => void,
+): HostPolicy & Feature {
+  const policy = new HostPolicy(
+    { established: config.policyEstablished, isExpected: config.expectPolicy, rest },
+    context,
+  );
+  return Object.assign(policy, {
+    handlers: policyHandlers(policy),
+    metrics: async () => withReading(policyMetrics, { policy: await policy.status() }),
+  });
+}

@@ -1,0 +1,50 @@
+/** The protocols' part of the features' context. It needs no I/O, so a simulator can use it too. */
+import type { MeshContext } from "../features/feature.ts";
+import type { RouterConfig } from "./config/config.ts";
+import type { RouterCore } from "./core.ts";
+import { controlEndpoints, presentIn, standingOf } from "./core-overlay.ts";
+import type { Drive } from "./drive.ts";
+import { peerKeyOf } from "./status/peer-lookup.ts";
+
+/** First boot waits until enough hosts have met. */
+const ringTimeoutMs = 3_600_000;
+
+export function meshContextOf(
+  core: RouterCore,
+  request: Drive<unknown>["request"],
+  config: Pick<RouterConfig, "range" | "defaultSubnet" | "mode">,
+): MeshContext {
+  const self = core.status().mesh.key;
+  let last = { topology: core.topology(), present: presentIn(core.topology()) };
+  return {
+    self,
+    values: core.values,
+    share: (name, value) => request({ kind: "share", name, value }),
+    ipam: () => core.ipamStatus(),
+    settings() {
+      const { range = config.range, defaultSubnet = config.defaultSubnet, mode = config.mode } = core.ipamStatus();
+      return { range, defaultSubnet: defaultSubnet ?? range, isRouted: mode === "routed" };
+    },
+    request,
+    awaitRing: (signal) => request({ kind: "prime" }, ringTimeoutMs, signal),
+    ownership: () => core.ownership(),
+    addressUsers: () => core.addressUsers(),
+    peers: () => core.topology()?.peers,
+    present() {
+      const topology = core.topology();
+      if (topology !== last.topology) last = { topology, present: presentIn(topology) };
+      return last.present;
+    },
+    host: (key) => standingOf(core.topology(), key),
+    peerKeyOf: (text) => peerKeyOf(core.status(), text),
+    underlayPeers() {
+      const { topology, datapath } = core.status();
+      const known = [...(topology?.peers.values() ?? []), ...datapath.peers].flatMap(({ underlay }) => underlay ?? []);
+      return [...known, ...(topology ? controlEndpoints(topology) : [])].map(({ host }) => host);
+    },
+    members: () => core.status().members,
+    isAdmin: (host) => core.isAdmin(host),
+    mayUseNetwork: (host, network) => core.mayUseNetwork(host, network),
+    confinement: () => core.confinementOf(self),
+  };
+}

@@ -1,0 +1,69 @@
+/** The features of a router, in order. Each method calls the member of the same name of all features. */
+import type { Handlers } from "../api/routes.ts";
+import { type EventOutput, event } from "../base/machine.ts";
+import type { Metric } from "../base/metric.ts";
+import type { AttachHooks, Feature } from "../features/feature.ts";
+import type { Attachment } from "../host/attachment.ts";
+
+export class FeatureList implements AttachHooks {
+  readonly all: Feature[] = [];
+  readonly #report: (event: EventOutput) => void;
+
+  constructor(report: (event: EventOutput) => void) {
+    this.#report = report;
+  }
+
+  /** One feature after the other. An exception ends the launch, and no later feature begins. */
+  async begin(attached: readonly Attachment[]): Promise<void> {
+    for (const feature of this.all) {
+      await feature.begin?.(attached);
+      this.#report(event("debug", "module-begun", { module: feature.name }));
+    }
+  }
+
+  /** Only logs an exception. Other hosts wrote the data that features read, and it is stored: it would end each launch. */
+  notify(call: (feature: Feature) => void): void {
+    for (const feature of this.all)
+      try {
+        call(feature);
+      } catch (error) {
+        this.#report(event("warn", "values-not-read", { module: feature.name, reason: (error as Error).message }));
+      }
+  }
+
+  async beforeAttach(...given: Parameters<AttachHooks["beforeAttach"]>): Promise<void> {
+    for (const feature of this.all) await feature.beforeAttach?.(...given);
+  }
+
+  async afterAttach(...given: Parameters<AttachHooks["afterAttach"]>): Promise<readonly string[]> {
+    const warnings: string[] = [];
+    for (const feature of this.all) warnings.push(...((await feature.afterAttach?.(...given)) ?? []));
+    return warnings;
+  }
+
+  afterDetach(container: Pick<Attachment, "containerId" | "interface">): void {
+    for (const feature of this.all) feature.afterDetach?.(container);
+  }
+
+  handlers(): Partial<Handlers> {
+    return Object.assign({}, ...this.all.map(({ handlers }) => handlers));
+  }
+
+  warnings(): readonly string[] {
+    return this.all.flatMap((feature) => feature.warnings?.() ?? []);
+  }
+
+  /** By the feature's name. A feature that fails shows its error, so that the rest of the status still arrives. */
+  async statusLines(): Promise<Record<string, string>> {
+    const lines: Record<string, string> = {};
+    for (const feature of this.all) {
+      const line = await (async () => feature.statusLine?.())().catch((error: Error) => `unknown: ${error.message}`);
+      if (line !== undefined) lines[feature.name] = line;
+    }
+    return lines;
+  }
+
+  async metrics(): Promise<readonly Metric<void>[]> {
+    return (await Promise.all(this.all.map(async (feature) => (await feature.metrics?.()) ?? []))).flat();
+  }
+}

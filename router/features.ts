@@ -1,0 +1,83 @@
+/** The list of features. `features/README.md` shows how to add one. */
+import type { RunPaths } from "../api/paths.ts";
+import { cniFeature } from "../cni/feature.ts";
+import { answerNetavark } from "../cni/netavark/answer.ts";
+import { containersOf } from "../features/containers/attach.ts";
+import { Entrances } from "../features/containers/entrances.ts";
+import { exposureOf } from "../features/containers/exposure.ts";
+import { FloatingAddresses } from "../features/containers/floating.ts";
+import { containersHandlers } from "../features/containers/handlers.ts";
+import { Machines } from "../features/containers/machines.ts";
+import { overlayOfRouter } from "../features/containers/overlay.ts";
+import { RefusedSenders } from "../features/containers/refused-senders.ts";
+import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
+import { besideDocker } from "../features/docker/docker.ts";
+import { dockerFeature } from "../features/docker/feature.ts";
+import type { Feature, FeatureContext } from "../features/feature.ts";
+import { flowsFeature } from "../features/flows/feature.ts";
+import { lanFeature } from "../features/lan/feature.ts";
+import { multicastFeature } from "../features/multicast/feature.ts";
+import { networksFeature } from "../features/networks/feature.ts";
+import { policyFeature } from "../features/policy/feature.ts";
+import { routesFeature } from "../features/subnet-routes/feature.ts";
+import { missingProtections } from "../host/protections.ts";
+import type { RouterConfig } from "./config/config.ts";
+import { restAfterWork } from "./heap.ts";
+import { endsKnown } from "./status/flow-ends.ts";
+import { bridgeTrouble, readiness } from "./status/readiness.ts";
+import type { RouterStatus } from "./status/router-status.ts";
+
+export type Features = ReturnType<typeof featuresOf>;
+
+/** Returns the list, and the features that the router's own handlers read. */
+export function featuresOf(context: FeatureContext, config: RouterConfig, paths: RunPaths, status: () => RouterStatus) {
+  // Features that others use. Each gets only those above it.
+  const networks = networksFeature(context);
+  const policy = policyFeature(context, config, restAfterWork);
+  const machines = new Machines({ ...context, policy });
+  const containers = besideDocker(containersOf({ ...context, networks, machines }, context));
+  const dnsAddress = dnsAddressFeature(context, config.dns, { networks, machines });
+  const names = namesFeature(context, config.dns, { networks, containers });
+  const entrances = new Entrances({ ...context, networks }, config.exposeFrom);
+  const routes = routesFeature(context, { entrances, dnsAddress });
+  const exposure = exposureOf({ ...context, networks, entrances, dnsAddress, routes }, context);
+  const ready = async () =>
+    readiness(status(), context.clock.now(), {
+      bridge: await bridgeTrouble(),
+      protection: missingProtections().join("; ") || undefined,
+      policy: policy.state().trouble ?? undefined,
+    });
+  const overlay = overlayOfRouter({ ...context, containers, machines, exposure, networks, names, entrances, ready });
+  const docker = dockerFeature(context, paths.socket, { overlay, names });
+  const flows = flowsFeature(context, config.countFlows, async () => ({
+    endOf: endsKnown(status(), names.status().names, await containers.list()),
+    judge: policy.judge(),
+  }));
+  const refusedSenders = new RefusedSenders(context.event);
+
+  // Features begin in this order, and their hooks run in it. The order is a safety property.
+  const list: readonly Feature[] = [
+    networks,
+    // Refuses a container's floating addresses before other features learn them.
+    new FloatingAddresses(context),
+    // In force before a container is attached.
+    policy,
+    lanFeature(context, networks),
+    flows,
+    machines,
+    // Claims the addresses that containers have, before anything allocates one.
+    containers,
+    dnsAddress,
+    names,
+    entrances,
+    exposure,
+    routes,
+    docker,
+    multicastFeature(context, networks),
+    refusedSenders,
+    { name: "containers' API", handlers: containersHandlers({ ...context, containers, exposure, names, overlay }) },
+    cniFeature(overlay),
+    { name: "podman", handlers: { "POST /v1/netavark": (...call) => answerNetavark({ overlay, names }, ...call) } },
+  ];
+  return { list, networks, policy, containers, names, docker, flows, refusedSenders, ready };
+}

@@ -1,0 +1,129 @@
+/** Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the flood filter. */
+import type { RunPaths } from "../api/paths.ts";
+import type { Cidr } from "../base/address.ts";
+import { type EventOutput, event } from "../base/machine.ts";
+import type { PeerName } from "../base/peer-name.ts";
+import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
+import { KernelPath } from "../datapath/kernel/kernel-path.ts";
+import type { RoutedSettings } from "../datapath/kernel/routed.ts";
+import type { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
+import { handOverTap } from "../datapath/process-client.ts";
+import { addressOwner } from "../features/containers/owners.ts";
+import type { DatapathContext, RequestIpam } from "../features/feature.ts";
+import { sharedTurns } from "../host/turns.ts";
+import { addressesOf, possibleUnderlayAddresses, type UnderlayDevice } from "../host/underlay-devices.ts";
+import type { RouterConfig } from "./config/config.ts";
+import type { RouterCore } from "./core.ts";
+import { controlEndpoints } from "./core-overlay.ts";
+import { superviseProcess } from "./datapath-process.ts";
+import type { Drive } from "./drive.ts";
+import type { FeatureList } from "./feature-list.ts";
+import type { RouterLog } from "./log.ts";
+import { HostNetwork, type Network } from "./network.ts";
+import { NetworkPorts } from "./network-ports.ts";
+import { probeCeilingFor } from "./underlay.ts";
+
+interface PacketPathParts {
+  readonly config: RouterConfig;
+  readonly paths: RunPaths;
+  readonly log: RouterLog;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly core: RouterCore;
+  readonly driver: Drive<unknown>;
+  readonly request: RequestIpam;
+  readonly list: FeatureList;
+  readonly report: (event: EventOutput) => void;
+  readonly name: PeerName;
+  readonly mtu: number;
+  readonly fastPath: ReturnType<typeof fastPathOf>;
+  readonly routed: RoutedSettings;
+  readonly network: Network;
+  /** The underlay's interfaces at launch. */
+  readonly devices: readonly UnderlayDevice[];
+}
+
+/** Starts nothing: `launch.ts` has the order. */
+export function packetPathOf(parts: PacketPathParts) {
+  const { config, paths, log, core, driver, list, report, name, mtu, fastPath, network } = parts;
+  const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings, report);
+  const process = superviseProcess(parts, probeCeilingFor(parts.devices, mtu), fastPath.settings.mode, (input) => {
+    // First, because the step may remove a session that this message lists.
+    if (input.kind === "process") floodFilter.message(input.message);
+    driver.feed(input);
+    if (input.kind === "process") list.notify((feature) => feature.processMessage?.(input.message));
+    if (input.kind === "process-down") list.notify((feature) => feature.processDown?.());
+  });
+  const kernelPath = new KernelPath({
+    settings: fastPath.settings,
+    routed: parts.routed,
+    mac: name,
+    encrypted: !config.open,
+    event: report,
+    feed: (input) => driver.feed(input),
+    async allocateHostAddress(device) {
+      const owner = addressOwner("this-host", device);
+      const given = await parts.request({ kind: "allocate", owner, subnet: undefined });
+      return (given.addresses[0] as Cidr).address;
+    },
+    ownership: () => core.ownership(),
+  });
+  const ports = new NetworkPorts({
+    bridge: network.bridge,
+    kernelPath,
+    send: (message) => process.send(message),
+    handOver: (tap, number) => handOverTap(paths.datapathSocket, tap, number),
+    event: report,
+  });
+  const hostNetwork = new HostNetwork({
+    mac: name,
+    warnings: network.warnings,
+    log,
+    isRouted: () => kernelPath.isRouted,
+    hasSeparateNetworks: () => ports.present().length > 0,
+    foreignControlPorts() {
+      const topology = core.topology();
+      // The rules close this host's own port at every address.
+      return topology ? controlEndpoints(topology).filter(({ port }) => port !== config.port) : [];
+    },
+  });
+  /** Another program may have flushed the rules or changed the bridge's MAC; the next sweep would be late. */
+  const mendFastPath = sharedTurns(async () => {
+    try {
+      await hostNetwork.restoreBridge();
+      await kernelPath.mend();
+    } catch (error) {
+      report(event("warn", "fast-path-not-mended", { reason: (error as Error).message }));
+    }
+  });
+
+  driver.on("process", ({ message }) => {
+    process.send(message);
+    floodFilter.message(message);
+  });
+  driver.on("fast-path", ({ kernel }) => {
+    kernelPath.want(kernel);
+    floodFilter.fastPath(kernel);
+  });
+  driver.on("neighbour-up", ({ peer, endpoint }) => floodFilter.neighbourUp(peer, endpoint.host));
+  driver.on("neighbour-down", ({ peer }) => floodFilter.neighbourDown(peer));
+  driver.on("ring-known", () => kernelPath.ringKnown());
+  driver.on("fast-path-left", () => void mendFastPath());
+
+  let addresses: readonly string[] = [];
+  const useUnderlay = (found: readonly UnderlayDevice[]) => {
+    addresses = addressesOf(found);
+    floodFilter.underlay(found);
+    process.setUnderlay(probeCeilingFor(found, mtu), addresses);
+    driver.feed({ kind: "own-addresses", addresses });
+  };
+  const underlayAddresses = () => (addresses.length > 0 ? addresses : possibleUnderlayAddresses());
+  const context: DatapathContext = {
+    status: () => core.status().datapath,
+    send: (message) => process.send(message),
+    acceptMtu: (mtu) => driver.feed({ kind: "accept-mtu", mtu }),
+    isRouted: () => kernelPath.isRouted,
+    changedOver: () => kernelPath.changedOver(),
+    devices: ports,
+  };
+  return { process, kernelPath, ports, hostNetwork, floodFilter, context, useUnderlay, underlayAddresses };
+}
