@@ -1,4 +1,4 @@
-/** Defaults that the command needs without a router. The others are in `router/config/config.ts`. */
+/** Defaults that several places need. The defaults of the other options of `weave launch` are in launch-options.ts. */
 
 /** TCP and UDP: Weave's own. */
 export const defaultPort = 6783;
@@ -11,6 +11,10 @@ export const defaultMtu = 1_376;
 /** 1,048,576 addresses that few sites use; Weave's own, so that habits and firewall rules fit. */
 export const defaultRange = "10.32.0.0/12";
 export const defaultStateDirectory = "/var/lib/weave";
+export const defaultLogFile = "/var/log/weave/router.log";
+export const defaultCniFolders = { binDir: "/opt/cni/bin", confDir: "/etc/cni/net.d" } as const;
+/** An invitation admits one host within an hour. */
+export const defaultInvitation = { uses: 1, hours: 1 } as const;
 
 /** Headers and seals around a frame on the underlay, relays included: the underlay's MTU less the containers'. */
 export const tunnelBytes = 124;

@@ -1,5 +1,7 @@
 /** The API's schemas for members of a closed mesh. */
+
 import * as v from "valibot";
+import { defaultInvitation } from "./defaults.ts";
 import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.ts";
 
 const time = about(integer, "Seconds since 1970.");
@@ -63,12 +65,12 @@ const yearSeconds = 31_622_400;
 export const usesMax = 4_096;
 
 export const InviteRequest = v.object({
-  uses: v.optional(about(wholeNumber(1, usesMax), "The number of hosts that it admits."), 1),
+  uses: v.optional(about(wholeNumber(1, usesMax), "The number of hosts that it admits."), defaultInvitation.uses),
   networks: v.optional(about(listOf(word), "Confines its hosts to these networks; empty: they may use all."), []),
   ephemeralSeconds: v.optional(
     about(wholeNumber(60, yearSeconds), "Its hosts are ejected after they have been gone for so long. Absent: never."),
   ),
-  seconds: v.optional(about(wholeNumber(60, yearSeconds), "Until it expires."), 3_600),
+  seconds: v.optional(about(wholeNumber(60, yearSeconds), "Until it expires."), defaultInvitation.hours * 3_600),
   addresses: v.optional(
     about(
       v.pipe(v.array(word, fewAddresses), v.maxLength(4, fewAddresses)),

@@ -1,7 +1,6 @@
 /** `weave kube-agent`: connects this host's router to a Kubernetes cluster. */
 import { hostname } from "node:os";
 import { WeaveClient } from "../api/client.ts";
-import { defaultStateDirectory } from "../api/defaults.ts";
 import { formatLogLine, logLevels } from "../api/log-line.ts";
 import { runAgent } from "../kube/agent.ts";
 import { ApiServer } from "../kube/api-server.ts";
@@ -15,7 +14,7 @@ export interface KubeAgentOptions {
   readonly node?: string;
   readonly binDir: string;
   readonly confDir: string;
-  readonly stateDir?: string;
+  readonly stateDir: string;
   readonly secondary?: boolean;
 }
 
@@ -26,7 +25,7 @@ export async function kubeAgent(options: KubeAgentOptions): Promise<void> {
     server: new ApiServer(accessOfPod(process.env, options.server)),
     router: new WeaveClient(),
     node: options.node ?? process.env["NODE_NAME"] ?? hostname(),
-    stateDirectory: options.stateDir ?? defaultStateDirectory,
+    stateDirectory: options.stateDir,
     say,
   };
   const ending = new AbortController();

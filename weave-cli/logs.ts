@@ -1,13 +1,14 @@
 /** `weave logs`: prints the router's log as text or, with `--json`, as stored; `-f` follows it through rotation. */
+
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
+import { defaultLogFile } from "../api/defaults.ts";
 import { formatLogLine } from "../api/log-line.ts";
 import type { RequestOf } from "../api/routes.ts";
 import { cliError } from "./error.ts";
 import { printLines } from "./output.ts";
 
-const usualFile = "/var/log/weave/router.log";
 const pollMs = 200;
 const chunkBytes = 64 * 1024;
 
@@ -31,7 +32,7 @@ export async function logs(options: LogsOptions): Promise<void> {
 /** Where the running router writes; else where it would. @throws LOG_UNREADABLE */
 export async function logFile(): Promise<string> {
   const status = await new WeaveClient({ timeoutMs: 2_000 }).call("GET /v1/status").catch(() => undefined);
-  if (status === undefined) return usualFile;
+  if (status === undefined) return defaultLogFile;
   if (status.router.logFile !== null) return status.router.logFile;
   throw cliError(
     "LOG_UNREADABLE",

@@ -3,7 +3,6 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
-import { launchOptions } from "../../api/launch-options.ts";
 import type { WeaveError } from "../../base/error.ts";
 import { readConfig } from "./config.ts";
 
@@ -25,16 +24,10 @@ function codeOf(words: readonly string[], file = ""): string {
 }
 
 describe("configuration", () => {
-  test("the defaults are those that the help shows", () => {
+  test("all defaults are valid; a value may be the next word, and a switch may have one", () => {
     const config = read([]);
-    const shown = new Map(launchOptions.map(({ name, fallback }) => [name, fallback]));
-    expect(String(config.port)).toBe(shown.get("port"));
-    expect(String(config.mtu)).toBe(shown.get("mtu"));
-    expect(String(config.restartWindowMs / 1_000)).toBe(shown.get("restart-window"));
-    expect(config.cipher).toBe(shown.get("cipher"));
-    expect(config.stateDirectory).toBe(shown.get("state-dir"));
-    expect(config.logFile).toBe(shown.get("log-file"));
     expect(config).toMatchObject({ nickname: "h1", discovery: true, rangeExplicit: false, password: undefined });
+    expect(read(["--port", "6783", "--open=false", "--log-file", "-"])).toEqual({ ...config, logFile: undefined });
   });
 
   test("flags win over the file, and the file over the defaults", () => {
@@ -88,6 +81,7 @@ describe("configuration", () => {
     [["--identity=maybe"]],
     [["--password=secret"]],
     [["--nope"]],
+    [["-p"]],
     [["--port"]],
     [["a host"]],
   ])("%j is refused", (words) => {

@@ -1,14 +1,15 @@
 /**
  * The router's configuration: flags of `weave launch`, then `/etc/weave/weave.conf` with the same names (`port = 6783`,
- * `#` begins a comment, a switch is `true` or `false`, initial peers are `peers = h1 h2`), then the defaults below. Read
- * once, checked, frozen; a machine sees its own options only. Every mistake is `CONFIG_INVALID` and names its source.
+ * `#` begins a comment, a switch is `true` or `false`, initial peers are `peers = h1 h2`), then the defaults in
+ * api/launch-options.ts. It is read once, checked and frozen. Every mistake is `CONFIG_INVALID` and names its source.
  */
 
 import { isIP } from "node:net";
 import { hostname } from "node:os";
+import { parseArgs } from "node:util";
 import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Setting } from "../../api/config-file.ts";
-import { defaultMtu, defaultPort, defaultRange, defaultStateDirectory } from "../../api/defaults.ts";
-import { configFile } from "../../api/launch-options.ts";
+import { defaultPort } from "../../api/defaults.ts";
+import { configFile, launchOptions } from "../../api/launch-options.ts";
 import { type Cidr, cidrContains, formatCidr, parseCidr, parseHostPort } from "../../base/address.ts";
 import { type Prefix, parseNetwork } from "../../base/ip.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
@@ -28,6 +29,7 @@ import {
   readPassword,
   readToken,
   type ServerOptions,
+  Settings,
   serverOptions,
 } from "./settings.ts";
 
@@ -88,32 +90,6 @@ export type FastPathChoice =
   | { readonly kind: "off" | "auto" }
   | { readonly kind: "trusted"; readonly networks: readonly Prefix[] };
 
-/** Defaults, with unit, bounds and reason; those that the command must know too are in `api/defaults.ts`. */
-export const defaults = {
-  /** By the processors of both ends. */
-  cipher: "auto" as Cipher,
-  /** An IPv4 range, /4 to /29. */
-  range: parseCidr(defaultRange) as Cidr,
-  /** Of containers' names. */
-  dnsDomain: "weave.local",
-  /** Seconds, 0 to 86400: a container may move any moment, and asking again costs nothing. */
-  dnsTtlSeconds: 1,
-  /** Seconds, 5 to 3600: as long as a graceful restart of a routing daemon (RFC 4724). */
-  restartWindowSeconds: 120,
-  /** TCP and UDP, 1 to 65535. */
-  port: defaultPort,
-  /** Bytes, 576 to 9000. */
-  mtu: defaultMtu as number | "auto",
-  /**
-   * Connections, 2 to 100,000, or 0 for no limit. So many make a mesh that hardly comes apart, cost a host some hundred
-   * kilobytes and a few datagrams a second, and leave meshes of up to a hundred hosts full.
-   */
-  connectionLimit: 100,
-  stateDirectory: defaultStateDirectory,
-  logFile: "/var/log/weave/router.log",
-  logLevel: "info" as LogLevel,
-};
-
 /** A host's name lists are short; so many targets are more than a full mesh has. */
 const targetsMax = 1_000;
 const trustedNetworksMax = 256;
@@ -135,100 +111,84 @@ export function readConfig(sources: ConfigSources): RouterConfig {
   const path = sources.file ?? configFile;
   const fromFile = parseConfigFile(readIfAny(path), path);
   const fromFlags = parseArguments(sources.arguments);
-  const settings = new Map([...fromFile.settings, ...fromFlags.settings]);
+  const settings = new Settings(new Map([...fromFile.settings, ...fromFlags.settings]));
   const targets = fromFlags.targets.length > 0 ? fromFlags.targets : fromFile.targets;
   return Object.freeze(checked(settings, targets, sources));
 }
 
-function parseArguments(words: readonly string[]): ConfigFile {
+function parseArguments(args: readonly string[]): ConfigFile {
+  const withValue = launchOptions.filter(({ value }) => value !== undefined);
+  const options = Object.fromEntries(withValue.map(({ name }) => [name, { type: "string" } as const]));
+  // Not strict, because a switch may have a value (`--open=false`), and because our errors say what to do.
+  const { tokens, positionals } = parseArgs({ args, options, strict: false, tokens: true });
   const settings = new Map<string, Setting>();
-  const targets: string[] = [];
-  for (let at = 0; at < words.length; at++) {
-    const word = words[at] as string;
-    if (!word.startsWith("--")) {
-      targets.push(word);
-      continue;
-    }
-    const [name = "", ...rest] = word.slice(2).split("=");
-    const option = optionNamed(name, `--${name}`);
-    if (option.value === undefined) {
-      settings.set(name, { value: rest.length === 0 ? "true" : rest.join("="), source: `--${name}` });
-      continue;
-    }
-    const value = rest.length > 0 ? rest.join("=") : words[++at];
-    if (value === undefined) throw invalidSetting(`--${name}`, `it needs a value: --${name} ${option.value}`);
-    settings.set(name, { value, source: `--${name}` });
+  for (const { name, rawName: source, value } of tokens.filter((token) => token.kind === "option")) {
+    const placeholder = optionNamed(name, source).value;
+    if (value === undefined && placeholder !== undefined)
+      throw invalidSetting(source, `it needs a value: ${source} ${placeholder}`);
+    settings.set(name, { value: value ?? "true", source });
   }
-  return { settings, targets };
+  return { settings, targets: positionals };
 }
 
-function checked(
-  settings: ReadonlyMap<string, Setting>,
-  targets: readonly string[],
-  sources: ConfigSources,
-): RouterConfig {
-  const rangeSetting = settings.get("ipalloc-range");
-  const range = rangeSetting === undefined ? defaults.range : checkRange(rangeSetting);
-  const logFile = settings.get("log-file")?.value ?? defaults.logFile;
+function checked(settings: Settings, targets: readonly string[], sources: ConfigSources): RouterConfig {
+  const range = checkRange(settings.get("ipalloc-range"));
+  const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
   const open = flag(settings.get("open"));
-  const join = checkToken(settings.get("join"));
-  const { password, warnings } = readPassword(settings.get("password-file"), sources.environment["WEAVE_PASSWORD"]);
+  const join = checkToken(settings.given("join"));
+  const { password, warnings } = readPassword(settings.given("password-file"), sources.environment["WEAVE_PASSWORD"]);
   if (open && password !== undefined)
     throw invalidSetting("open", "a mesh is either open or has a password; remove one of the two settings");
   return {
     targets: checkTargets([...targets, ...(join?.addresses ?? [])]),
     password,
-    passwordFile: settings.get("password-file"),
+    passwordFile: settings.given("password-file"),
     open,
     join,
-    joinSetting: settings.get("join"),
+    joinSetting: settings.given("join"),
     cipher: checkCipher(settings.get("cipher"), open),
     range,
-    rangeExplicit: rangeSetting !== undefined,
-    mode: choice(settings.get("mode"), meshModes, undefined) as MeshMode | undefined,
-    defaultSubnet: checkDefaultSubnet(settings.get("ipalloc-default-subnet"), range),
-    init: checkInit(settings.get("ipalloc-init")),
-    nickname: checkNickname(settings.get("nickname"), sources.hostName ?? hostname()),
-    restartWindowMs: 1_000 * integer(settings.get("restart-window"), 5, 3_600, defaults.restartWindowSeconds),
-    port: integer(settings.get("port"), 1, 65_535, defaults.port),
+    rangeExplicit: settings.given("ipalloc-range") !== undefined,
+    mode: mode && choice(mode, meshModes),
+    defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), range),
+    init: checkInit(settings.given("ipalloc-init")),
+    nickname: checkNickname(settings.given("nickname"), sources.hostName ?? hostname()),
+    restartWindowMs: 1_000 * integer(settings.get("restart-window"), 5, 3_600),
+    port: integer(settings.get("port"), 1, 65_535),
     mtu: mtuOf(settings.get("mtu")),
     fastPath: checkFastPath(settings.get("fast-path")),
     relayKbits: checkRelay(settings.get("relay")),
     discovery: !flag(settings.get("no-discovery")),
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
     ...serverOptions(settings),
-    stateDirectory: checkPath(settings.get("state-dir"), defaults.stateDirectory),
-    logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"], defaults.logLevel) as LogLevel,
-    logFile: logFile === "-" ? undefined : checkPath(settings.get("log-file"), defaults.logFile),
-    identity: choice(settings.get("identity"), ["keep", "new"], undefined) as "keep" | "new" | undefined,
+    stateDirectory: checkPath(settings.get("state-dir")),
+    logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
+    logFile: logFile.value === "-" ? undefined : checkPath(logFile),
+    identity: identity && choice(identity, ["keep", "new"]),
     expectPolicy: flag(settings.get("expect-policy")),
-    exposeFrom: checkOrigins(settings.get("expose-from")),
-    policyEstablished: choice(settings.get("policy-established"), ["keep", "cut"], "keep") as Established,
+    exposeFrom: checkOrigins(settings.given("expose-from")),
+    policyEstablished: choice(settings.get("policy-established"), ["keep", "cut"]),
     dns: checkDns(settings),
-    floodFilter: choice(
-      settings.get("flood-filter"),
-      ["nftables", "xdp", "off"],
-      "nftables",
-    ) as RouterConfig["floodFilter"],
-    countFlows: choice(settings.get("flows"), ["on", "off"], "on") === "on",
+    floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
+    countFlows: choice(settings.get("flows"), ["on", "off"]) === "on",
     warnings,
   };
 }
 
 const ttlSecondsMax = 86_400;
 
-function checkDns(settings: ReadonlyMap<string, Setting>): NamesOptions {
-  const [domain, at] = [settings.get("dns-domain"), settings.get("dns-listen-address")];
-  const name = nameOf(domain?.value ?? defaults.dnsDomain);
+function checkDns(settings: Settings): NamesOptions {
+  const [domain, at] = [settings.get("dns-domain"), settings.given("dns-listen-address")];
+  const name = nameOf(domain.value);
   if (name === undefined || name.startsWith("*"))
-    throw invalidSetting("dns-domain", `${domain?.value} is not a valid domain, such as weave.local`);
+    throw invalidSetting("dns-domain", `${domain.value} is not a valid domain, such as weave.local`);
   const listenAt = at === undefined || at.value === "" ? [] : at.value.split(",");
   const wrong = listenAt.find((text) => isIP(text) === 0);
   if (wrong !== undefined)
     throw invalidSetting("dns-listen-address", `${JSON.stringify(wrong)} is not a valid address`);
   return {
     domain: name,
-    ttl: integer(settings.get("dns-ttl"), 0, ttlSecondsMax, defaults.dnsTtlSeconds),
+    ttl: integer(settings.get("dns-ttl"), 0, ttlSecondsMax),
     listenAt: flag(settings.get("no-dns")) ? [] : [...new Set([linkLocalAddress, ...listenAt])],
   };
 }
@@ -252,7 +212,7 @@ function checkTargets(targets: readonly string[]): readonly string[] {
 
 /** @throws CONFIG_INVALID unless it is a host name or address, with or without port */
 export function checkTarget(target: string): void {
-  if (target.length <= 255 && parseHostPort(target, defaults.port) !== undefined) return;
+  if (target.length <= 255 && parseHostPort(target, defaultPort) !== undefined) return;
   throw invalidSetting(
     "peers",
     `${JSON.stringify(target)} is not a valid host. Use a name or an address, with or without :port`,
@@ -269,9 +229,9 @@ function checkToken(setting: Setting | undefined): Token | undefined {
 }
 
 /** In an open mesh nothing is encrypted, which a user who chose a cipher does not expect. */
-function checkCipher(setting: Setting | undefined, open: boolean): Cipher {
-  const cipher = choice(setting, ciphers, defaults.cipher) as Cipher;
-  if (setting === undefined || cipher === "auto" || !open) return cipher;
+function checkCipher(setting: Setting, open: boolean): Cipher {
+  const cipher = choice(setting, ciphers);
+  if (cipher === "auto" || !open) return cipher;
   throw invalidSetting(setting.source, `cipher ${cipher} has no effect in an open mesh; remove it, or open`);
 }
 
@@ -302,7 +262,7 @@ function checkInit(setting: Setting | undefined): IpamInit {
   const argument = rest.join("=");
   if (kind === "observer" && argument === "") return { kind };
   if (kind === "consensus") {
-    const peers = argument === "" ? undefined : integer({ ...setting, value: argument }, 1, 10_000, 1);
+    const peers = argument === "" ? undefined : integer({ ...setting, value: argument }, 1, 10_000);
     return { kind, peers };
   }
   const peers = argument.split(",").filter((name) => name !== "");
@@ -313,11 +273,10 @@ function checkInit(setting: Setting | undefined): IpamInit {
   );
 }
 
-function checkFastPath(setting: Setting | undefined): FastPathChoice {
-  const [kind = "", ...rest] = (setting?.value ?? "auto").split("=");
+function checkFastPath({ value, source }: Setting): FastPathChoice {
+  const [kind = "", ...rest] = value.split("=");
   const names = rest.join("=").split(/[\s,]+/);
   if ((kind === "off" || kind === "auto") && rest.length === 0) return { kind };
-  const { value, source } = setting as Setting;
   if (kind !== "trusted" || rest.length === 0)
     throw invalidSetting(source, `${value} is not valid. Use off, auto or trusted=CIDR,…`);
   if (names.length > trustedNetworksMax)
@@ -335,8 +294,8 @@ const rateKbits: Readonly<Record<string, number>> = { kbit: 1, mbit: 1_000, gbit
 const relayKbitsMin = 64;
 const relayKbitsMax = 1_000_000_000;
 
-function checkRelay(setting: Setting | undefined): number | undefined {
-  if (setting === undefined || setting.value === "on") return undefined;
+function checkRelay(setting: Setting): number | undefined {
+  if (setting.value === "on") return undefined;
   if (setting.value === "off") return 0;
   const [, count = "", unit = ""] = /^(\d{1,9}(?:\.\d{1,3})?)([kmg]bit)$/.exec(setting.value.toLowerCase()) ?? [];
   const kbits = Math.round(Number(count) * (rateKbits[unit] ?? 0));
@@ -356,18 +315,16 @@ function checkNickname(setting: Setting | undefined, hostName: string): string {
   );
 }
 
-function checkPath(setting: Setting | undefined, fallback: string): string {
-  const path = setting?.value ?? fallback;
+function checkPath({ value: path, source }: Setting): string {
   if (path.startsWith("/") && path.length < 1_024 && !path.includes("\0")) return path;
-  throw invalidSetting(setting?.source ?? path, `${JSON.stringify(path)} must be an absolute path`);
+  throw invalidSetting(source, `${JSON.stringify(path)} must be an absolute path`);
 }
 
 /** One connection each makes pairs and no mesh. */
-function connectionLimitOf(setting: Setting | undefined): number {
-  return setting?.value === "0" ? 0 : integer(setting, 2, 100_000, defaults.connectionLimit);
+function connectionLimitOf(setting: Setting): number {
+  return setting.value === "0" ? 0 : integer(setting, 2, 100_000);
 }
 
-function mtuOf(setting: Setting | undefined): number | "auto" {
-  if (setting === undefined) return defaults.mtu;
-  return setting.value === "auto" ? "auto" : integer(setting, 576, 9_000, defaultMtu);
+function mtuOf(setting: Setting): number | "auto" {
+  return setting.value === "auto" ? "auto" : integer(setting, 576, 9_000);
 }

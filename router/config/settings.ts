@@ -4,13 +4,33 @@ import { closeSync, existsSync, fstatSync, openSync, readFileSync } from "node:f
 import { isIP } from "node:net";
 import { isAbsolute } from "node:path";
 import { invalidSetting, type Setting } from "../../api/config-file.ts";
-import { defaultMapPort, defaultMetricsPort } from "../../api/defaults.ts";
+import { defaultMetricsPort } from "../../api/defaults.ts";
 import { apiError } from "../../api/error.ts";
+import { type DefaultedName, defaultOf, type OptionName } from "../../api/launch-options.ts";
 import { type Endpoint, parseHostPort } from "../../base/address.ts";
 import { isOpenToOthers } from "../../host/secret-file.ts";
 
 const passwordBytesMax = 1_024;
 const fileBytesMax = 256 * 1_024;
+
+/** The settings that the user gave, with the defaults behind them. */
+export class Settings {
+  readonly #given: ReadonlyMap<string, Setting>;
+
+  constructor(given: ReadonlyMap<string, Setting>) {
+    this.#given = given;
+  }
+
+  /** Returns the user's setting, or else the default. */
+  get(name: DefaultedName): Setting {
+    return this.given(name) ?? { value: defaultOf(name), source: `--${name}` };
+  }
+
+  /** Returns the user's setting, if there is one. */
+  given(name: OptionName): Setting | undefined {
+    return this.#given.get(name);
+  }
+}
 
 interface Password {
   readonly password: string | undefined;
@@ -92,24 +112,19 @@ function unreadable(path: string, source: string, cause: unknown): Error {
   );
 }
 
-export function integer(setting: Setting | undefined, least: number, most: number, fallback: number): number {
-  if (setting === undefined) return fallback;
+export function integer(setting: Setting, least: number, most: number): number {
   const value = /^\d{1,9}$/.test(setting.value) ? Number(setting.value) : Number.NaN;
   if (value >= least && value <= most) return value;
   throw invalidSetting(setting.source, `${setting.value} is not a whole number from ${least} to ${most}`);
 }
 
-export function flag(setting: Setting | undefined): boolean {
-  return choice(setting, ["true", "false"], "false") === "true";
+export function flag(setting: Setting): boolean {
+  return choice(setting, ["true", "false"]) === "true";
 }
 
-export function choice(
-  setting: Setting | undefined,
-  choices: readonly string[],
-  fallback: string | undefined,
-): string | undefined {
-  if (setting === undefined) return fallback;
-  if (choices.includes(setting.value)) return setting.value;
+export function choice<const Choice extends string>(setting: Setting, choices: readonly Choice[]): Choice {
+  const chosen = choices.find((one) => one === setting.value);
+  if (chosen !== undefined) return chosen;
   throw invalidSetting(
     setting.source,
     `${setting.value} is not valid. Use ${choices.slice(0, -1).join(", ")} or ${choices.at(-1)}`,
@@ -124,20 +139,16 @@ export interface ServerOptions {
 }
 
 /** @throws CONFIG_INVALID */
-export function serverOptions(settings: ReadonlyMap<string, Setting>): ServerOptions {
+export function serverOptions(settings: Settings): ServerOptions {
   return {
     metricsAt: checkMetrics(settings.get("metrics-addr")),
-    mapPort: flag(settings.get("map")) ? integer(settings.get("map-port"), 1, 65_535, defaultMapPort) : undefined,
+    mapPort: flag(settings.get("map")) ? integer(settings.get("map-port"), 1, 65_535) : undefined,
   };
 }
 
-/** For this host only, since metrics name every host of the mesh. */
-const defaultMetricsAt: Endpoint = { host: "127.0.0.1", port: defaultMetricsPort };
-
-function checkMetrics(setting: Setting | undefined): Endpoint | undefined {
-  if (setting === undefined) return defaultMetricsAt;
+function checkMetrics(setting: Setting): Endpoint | undefined {
   if (setting.value === "") return undefined;
-  const endpoint = parseHostPort(setting.value, defaultMetricsAt.port);
+  const endpoint = parseHostPort(setting.value, defaultMetricsPort);
   // Accept only addresses: the answer for a name could be forged.
   if (endpoint !== undefined && isIP(endpoint.host) !== 0) return endpoint;
   throw invalidSetting(

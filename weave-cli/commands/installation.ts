@@ -1,5 +1,7 @@
 /** Commands that connect weave to the host's service manager, container runtimes and shell. */
+
 import type { Command } from "commander";
+import { defaultCniFolders, defaultStateDirectory } from "../../api/defaults.ts";
 import type { KubeControllerOptions } from "../../kube/controller/command.ts";
 import type { KubeAgentOptions } from "../kube-agent.ts";
 import { printLines } from "../output.ts";
@@ -35,8 +37,8 @@ export function addInstallationCommands(program: Command): void {
       ["setup-cni --remove", "after all containers of the network are gone"],
     ],
   })
-    .option("--bin-dir <DIR>", "the runtime's folder for plugins", "/opt/cni/bin")
-    .option("--conf-dir <DIR>", "the runtime's folder for networks", "/etc/cni/net.d")
+    .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
+    .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
     .option("--wait <SECONDS>", "how long to wait for the router", "60")
     .option("--remove", "remove the configuration and the plugins")
     .action(async (options: SetupCniOptions) => (await import("../setup-cni.ts")).setupCni(options));
@@ -53,9 +55,9 @@ export function addInstallationCommands(program: Command): void {
   })
     .option("--server <URL>", "the API server (default: the pod's)")
     .option("--node <NAME>", "this host's Node object (default: NODE_NAME, or the host's name)")
-    .option("--bin-dir <DIR>", "the runtime's folder for plugins", "/opt/cni/bin")
-    .option("--conf-dir <DIR>", "the runtime's folder for networks", "/etc/cni/net.d")
-    .option("--state-dir <DIR>", "the router's state directory (default: /var/lib/weave)")
+    .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
+    .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
+    .option("--state-dir <DIR>", "the router's state directory", defaultStateDirectory)
     .option("--secondary", "leave the pod network and NetworkPolicy to another plugin")
     .action(async (options: KubeAgentOptions) => (await import("../kube-agent.ts")).kubeAgent(options));
 

@@ -1,5 +1,7 @@
 /** Commands that start and stop the router, and change which hosts belong to the mesh. */
+
 import { type Command, Option } from "commander";
+import { defaultInvitation } from "../../api/defaults.ts";
 import { launchOptions } from "../../api/launch-options.ts";
 import type { EjectOptions, InviteOptions, RecoverOptions } from "../members.ts";
 import { command, repeated } from "./command.ts";
@@ -46,14 +48,14 @@ export function addMeshCommands(program: Command): void {
       ["invite --cancel 3f2a9c0b11de", "weave status members shows the ID"],
     ],
   })
-    .option("--uses <COUNT>", "number of hosts that the token admits", "1")
+    .option("--uses <COUNT>", "number of hosts that the token admits", String(defaultInvitation.uses))
     .option("--network <NAME>", "confine the hosts to this network; weave is the default network; repeatable", repeated)
     .addOption(
       new Option("--ephemeral [TIME]", "eject a host that is gone for TIME; the token then admits another one").preset(
         "1h",
       ),
     )
-    .option("--expires <TIME>", "validity, such as 30m, 12h or 7d", "1h")
+    .option("--expires <TIME>", "validity, such as 30m, 12h or 7d", `${defaultInvitation.hours}h`)
     .option(
       "--address <HOST:PORT>",
       "address of any member that the new host can reach (default: this host's addresses); repeatable",

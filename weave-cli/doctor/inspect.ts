@@ -8,6 +8,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
+import { defaultCniFolders } from "../../api/defaults.ts";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
 import { hostPortsRules } from "../../datapath/kernel/fast-path-rules.ts";
 import { tableChanges } from "../../host/kernel/tables.ts";
@@ -108,7 +109,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
       overlapping,
     }),
     ...waysFindings({ ways: waysFound, packetBytes, tunnelBytes, port }),
-    ...cniFindings("/etc/cni/net.d"),
+    ...cniFindings(defaultCniFolders.confDir),
     ...stateFindings(state),
     ...resourceFindings(resources),
   ];
