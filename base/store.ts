@@ -202,7 +202,7 @@ function newerStore(file: string, found: number, version: number): WeaveError {
 function corrupt(file: string, reason: string, cause?: unknown): WeaveError {
   return new WeaveError(
     "STORE_CORRUPT",
-    `${file} is damaged (${reason}): restore it from a backup, or move it away and let this host join anew`,
+    `${file} is damaged (${reason}): restore it from a backup, or move it away and let this host join again`,
     { file },
     cause,
   );

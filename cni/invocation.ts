@@ -84,11 +84,14 @@ function checkNames({ containerId, interface: name }: CniRequest): void {
   if (!namePattern.test(containerId)) {
     throw cniError(
       "CNI_ENVIRONMENT_INVALID",
-      `CNI_CONTAINERID is ${JSON.stringify(containerId)}, which is no container's id`,
+      `CNI_CONTAINERID is ${JSON.stringify(containerId)}, which is not a valid container id`,
     );
   }
   if (!interfacePattern.test(name)) {
-    throw cniError("CNI_ENVIRONMENT_INVALID", `CNI_IFNAME is ${JSON.stringify(name)}, which is no interface's name`);
+    throw cniError(
+      "CNI_ENVIRONMENT_INVALID",
+      `CNI_IFNAME is ${JSON.stringify(name)}, which is not a valid interface name`,
+    );
   }
 }
 

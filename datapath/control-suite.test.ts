@@ -42,7 +42,7 @@ describe("sessions, across restarts with other suites,", () => {
       expect(one.process!.sessions.size).toBe(0);
       const [peer] = one.router!.status().peers;
       expect(peer).toMatchObject({ path: { kind: "none" }, refusal: { code: "no-common-suite" }, session: undefined });
-      expect(peer!.why).toContain(`this one takes ${ours} and the peer ${theirs}`);
+      expect(peer!.why).toContain(`this one accepts ${ours} and the peer ${theirs}`);
       expect(peer!.candidates).toContainEqual(
         expect.objectContaining({ kind: "sleeve", state: "down", why: peer!.why }),
       );

@@ -14,7 +14,7 @@ export function accessOfPod(environment: Readonly<Record<string, string | undefi
   if (!server || !URL.canParse(server))
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      "this is no pod of Kubernetes: say where its API server is with --server URL",
+      "not running in a Kubernetes pod: give the API server's address with --server URL",
     );
   return {
     url: server,

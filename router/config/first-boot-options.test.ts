@@ -24,7 +24,7 @@ test("a range that was given and is not the mesh's, and a default subnet outside
     expect.stringMatching(
       /10\.40\.0\.0\/16 since its first boot: --ipalloc-range 10\.32\.0\.0\/12 of this host is not used/,
     ),
-    expect.stringMatching(/--ipalloc-default-subnet 10\.32\.1\.0\/24 is no part of it/),
+    expect.stringMatching(/--ipalloc-default-subnet 10\.32\.1\.0\/24 is outside it/),
   ]);
 });
 

@@ -29,7 +29,7 @@ export function firstBootIgnored(
     ...(isInside
       ? []
       : [
-          `${fixed}, and --ipalloc-default-subnet ${formatCidr(defaultSubnet)} is no part of it: attach fails unless it is told a subnet`,
+          `${fixed}, and --ipalloc-default-subnet ${formatCidr(defaultSubnet)} is outside it: attach fails unless you name a subnet`,
         ]),
   ];
 }

@@ -70,7 +70,7 @@ test(
     };
     await until(refused, { what: "both hosts to say no-common-suite", timeoutMs: patienceMs });
     expect(await pings()).toBe(false);
-    expect((await peerOf("h1"))?.why).toContain("this one takes chacha20-poly1305 and the peer nacl");
+    expect((await peerOf("h1"))?.why).toContain("this one accepts chacha20-poly1305 and the peer nacl");
     for (const [host, other] of [
       ["h1", "h2"],
       ["h2", "h1"],

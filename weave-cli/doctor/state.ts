@@ -70,7 +70,7 @@ function refused(path: string, { code, message, file }: StateRefusal): Finding {
     return fail(
       "identity",
       `${path} was made on another machine`,
-      "two living hosts with one identity disturb each other, so a launch wants to be told which this is",
+      "two running hosts with one identity disturb each other, so a launch must know whether this one is the copy",
       "if the other machine lives: weave launch --identity new, with --join TOKEN if the mesh has admins; if it is gone, or this is it with new hardware: --identity keep",
     );
   if (!code.endsWith("_CORRUPT")) return fail("state-files", message, noLaunch, "weave launch says more");

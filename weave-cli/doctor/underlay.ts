@@ -118,6 +118,6 @@ function rangeFinding({ range, overlapping }: UnderlayFacts): Finding {
     "range",
     `the containers' range ${range} overlaps what this host has elsewhere: ${shown}`,
     "containers with these addresses and what lies there do not see each other, or answers go astray",
-    "move that network or address away; or found the mesh anew with a free range, weave launch --ipalloc-range on all hosts",
+    "move that network or address away; or create the mesh again with a free range, weave launch --ipalloc-range on all hosts",
   );
 }

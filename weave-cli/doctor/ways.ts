@@ -42,7 +42,7 @@ export function waysFindings(facts: WaysFacts): readonly Finding[] {
     ...(known > 0 ? [ok("path-mtu", `packets of ${facts.packetBytes} bytes get to ${hosts(known)} and back`)] : []),
     ...(open > 0 ? [ok("tcp", `${hosts(open)} can be dialled`)] : []),
     ...ofThose(deaf, (names) =>
-      ok("tcp", `${names} could not dial this host when it last tried; weave doctor there tells how it is now`),
+      ok("tcp", `${names} could not dial this host when it last tried; weave doctor there shows the current state`),
     ),
     ok("rp-filter", "the kernel's reverse path filter drops nothing of other hosts'"),
   ];

@@ -79,7 +79,7 @@ function natKind(text: string): NatKind {
   if (kind !== undefined) return kind;
   throw labError(
     "LAB_INVALID_ARGUMENT",
-    `${JSON.stringify(text)} is no kind of NAT; the kinds are ${natKinds.join(", ")}`,
+    `${JSON.stringify(text)} is not a kind of NAT; the kinds are ${natKinds.join(", ")}`,
     { text },
   );
 }
