@@ -2,6 +2,7 @@
  * The kernel's expressions (linux/netfilter/nf_tables.h) as values, in both directions. A rule is a list of them: each loads
  * something into a register, or tests a register. Names and attributes are the kernel's: NFTA_CMP_SREG is `sreg` of `cmp`.
  */
+import { nfta } from "./attributes.ts";
 import type { Attributes, MessageWriter } from "./netlink-message.ts";
 
 export interface Verdict {
@@ -99,14 +100,11 @@ const formatsByName = new Map<string, readonly (readonly [attribute: string, for
   Object.entries(formats).map(([name, format]) => [name, Object.entries(format)]),
 );
 
-/** NFTA_EXPR_* */
-const attribute = { name: 1, data: 2 } as const;
-
 /** Writes one expression's attributes into the current nest. */
 export function writeExpression(to: MessageWriter, expression: Expression): void {
   const values = expression as Readonly<Record<string, unknown>>;
-  to.text(attribute.name, expression.name);
-  to.nest(attribute.data, () => {
+  to.text(nfta.expr.name, expression.name);
+  to.nest(nfta.expr.data, () => {
     for (const [name, [type, kind]] of formatsByName.get(expression.name) ?? []) {
       const value = values[name];
       if (value === undefined) continue;
@@ -120,10 +118,10 @@ export function writeExpression(to: MessageWriter, expression: Expression): void
 }
 
 export function readExpression(from: Attributes): Expression {
-  const name = from.text(attribute.name) ?? "";
+  const name = from.text(nfta.expr.name) ?? "";
   const format = formatsByName.get(name);
   if (format === undefined) return { name: "other", kernel: name };
-  const data = from.nested(attribute.data);
+  const data = from.nested(nfta.expr.data);
   const expression: Record<string, unknown> = { name };
   for (const [key, [type, kind]] of format) {
     const value = data === undefined ? undefined : readValue(data, type, kind);
@@ -140,25 +138,21 @@ function readValue(from: Attributes, type: number, kind: keyof Kinds): unknown {
   return inner === undefined ? undefined : readExpression(inner);
 }
 
-/** NFTA_DATA_* and NFTA_VERDICT_* */
-const dataValue = 1;
-const dataVerdict = 2;
-
 export function writeData(to: MessageWriter, type: number, data: Data): void {
   to.nest(type, () => {
-    if (data instanceof Uint8Array) to.bytes(dataValue, data);
+    if (data instanceof Uint8Array) to.bytes(nfta.data.value, data);
     else
-      to.nest(dataVerdict, () => {
-        to.u32(1, data.code);
-        if (data.chain !== undefined) to.text(2, data.chain);
+      to.nest(nfta.data.verdict, () => {
+        to.u32(nfta.verdict.code, data.code);
+        if (data.chain !== undefined) to.text(nfta.verdict.chain, data.chain);
       });
   });
 }
 
 export function readData(from: Attributes, type: number): Data | undefined {
   const data = from.nested(type);
-  const verdict = data?.nested(dataVerdict);
-  if (verdict === undefined) return data?.bytes(dataValue);
-  const chain = verdict.text(2);
-  return { code: (verdict.number(1) ?? 0) | 0, ...(chain === undefined ? {} : { chain }) };
+  const verdict = data?.nested(nfta.data.verdict);
+  if (verdict === undefined) return data?.bytes(nfta.data.value);
+  const chain = verdict.text(nfta.verdict.chain);
+  return { code: (verdict.number(nfta.verdict.code) ?? 0) | 0, ...(chain === undefined ? {} : { chain }) };
 }

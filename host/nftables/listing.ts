@@ -2,8 +2,9 @@
  * Lists the contents of nftables, including other programs' tables. Unknown parts of those are skipped. All functions
  * throw HOST_NFTABLES_REFUSED if the kernel does not answer.
  */
+import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
 import type { Family } from "./compile.ts";
-import { type Data, type Expression, readData, readExpression } from "./expressions.ts";
+import { type Data, type Expression, readData, readExpression, verdicts } from "./expressions.ts";
 import { listed, type Question } from "./kernel.ts";
 import type { Attributes, Message } from "./netlink-message.ts";
 import type { Interval, NamedSet } from "./rules.ts";
@@ -13,10 +14,6 @@ import { neighbourOf } from "./values.ts";
 
 /** NFT_MSG_GET* */
 const get = { table: 1, chain: 4, rule: 7, set: 10, element: 13, object: 19 } as const;
-const counterObject = 1;
-const endOfInterval = 1;
-/** NFT_SET_INTERVAL */
-const hasIntervals = 4;
 const familyNames = new Map<number, Family>(Object.entries(families).map(([name, number]) => [number, name as Family]));
 
 /** If several types have the same number, the first one wins. */
@@ -93,7 +90,7 @@ export interface Range {
 
 export async function hasTable(table: Table, netns?: string): Promise<boolean> {
   const question = { type: get.table, family: families[table.family], isOne: true };
-  return (await listed({ ...question, attributes: (to) => to.text(1, table.name) }, netns)) !== undefined;
+  return (await listed({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined;
 }
 
 export async function listTables(netns?: string): Promise<readonly Table[]> {
@@ -105,16 +102,16 @@ export async function listChains(netns?: string): Promise<readonly ListedChain[]
   const all = await listed({ type: get.chain, family: 0 }, netns);
   return (all ?? []).map((message) => {
     const { attributes } = message;
-    const hook = attributes.nested(4);
+    const hook = attributes.nested(nfta.chain.hook);
     const base = {
-      type: attributes.text(7) ?? "",
-      hook: hook?.number(1) ?? 0,
-      priority: (hook?.number(2) ?? 0) | 0,
-      drops: attributes.number(5) === 0,
+      type: attributes.text(nfta.chain.type) ?? "",
+      hook: hook?.number(nfta.hook.hooknum) ?? 0,
+      priority: (hook?.number(nfta.hook.priority) ?? 0) | 0,
+      drops: attributes.number(nfta.chain.policy) === verdicts.drop,
     };
     return {
       table: tableOf(message),
-      name: attributes.text(3) ?? "",
+      name: attributes.text(nfta.chain.name) ?? "",
       ...(hook === undefined ? {} : { base }),
     };
   });
@@ -127,14 +124,14 @@ export async function listRules(
 ): Promise<readonly ListedRule[]> {
   const chain = where?.chain;
   const all = await listed(
-    inTable(get.rule, where, (to) => (chain === undefined ? {} : to.text(2, chain))),
+    inTable(get.rule, where, (to) => (chain === undefined ? {} : to.text(nfta.rule.chain, chain))),
     netns,
   );
   return (all ?? []).map((message) => ({
     table: tableOf(message),
-    chain: message.attributes.text(2) ?? "",
-    handle: message.attributes.number(3) ?? 0,
-    expressions: [...(message.attributes.nested(4)?.items() ?? [])].map(readExpression),
+    chain: message.attributes.text(nfta.rule.chain) ?? "",
+    handle: message.attributes.number(nfta.rule.handle) ?? 0,
+    expressions: [...(message.attributes.nested(nfta.rule.expressions)?.items() ?? [])].map(readExpression),
   }));
 }
 
@@ -142,12 +139,12 @@ export async function listRules(
 export async function listSets(table: Table, netns?: string): Promise<readonly ListedSet[]> {
   const all = await listed(inTable(get.set, table), netns);
   return (all ?? []).map(({ attributes }) => {
-    const has = (flag: keyof typeof setFlags) => ((attributes.number(3) ?? 0) & setFlags[flag]) !== 0;
+    const has = (flag: keyof typeof setFlags) => ((attributes.number(nfta.set.flags) ?? 0) & setFlags[flag]) !== 0;
     return {
-      name: attributes.text(2) ?? "",
-      key: keyOf(attributes.number(4) ?? 0),
+      name: attributes.text(nfta.set.name) ?? "",
+      key: keyOf(attributes.number(nfta.set.keyType) ?? 0),
       isInterval: has("interval"),
-      ...(attributes.number(6) === verdictType ? { data: "verdict" } : {}),
+      ...(attributes.number(nfta.set.dataType) === verdictType ? { data: "verdict" } : {}),
     };
   });
 }
@@ -155,12 +152,14 @@ export async function listSets(table: Table, netns?: string): Promise<readonly L
 /** By name; undefined: there is no such table. */
 export async function listCounters(table: Table, netns?: string): Promise<ReadonlyMap<string, Counts> | undefined> {
   const all = await listed(
-    inTable(get.object, table, (to) => to.u32(3, counterObject)),
+    inTable(get.object, table, (to) => to.u32(nfta.obj.type, counterObject)),
     netns,
   );
   // The kernel lists nothing of a table that is not there.
   if (all === undefined || (all.length === 0 && !(await hasTable(table, netns)))) return undefined;
-  return new Map(all.map(({ attributes }) => [attributes.text(2) ?? "", countsIn(attributes.nested(4))]));
+  return new Map(
+    all.map(({ attributes }) => [attributes.text(nfta.obj.name) ?? "", countsIn(attributes.nested(nfta.obj.data))]),
+  );
 }
 
 /** Undefined: there is no such table or set. */
@@ -175,17 +174,19 @@ export async function listElements(
 
 /** Also works for an anonymous set, by the kernel's name for it. Undefined: there is no such table or set. */
 export async function listRanges(table: Table, name: string, netns?: string): Promise<ListedRanges | undefined> {
-  const named = inTable(get.set, table, (to) => to.text(2, name));
+  const named = inTable(get.set, table, (to) => to.text(nfta.set.name, name));
   const [description] = (await listed({ ...named, isOne: true }, netns)) ?? [];
   const all = await elementsOf(table, name, netns);
   if (description === undefined || all === undefined) return undefined;
   const { attributes } = description;
-  const keyBytes = attributes.number(5) ?? 0;
+  const keyBytes = attributes.number(nfta.set.keyLen) ?? 0;
   // Only a set of concatenated intervals has the lengths of its fields.
-  const fields = [...(attributes.nested(9)?.nested(2)?.items() ?? [])].map((field) => field.number(1) ?? 0);
+  const fields = [...(attributes.nested(nfta.set.desc)?.nested(nfta.setDesc.concat)?.items() ?? [])].map(
+    (field) => field.number(nfta.setField.len) ?? 0,
+  );
   const elements = all.map((element) => elementIn(element, [], undefined));
   const others = elements.filter(({ bytes }) => bytes.length > 0);
-  const isOfEdges = fields.length === 0 && ((attributes.number(3) ?? 0) & hasIntervals) !== 0;
+  const isOfEdges = fields.length === 0 && ((attributes.number(nfta.set.flags) ?? 0) & setFlags.interval) !== 0;
   return {
     parts: fields.length === 0 ? [keyBytes] : fields,
     ranges: [
@@ -199,10 +200,10 @@ export async function listRanges(table: Table, name: string, netns?: string): Pr
 
 async function elementsOf(table: Table, name: string, netns?: string): Promise<readonly Attributes[] | undefined> {
   const all = await listed(
-    inTable(get.element, table, (to) => to.text(2, name)),
+    inTable(get.element, table, (to) => to.text(nfta.setElemList.set, name)),
     netns,
   );
-  return all?.flatMap(({ attributes }) => [...(attributes.nested(3)?.items() ?? [])]);
+  return all?.flatMap(({ attributes }) => [...(attributes.nested(nfta.setElemList.elements)?.items() ?? [])]);
 }
 
 /** The elements of a set of intervals, each as one, in ascending order. Undefined: there is no such table or set. */
@@ -238,18 +239,18 @@ function rangeOf({ data }: ListedElement, from: Buffer, to: Buffer): Range {
 }
 
 function elementIn(element: Attributes, keys: readonly TypeName[], type: NamedSet["data"]): ListedElement {
-  const bytes = element.nested(1)?.bytes(1) ?? Buffer.alloc(0);
-  const lastBytes = element.nested(10)?.bytes(1);
+  const bytes = element.nested(nfta.setElem.key)?.bytes(nfta.data.value) ?? Buffer.alloc(0);
+  const lastBytes = element.nested(nfta.setElem.keyEnd)?.bytes(nfta.data.value);
   const data = dataIn(element, type);
-  const counter = element.nested(7);
-  const remainingMs = element.number(5);
+  const counter = element.nested(nfta.setElem.expr);
+  const remainingMs = element.number(nfta.setElem.expiration);
   return {
     key: scalarsOf(keys, bytes),
     ...(lastBytes === undefined ? {} : { last: scalarsOf(keys, lastBytes), lastBytes }),
     bytes,
-    isEnd: ((element.number(3) ?? 0) & endOfInterval) !== 0,
+    isEnd: ((element.number(nfta.setElem.flags) ?? 0) & endOfInterval) !== 0,
     ...(data === undefined ? {} : { data }),
-    ...(counter?.text(1) === "counter" ? { counts: countsIn(counter.nested(2)) } : {}),
+    ...(counter?.text(nfta.expr.name) === "counter" ? { counts: countsIn(counter.nested(nfta.expr.data)) } : {}),
     ...(remainingMs === undefined ? {} : { remainingMs }),
   };
 }
@@ -266,17 +267,17 @@ function keyOf(type: number): readonly TypeName[] {
 }
 
 function dataIn(element: Attributes, type: NamedSet["data"]): ListedElement["data"] {
-  const held = readData(element, 2);
+  const held = readData(element, nfta.setElem.data);
   if (!(held instanceof Buffer) || type === undefined || type === "verdict") return held;
   return typeof type === "string" ? scalarOf(type, held) : scalarsOf(type, held);
 }
 
 function tableOf({ family, attributes }: Message): Table {
-  return { family: familyNames.get(family) ?? "inet", name: attributes.text(1) ?? "" };
+  return { family: familyNames.get(family) ?? "inet", name: attributes.text(tableAttribute) ?? "" };
 }
 
 function countsIn(counter: Attributes | undefined): Counts {
-  return { bytes: counter?.number(1) ?? 0, packets: counter?.number(2) ?? 0 };
+  return { bytes: counter?.number(nfta.counter.bytes) ?? 0, packets: counter?.number(nfta.counter.packets) ?? 0 };
 }
 
 function inTable(type: number, table: Table | undefined, more?: Question["attributes"]): Question {
@@ -285,7 +286,7 @@ function inTable(type: number, table: Table | undefined, more?: Question["attrib
     type,
     family: families[table.family],
     attributes(to) {
-      to.text(1, table.name);
+      to.text(tableAttribute, table.name);
       more?.(to);
     },
   };

@@ -1,6 +1,7 @@
 /** Changes of one table that take effect together or not at all, in the order in which they are added. */
+import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
 import { compile, type Family, plain, type RuleContext, verdictOf } from "./compile.ts";
-import { type Data, writeData, writeExpression } from "./expressions.ts";
+import { type Data, verdicts, writeData, writeExpression } from "./expressions.ts";
 import { optionsOfHook, optionsOfRule, optionsOfTable } from "./kernel-options.ts";
 import { MessageWriter } from "./netlink-message.ts";
 import { counter, type Element, type NamedSet, type Rule, type Value } from "./rules.ts";
@@ -29,14 +30,14 @@ export const families = { inet: 1, ip: 2, arp: 3, netdev: 5, bridge: 7, ip6: 10 
 export const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4, ingress: 0, egress: 1 } as const;
 
 export const subsystem = 10;
-/** NFT_MSG_* */
+/** NFT_MSG_*, and the attribute that names the object. */
 const messages = {
-  table: { add: 0, delete: 2 },
-  chain: { add: 3, delete: 5 },
-  rule: { add: 6, delete: 8 },
-  set: { add: 9, delete: 11 },
-  element: { add: 12, delete: 14 },
-  counter: { add: 18, delete: 20 },
+  table: { add: 0, delete: 2, name: tableAttribute },
+  chain: { add: 3, delete: 5, name: nfta.chain.name },
+  rule: { add: 6, delete: 8, name: nfta.rule.chain },
+  set: { add: 9, delete: 11, name: nfta.set.name },
+  element: { add: 12, delete: 14, name: nfta.setElemList.set },
+  counter: { add: 18, delete: 20, name: nfta.obj.name },
 } as const;
 const batchBegin = 16;
 const batchEnd = 17;
@@ -56,7 +57,6 @@ export const setFlags = {
   dynamic: 32,
   concatenated: 128,
 } as const;
-const endOfInterval = 1;
 export const verdictType = 0xffffff00;
 export const bitsOfType = 6;
 /** They are one attribute, whose length has 16 bits. */
@@ -103,16 +103,16 @@ export class Transaction {
   }
 
   addTable(): void {
-    this.#message("table", "add", this.table.name, 1);
+    this.#message("table", "add", this.table.name);
     // NFTA_TABLE_FLAGS: wakes a table that another program made dormant.
-    this.#to.u32(2, 0);
+    this.#to.u32(nfta.table.flags, 0);
     this.#needs(optionsOfTable(this.table.family));
   }
 
   /** Deletes the table with its contents. A missing table is not an error. */
   deleteTable(): void {
     this.addTable();
-    this.#message("table", "delete", this.table.name, 1);
+    this.#message("table", "delete", this.table.name);
   }
 
   /** Empty afterwards. */
@@ -123,25 +123,25 @@ export class Transaction {
 
   /** With a hook: a base chain. */
   addChain(name: string, hook?: Hook): void {
-    this.#message("chain", "add", name, 3);
+    this.#message("chain", "add", name);
     if (hook === undefined) return;
     this.#needs([...optionsOfTable(this.table.family), ...optionsOfHook(hook)]);
-    this.#to.nest(4, () => {
-      this.#to.u32(1, hooks[hook.hook]);
-      this.#to.u32(2, hook.priority);
-      if (hook.device !== undefined) this.#to.text(3, hook.device);
+    this.#to.nest(nfta.chain.hook, () => {
+      this.#to.u32(nfta.hook.hooknum, hooks[hook.hook]);
+      this.#to.u32(nfta.hook.priority, hook.priority);
+      if (hook.device !== undefined) this.#to.text(nfta.hook.dev, hook.device);
     });
-    this.#to.u32(5, hook.policy === "drop" ? 0 : 1);
-    this.#to.text(7, hook.type);
+    this.#to.u32(nfta.chain.policy, verdicts[hook.policy ?? "accept"]);
+    this.#to.text(nfta.chain.type, hook.type);
   }
 
   deleteChain(name: string): void {
-    this.#message("chain", "delete", name, 3);
+    this.#message("chain", "delete", name);
   }
 
   /** Deletes the chain's rules. */
   flushChain(name: string): void {
-    this.#message("rule", "delete", name, 2);
+    this.#message("rule", "delete", name);
   }
 
   /** At the chain's end. `prefix`: of the names of chains, sets and counters that the rule refers to. */
@@ -153,10 +153,10 @@ export class Transaction {
       anonymous: (key, data, elements) => this.#addAnonymousSet(key, data, elements, fullName),
     };
     const expressions = compile(rule, context);
-    this.#message("rule", "add", chain, 2);
+    this.#message("rule", "add", chain);
     this.#needs(optionsOfRule(expressions));
-    this.#to.nest(4, () => {
-      for (const expression of expressions) this.#to.nest(1, () => writeExpression(this.#to, expression));
+    this.#to.nest(nfta.rule.expressions, () => {
+      for (const expression of expressions) this.#to.nest(nfta.list.elem, () => writeExpression(this.#to, expression));
     });
   }
 
@@ -172,12 +172,12 @@ export class Transaction {
   }
 
   deleteSet({ name }: Pick<NamedSet, "name">): void {
-    this.#message("set", "delete", name, 2);
+    this.#message("set", "delete", name);
   }
 
   /** Deletes the set's elements. */
   flushSet({ name }: NamedSet): void {
-    this.#message("element", "delete", name, 2);
+    this.#message("element", "delete", name);
   }
 
   /** `prefix` is added to the names of the chains in verdicts. Existing elements are not changed. */
@@ -191,14 +191,14 @@ export class Transaction {
   }
 
   addCounter(name: string): void {
-    this.#message("counter", "add", name, 2);
-    this.#to.u32(3, 1);
-    this.#to.nest(4, () => {});
+    this.#message("counter", "add", name);
+    this.#to.u32(nfta.obj.type, counterObject);
+    this.#to.nest(nfta.obj.data, () => {});
   }
 
   deleteCounter(name: string): void {
-    this.#message("counter", "delete", name, 2);
-    this.#to.u32(3, 1);
+    this.#message("counter", "delete", name);
+    this.#to.u32(nfta.obj.type, counterObject);
   }
 
   /** The whole of it as the kernel reads it: the same changes are the same bytes. Nothing is added after this. */
@@ -226,15 +226,15 @@ export class Transaction {
     if (options.length > 0) this.#options.set(this.#changes.length - 1, options);
   }
 
-  /** Begins a message with the table's name, and the object's as the attribute of this number. */
-  #message(what: keyof typeof messages, how: "add" | "delete", name: string, attribute: number): void {
+  /** Begins a message with the names of the table and of the object. */
+  #message(what: keyof typeof messages, how: "add" | "delete", name: string): void {
     const { family, name: table } = this.table;
     this.#changes.push(
       `${how} ${what === "rule" ? "rules of chain" : what === "element" ? "elements of set" : what} ${name}`,
     );
     this.#to.begin((subsystem << 8) | messages[what][how], request | (how === "add" ? create : 0), families[family]);
-    this.#to.text(1, table);
-    if (what !== "table") this.#to.text(attribute, name);
+    this.#to.text(tableAttribute, table);
+    if (what !== "table") this.#to.text(messages[what].name, name);
   }
 
   #addAnonymousSet(
@@ -259,28 +259,31 @@ export class Transaction {
     const keys = [key].flat() as readonly TypeName[];
     this.#makesIntervals ||= (flags & setFlags.interval) !== 0;
     const isConcatenated = keys.length > 1 && (flags & setFlags.interval) !== 0;
-    this.#message("set", "add", name, 2);
-    to.u32(3, flags | (data === undefined ? 0 : setFlags.map) | (isConcatenated ? setFlags.concatenated : 0));
-    to.u32(4, typeNumber(keys));
-    to.u32(5, bytesTogether(keys));
+    this.#message("set", "add", name);
+    to.u32(
+      nfta.set.flags,
+      flags | (data === undefined ? 0 : setFlags.map) | (isConcatenated ? setFlags.concatenated : 0),
+    );
+    to.u32(nfta.set.keyType, typeNumber(keys));
+    to.u32(nfta.set.keyLen, bytesTogether(keys));
     if (data !== undefined) {
       const held = [data].flat() as readonly TypeName[];
-      to.u32(6, data === "verdict" ? verdictType : typeNumber(held));
-      to.u32(7, data === "verdict" ? 0 : bytesTogether(held));
+      to.u32(nfta.set.dataType, data === "verdict" ? verdictType : typeNumber(held));
+      to.u32(nfta.set.dataLen, data === "verdict" ? 0 : bytesTogether(held));
     }
     if (size !== undefined || isConcatenated)
-      to.nest(9, () => {
-        if (size !== undefined) to.u32(1, size);
+      to.nest(nfta.set.desc, () => {
+        if (size !== undefined) to.u32(nfta.setDesc.size, size);
         // The kernel compares concatenated intervals field by field.
         if (isConcatenated)
-          to.nest(2, () => {
-            for (const one of keys) to.nest(1, () => to.u32(1, types[one].bytes));
+          to.nest(nfta.setDesc.concat, () => {
+            for (const one of keys) to.nest(nfta.list.elem, () => to.u32(nfta.setField.len, types[one].bytes));
           });
       });
-    to.u32(10, id);
-    if (timeoutMs !== undefined) to.u64(11, timeoutMs);
-    to.bytes(13, remarksOf(keys, data));
-    if (hasCounters === true) to.nest(17, () => writeExpression(to, plain(counter, String)));
+    to.u32(nfta.set.id, id);
+    if (timeoutMs !== undefined) to.u64(nfta.set.timeout, timeoutMs);
+    to.bytes(nfta.set.userdata, remarksOf(keys, data));
+    if (hasCounters === true) to.nest(nfta.set.expr, () => writeExpression(to, plain(counter, String)));
   }
 
   #changeElements(
@@ -294,9 +297,9 @@ export class Transaction {
     const keys = [key].flat() as readonly TypeName[];
     const isInterval = flags.includes("interval");
     for (let start = 0; start < elements.length; start += elementsAMessage) {
-      this.#message("element", how, name, 2);
-      if (id !== undefined) to.u32(4, id);
-      to.nest(3, () => {
+      this.#message("element", how, name);
+      if (id !== undefined) to.u32(nfta.setElemList.setId, id);
+      to.nest(nfta.setElemList.elements, () => {
         for (const element of elements.slice(start, start + elementsAMessage)) {
           const { from, to: last = from } = boundsTogether(keys, element.key, isInterval);
           const value = element.data;
@@ -317,12 +320,12 @@ export class Transaction {
 
   #element(key: Uint8Array, flags: number, { last, data, timeoutMs }: ElementParts = {}): void {
     const to = this.#to;
-    to.nest(1, () => {
-      if (flags !== 0) to.u32(3, flags);
-      writeData(to, 1, key);
-      if (data !== undefined) writeData(to, 2, data);
-      if (timeoutMs !== undefined) to.u64(4, timeoutMs);
-      if (last !== undefined) writeData(to, 10, last);
+    to.nest(nfta.list.elem, () => {
+      if (flags !== 0) to.u32(nfta.setElem.flags, flags);
+      writeData(to, nfta.setElem.key, key);
+      if (data !== undefined) writeData(to, nfta.setElem.data, data);
+      if (timeoutMs !== undefined) to.u64(nfta.setElem.timeout, timeoutMs);
+      if (last !== undefined) writeData(to, nfta.setElem.keyEnd, last);
     });
   }
 }
