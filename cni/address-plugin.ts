@@ -3,7 +3,9 @@
  * hosts assign the same one. They are held under the network's name until DEL or GC: we have no interface that shows
  * whether the container still exists.
  */
+
 import { formatCidr, formatIpv4, subnetOf } from "../base/address.ts";
+import { ipOf } from "../base/ip.ts";
 import type { DualAddress, Overlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { cniPrefix } from "../features/containers/owners.ts";
@@ -92,7 +94,7 @@ async function gatewayOf(
   if (!isGateway || first === undefined) return {};
   const owner: AddressOwner = { container: `${cniPrefix}${name}`, interface: "gateway" };
   const { ipv4, ipv6 } = await overlay.allocate(owner, { kind: "subnet", subnet: subnetOf(first.ipv4) }, signal);
-  const text = ipv6?.split("/")[0];
+  const text = ipv6 && ipOf(ipv6);
   return { ipv4: formatIpv4(ipv4.address), ...(text !== undefined && { ipv6: text }) };
 }
 

@@ -4,7 +4,7 @@ import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
 import { type Cidr, formatCidr, formatIpv4, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
-import { familyOf } from "../base/ip.ts";
+import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
 import type { DualAddress } from "../features/containers/overlay.ts";
 import { type AddressOwner, machineInterface } from "../features/containers/owners.ts";
@@ -240,7 +240,7 @@ interface Gateways {
 
 /** The container's gateways; the host takes the address where it is to be one. */
 async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay): Promise<Gateways> {
-  const given = (isMeant: (text: string) => boolean) => source.gateways.find(isMeant)?.split("/")[0];
+  const given = (isMeant: (text: string) => boolean) => source.gateways.map(ipOf).find(isMeant);
   const known = {
     ipv4: network.gateway ?? given((text) => familyOf(text) === "IPv4"),
     ipv6: given((text) => familyOf(text) === "IPv6"),
@@ -278,7 +278,7 @@ function gatewaySubnet({ addressRequests }: Source, { subnet }: Network, overlay
 }
 
 function textsOf({ ipv4, ipv6 }: DualAddress): Gateways {
-  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6?.split("/")[0] };
+  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }
 
 /** @throws CNI_CONFIG_INVALID for a route that has no gateway */

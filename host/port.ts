@@ -9,7 +9,7 @@ export function portIdentityOf(attachment: Attachment): PortIdentity {
   return {
     mac: attachment.mac,
     addresses: attachment.addresses.map((cidr) => cidr.address),
-    ipv6: attachment.ipv6.map((text) => ipOf(text)),
+    ipv6: attachment.ipv6.map(ipOf),
     allowed: attachment.allowed ?? [],
   };
 }

@@ -105,7 +105,7 @@ export class HostNetwork {
     if (this.#works === undefined || known === undefined) return;
     const status = this.#works ? "False" : "True";
     const reason = this.#works ? "WeaveWorks" : "WeaveDown";
-    const own = this.#addresses?.map((address) => ipOf(address));
+    const own = this.#addresses?.map(ipOf);
     const mesh = own?.slice(0, meshAddressesMax) ?? known.mesh;
     const isSaid = known.network?.status === status && known.network.reason === reason;
     if (isSaid && known.mesh.join() === mesh.join()) return;

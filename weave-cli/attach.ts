@@ -41,7 +41,7 @@ export async function attach(words: readonly string[], options: AttachOptions): 
   });
   const json = options.json ?? false;
   const attached = await explainingWait(attaching, json);
-  print({ json }, attached, (view) => view.addresses.map((address) => ipOf(address)).join("\n"));
+  print({ json }, attached, (view) => view.addresses.map(ipOf).join("\n"));
   if (json) return;
   for (const warning of attached.warnings) note(`weave: warning: ${warning}`);
   // Scripts read only the addresses.
@@ -98,5 +98,5 @@ export async function detach(
     network: options.network,
     interface: options.interface,
   });
-  print({ json: options.json ?? false }, detached, (view) => view.released.map((address) => ipOf(address)).join("\n"));
+  print({ json: options.json ?? false }, detached, (view) => view.released.map(ipOf).join("\n"));
 }

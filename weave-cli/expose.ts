@@ -33,5 +33,5 @@ export async function hide(addresses: readonly string[], { json = false, network
 }
 
 function addressesText({ addresses }: ExposedView): string {
-  return addresses.map((address) => ipOf(address)).join("\n");
+  return addresses.map(ipOf).join("\n");
 }

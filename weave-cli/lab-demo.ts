@@ -2,8 +2,10 @@
  * `weave lab` without a subcommand: three hosts start without encryption, containers ping each other, and a TCP stream shows the
  * throughput; then the same with encryption. Removes the labs at the end, unless the user wants to keep the second one.
  */
+
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { ipOf } from "../base/ip.ts";
 import { installation } from "../host/program.ts";
 import { interruptible } from "./interruption.ts";
 import { labDown } from "./lab/down.ts";
@@ -138,7 +140,7 @@ export function closing({ keep, name: labName }: DemoOptions, lab: LabView): str
   const name = nameFlag(labName);
   const weave = typedCommand();
   if (!keep) return `\nThe labs are removed. To keep one: ${weave} lab --keep${name}`;
-  const address = lab.hosts[1]?.containers[0]?.addresses[0]?.split("/")[0];
+  const address = lab.hosts[1]?.containers[0]?.addresses.map(ipOf)[0];
   const tries = [
     [`${weave} lab exec${name} h1 -- weave status`, "show the status of a host"],
     [`${weave} lab exec${name} h1c1 -- ping -c 3 ${address}`, "from a container of h1 to one of h2"],

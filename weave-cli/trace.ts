@@ -5,7 +5,7 @@ import type { TraceEndView, TraceView } from "../api/diagnosis.ts";
 import type { PolicyOpeningsView, PolicyVerdictView } from "../api/policy.ts";
 import type { Protocol } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
-import { isIp } from "../base/ip.ts";
+import { ipOf, isIp } from "../base/ip.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { print } from "./output.ts";
 import { parseTarget } from "./policy.ts";
@@ -96,7 +96,7 @@ async function verdictBetween(
 async function addressOf(client: WeaveClient, end: string): Promise<string | undefined> {
   if (isIp(end)) return end;
   const [here] = attachedAs(end, await client.call("GET /v1/containers"));
-  if (here !== undefined) return here.addresses[0]?.split("/")[0];
+  if (here !== undefined) return here.addresses.map(ipOf)[0];
   const { names, domain } = await client.call("GET /v1/names");
   return names.find(({ name }) => name === end || name === `${end}.${domain}`)?.addresses[0];
 }

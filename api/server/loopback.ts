@@ -1,7 +1,8 @@
 /** Shared code of the servers that listen on TCP loopback, where every local user and web page can send requests. */
+
 import type { Server } from "node:http";
-import { isIP } from "node:net";
 import type { Endpoint } from "../../base/address.ts";
+import { isIp } from "../../base/ip.ts";
 
 export function isLoopback({ host }: Endpoint): boolean {
   return host === "::1" || host.startsWith("127.");
@@ -13,7 +14,7 @@ export function isLoopback({ host }: Endpoint): boolean {
  */
 export function isAskedByAddress(host: string | undefined): boolean {
   const name = (host ?? "").replace(/:\d+$/, "");
-  return name === "" || name === "localhost" || isIP(name.replace(/^\[|\]$/g, "")) !== 0;
+  return name === "" || name === "localhost" || isIp(name.replace(/^\[|\]$/g, ""));
 }
 
 /** @throws the system's error when it cannot listen */

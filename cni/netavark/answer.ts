@@ -1,4 +1,5 @@
 /** The router's answers to podman and netavark: creates networks, and connects and disconnects containers. */
+
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type { NetavarkRequest } from "../../api/containers.ts";
 import type { HttpReply } from "../../api/routes.ts";
@@ -6,6 +7,7 @@ import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, textAt, wrong } from "../../base/fields.ts";
+import { ipOf } from "../../base/ip.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
 import { type AddressOwner, isDockers, isKept } from "../../features/containers/owners.ts";
 import type { HostNames } from "../../features/dns/host-names.ts";
@@ -109,7 +111,7 @@ async function gatewaysOf(
       "a routed mesh has no default route. Create the network with --internal, and add --network podman for the internet",
     );
   const { ipv4, ipv6 } = await overlay.gateway({ kind: "subnet", subnet }, true, network);
-  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6?.split("/")[0] };
+  return { ipv4: formatIpv4(ipv4.address), ipv6: ipv6 && ipOf(ipv6) };
 }
 
 async function addressRequestsFor(

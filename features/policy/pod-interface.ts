@@ -23,7 +23,7 @@ export function placed(one: PodInterface): PlacedInterface {
 function addressesOf({ mac, addresses, ipv6 }: PodInterface): readonly string[] {
   return [
     ...addresses.map(({ address }) => formatIpv4(address)),
-    ...ipv6.map((text) => ipOf(text)),
+    ...ipv6.map(ipOf),
     // The whole mesh reaches it by this one, too. It does not identify the container as a peer (`Pod.peerAddresses`).
     linkLocalOfMac(mac),
   ];

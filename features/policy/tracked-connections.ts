@@ -2,11 +2,12 @@
  * Ends connections that the kernel tracks when an address gets a new owner. Otherwise a sender that was allowed to
  * reach the old owner could continue to send to the new one.
  */
+import { familyOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
 
 /** Those that an address began, and those that it answered. That there is none is no failure. */
 export async function forgetConnections(address: string): Promise<void> {
-  const family = address.includes(":") ? "ipv6" : "ipv4";
+  const family = familyOf(address).toLowerCase();
   for (const end of ["--orig-src", "--reply-src"])
     await run("conntrack", ["--delete", "--family", family, end, address], { acceptStatus: [0, 1] });
 }

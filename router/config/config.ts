@@ -183,6 +183,7 @@ function checkDns(settings: Settings): NamesOptions {
   if (name === undefined || name.startsWith("*"))
     throw invalidSetting("dns-domain", `${domain.value} is not a valid domain, such as weave.local`);
   const listenAt = at === undefined || at.value === "" ? [] : at.value.split(",");
+  // Unlike isIp, isIP accepts a zone (fe80::1%eth0), which a socket can use.
   const wrong = listenAt.find((text) => isIP(text) === 0);
   if (wrong !== undefined)
     throw invalidSetting("dns-listen-address", `${JSON.stringify(wrong)} is not a valid address`);

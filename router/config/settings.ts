@@ -1,13 +1,13 @@
 /** Reads single settings: from flags, the configuration file and the password's file. */
 
 import { closeSync, existsSync, fstatSync, openSync, readFileSync } from "node:fs";
-import { isIP } from "node:net";
 import { isAbsolute } from "node:path";
 import { invalidSetting, type Setting } from "../../api/config-file.ts";
 import { defaultMetricsPort } from "../../api/defaults.ts";
 import { apiError } from "../../api/error.ts";
 import { type DefaultedName, defaultOf, type OptionName } from "../../api/launch-options.ts";
 import { type Endpoint, parseHostPort } from "../../base/address.ts";
+import { isIp } from "../../base/ip.ts";
 import { isOpenToOthers } from "../../host/secret-file.ts";
 
 const passwordBytesMax = 1_024;
@@ -150,7 +150,7 @@ function checkMetrics(setting: Setting): Endpoint | undefined {
   if (setting.value === "") return undefined;
   const endpoint = parseHostPort(setting.value, defaultMetricsPort);
   // Accept only addresses: the answer for a name could be forged.
-  if (endpoint !== undefined && isIP(endpoint.host) !== 0) return endpoint;
+  if (endpoint !== undefined && isIp(endpoint.host)) return endpoint;
   throw invalidSetting(
     setting.source,
     `${JSON.stringify(setting.value)} is not a valid address with port, such as 127.0.0.1:6782`,

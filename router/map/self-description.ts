@@ -140,7 +140,7 @@ function containersOf(containers: readonly ContainerView[]): readonly DescribedC
   return [...Map.groupBy(here, ({ id }) => id)].map(([id, interfaces]) => ({
     id,
     name: interfaces.find(({ name }) => name !== undefined)?.name ?? null,
-    addresses: interfaces.flatMap((one) => [...one.addresses, ...one.ipv6]).map((text) => ipOf(text)),
+    addresses: interfaces.flatMap((one) => [...one.addresses, ...one.ipv6]).map(ipOf),
   }));
 }
 

@@ -3,8 +3,11 @@
  * route lookup that shows whether the kernel would drop the host's packets. Takes about a second if a host does not
  * answer, for at most `atOnce` hosts at a time.
  */
-import { connect, isIPv4, isIPv6 } from "node:net";
+
+import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
+import { parseIpv4 } from "../../base/address.ts";
+import { familyOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
 import { readSysctl } from "../../host/sysctl.ts";
 import { lossMax, type WayFacts } from "./ways.ts";
@@ -75,7 +78,7 @@ async function lossTo(address: string): Promise<number> {
 }
 
 async function passes(address: string, bytes: number): Promise<boolean> {
-  const payload = bytes - (isIPv6(address) ? 48 : 28);
+  const payload = bytes - (familyOf(address) === "IPv6" ? 48 : 28);
   const args = ["-n", "-q", "-c1", `-W${patienceSeconds}`, "-M", "do", "-s", String(payload), address];
   return run("ping", args).then(
     () => true,
@@ -98,10 +101,10 @@ function dial(host: string, port: number): Promise<WayFacts["dialled"]> {
 
 /** Looks up the route of an incoming packet (`iif`). The lookup fails if the reverse path filter would drop it. */
 async function dropsFrom(address: string, seenAt: readonly string[]): Promise<string | undefined> {
-  if (!isIPv4(address)) return undefined;
+  if (parseIpv4(address) === undefined) return undefined;
   for (const [device, rows = []] of Object.entries(networkInterfaces()))
     for (const { address: own } of rows) {
-      if (!isIPv4(own) || !seenAt.includes(own) || !(await isStrict(device))) continue;
+      if (parseIpv4(own) === undefined || !seenAt.includes(own) || !(await isStrict(device))) continue;
       const { status } = await run("ip", ["route", "get", own, "from", address, "iif", device], {
         acceptStatus: [0, 2],
       });

@@ -1,4 +1,5 @@
 /** Lists the labs and their contents, from their files and from the routers that answer. */
+
 import { stat } from "node:fs/promises";
 import { ipOf } from "../../base/ip.ts";
 import { netnsOfName } from "../../host/netns.ts";
@@ -69,7 +70,7 @@ async function describeHost(host: LabHost): Promise<LabHostView> {
         () => true,
         () => false,
       );
-      const texts = (list: readonly string[]) => list.map((text) => ipOf(text));
+      const texts = (list: readonly string[]) => list.map(ipOf);
       return {
         name: container.name,
         netns: container.netns,
