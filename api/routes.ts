@@ -71,7 +71,6 @@ export interface Route {
 type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 export type RouteName = keyof typeof routes;
 
-/** The request type of an endpoint. */
 export type RequestOf<Name extends RouteName> = (typeof routes)[Name] extends {
   request: infer S extends v.GenericSchema;
 }

@@ -53,7 +53,6 @@ export function withReading<Reading>(metrics: readonly Metric<Reading>[], readin
   return metrics.map((metric) => ({ ...metric, read: () => metric.read(reading) }));
 }
 
-/** One series. */
 export function whole<Reading>(read: (reading: Reading) => number | null): Read<Reading> {
   return (reading) => [[read(reading)]];
 }

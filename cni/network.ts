@@ -40,7 +40,6 @@ export interface Network {
   readonly wanted: Wanted;
 }
 
-/** The runtime's requests for this container. */
 export interface Wanted {
   /** `prefixLength` defaults to that of the subnet. */
   readonly addresses: readonly { readonly address: number; readonly prefixLength: number | undefined }[];

@@ -59,7 +59,6 @@ export interface StartedSession {
   readonly kem: KemKeyPair;
 }
 
-/** Our init for the other side. */
 export function initiateSession(
   { crypto, random }: Ports,
   terms: Omit<SessionInit, "ephemeral" | "kem">,

@@ -36,7 +36,7 @@ import { ProcessTables } from "./process-tables.ts";
 import { SessionControl } from "./session-control.ts";
 import { type Overlay, tablesOf, withOwnShortIds } from "./tables.ts";
 
-/** From so much lateness of a wake-up on we blame ourselves. */
+/** If our wake-up is this late, silence is blamed on us and not on the peers. */
 const lateMs: Millis = 200;
 
 type Message<Kind extends FromProcess["kind"]> = Extract<FromProcess, { readonly kind: Kind }>;

@@ -52,7 +52,7 @@ export type DatapathInput =
   | { readonly kind: "probe"; readonly peer: PeerKey }
   /** A user looks at the paths, so idle ones are probed as often as the others. */
   | { readonly kind: "watch" }
-  /** Its control connection ended, and whether its datapath answers shall be known at once. */
+  /** Its control connection ended, so check at once whether its datapath answers. */
   | { readonly kind: "neighbour-down"; readonly peer: PeerKey }
   /** The fast path's state in this host's kernel. Sent before `process-up`, and after each change. */
   | (Omit<Extract<FastPathInput, { readonly kind: "kernel" }>, "kind"> & { readonly kind: "fast-path-kernel" })
@@ -86,7 +86,7 @@ export interface DatapathPorts {
 
 export interface DatapathOptions {
   readonly identity: Identity;
-  /** False: data frames are not sealed (heartbeats are all the same). */
+  /** False: data frames are not sealed. Heartbeats always are. */
   readonly encrypted: boolean;
   /** The allowed suites, best first. An unencrypted mesh has only `none`; an encrypted one never has it. */
   readonly suites: readonly DataSuite[];
@@ -96,7 +96,7 @@ export interface DatapathOptions {
   readonly relayKbits?: number | undefined;
   /** 16 bytes, or empty while there is none. */
   readonly meshId: Uint8Array;
-  /** Absent: this router has none, and does not speak of it. */
+  /** Absent: this router has no fast path, and sends no offers. */
   readonly fastPath?: FastPathOptions;
 }
 
@@ -117,7 +117,7 @@ export interface DatapathStatus {
   readonly totals: Readonly<Record<string, number>>;
   /** Entries of the process's MAC table. */
   readonly macs: number;
-  /** Those that two hosts claim in turn. */
+  /** The MACs that two hosts claim in turn. */
   readonly flapping: readonly FlappingMac[];
   /** Counts of the control machine since launch. */
   readonly handshakes: SessionHandshakeCounters;
@@ -142,7 +142,7 @@ export interface SessionHandshakeCounters {
   /** Inits and replies that were repeated, not authentic, from an unknown peer, too frequent, or unexpected. */
   readonly dropped: number;
   readonly unanswered: number;
-  /** Inits, ours and others', that no session came of for want of a common suite. */
+  /** Inits in both directions that were refused because there is no common suite. */
   readonly refused: number;
 }
 
@@ -158,9 +158,9 @@ export interface DatapathPeerStatus {
   readonly rttMicros: number | undefined;
   /** The MTU of the first hop in use; undefined before any traffic. */
   readonly mtu: PathMtu | undefined;
-  /** Since an authenticated datagram came directly from the peer. */
+  /** Time since an authenticated datagram came directly from the peer. */
   readonly heardMs: number | undefined;
-  /** Since the peer answered a heartbeat of ours directly: both directions pass. */
+  /** Time since the peer answered a heartbeat of ours directly, which proves both directions. */
   readonly echoMs: number | undefined;
   /** Every way to the peer, best first, with its state and the reason of it. */
   readonly candidates: readonly PathCandidate[];
@@ -200,7 +200,7 @@ export interface FastPathProbes {
   readonly probesLost: number;
 }
 
-/** Each end finds its own sending direction. */
+/** Each end measures the direction in which it sends. */
 export interface PathMtu {
   /** Bytes of the largest IP packet that is sent. */
   readonly bytes: number;
@@ -231,7 +231,7 @@ export type CandidateState =
   | "idle"
   /** It was tried and does not answer. */
   | "down"
-  /** It is out of the question between these two hosts. */
+  /** It is not possible between these two hosts. */
   | "unavailable";
 
 /** To the peer, from it, or in both directions. */

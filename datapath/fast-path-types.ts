@@ -42,7 +42,7 @@ export type TunnelAddresses = { readonly [Tunnel in "ipip" | "vxlan"]?: Ipv4 | u
 /** The state of the direct route to a peer, in a mesh that routes. */
 export interface RouteState {
   readonly state: "in-use" | "down" | "unavailable";
-  /** While it is in use. */
+  /** Set while the route is in use. */
   readonly carrier?: Carrier;
   /** One sentence without a full stop. */
   readonly why: string;

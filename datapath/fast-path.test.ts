@@ -1,4 +1,4 @@
-/** Who gets a fast path and why not, and what kernel and process are told; in virtual time. */
+/** Which peers get a fast path, why others do not, and the updates for kernel and process; in virtual time. */
 
 import { describe, expect, it } from "vitest";
 import type { Prefix } from "../base/ip.ts";
@@ -50,7 +50,7 @@ function peerOf(shortId: number, change: Partial<OverlayPeer> = {}): OverlayPeer
   };
 }
 
-/** The machine, and what came of it. */
+/** The machine and its outputs. */
 class Testbed {
   readonly machine: FastPath;
   now = 1_000;

@@ -1,6 +1,4 @@
-/**
- * A datapath process that an attacker controls: the router survives any message, and replaces the process after an invalid one.
- */
+/** A datapath process that an attacker controls: the router survives any message, and replaces it after an invalid one. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";

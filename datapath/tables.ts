@@ -67,9 +67,7 @@ function keptOr<Entry>(known: Entry | undefined, entry: Entry): Entry {
   return known !== undefined && isSameEntry(known, entry) ? known : entry;
 }
 
-/**
- * Removes peers that claim another host's short id. They get no session, because the process would mistake it for that host's.
- */
+/** Removes peers that claim another host's short id: the process would mistake their session for that host's. */
 export function withOwnShortIds(overlay: Overlay): Overlay {
   const shortIds = shortIdsOf(overlay);
   return { ...overlay, peers: overlay.peers.filter(({ key }) => shortIds.has(key)) };

@@ -32,7 +32,6 @@ const entryLength = 34;
 const detailBytesMax = 196_608;
 const newcomerFactor = 4;
 
-/** The fields of a record that a digest needs. */
 interface Listed {
   /** The record's entry in a detail message: see `digestEntry`. */
   readonly entry: Uint8Array;

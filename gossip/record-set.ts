@@ -47,7 +47,6 @@ export interface SignedRecord<T> extends Envelope {
   readonly entry: Uint8Array;
 }
 
-/** The rules of one kind of record. */
 export interface RecordKind<T> {
   /** Used in signatures, and as the prefix of keys in the store. */
   readonly name: string;
@@ -89,7 +88,6 @@ interface CoverGroup<T> {
   oldest: SignedRecord<T>;
 }
 
-/** The changes of one call. */
 export interface RecordChanges<T> {
   readonly added: readonly SignedRecord<T>[];
   /** Replaced by those that were added, or over a limit. */

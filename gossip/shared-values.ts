@@ -102,7 +102,6 @@ const depthMax = 32;
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
 const totalLimit = { records: 65_536, bytes: 268_435_456 };
 
-/** The signature domain of shared values. */
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
 
 interface Named {

@@ -37,7 +37,6 @@ export interface SignatureDomain {
   readonly context: Uint8Array;
 }
 
-/** The fields that all records have. */
 export interface Envelope {
   readonly author: PeerKey;
   readonly epoch: number;

@@ -54,9 +54,7 @@ export function addressUsersOf(
   return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, lent), floating };
 }
 
-/**
- * Removes confined hosts from blocks outside their subnets, because they can borrow any floating address in their own records.
- */
+/** Removes confined hosts from blocks outside their subnets, because their records can borrow any floating address. */
 export function withinTerms(blocks: readonly UsedBlock[], termsOf: (host: PeerKey) => HostTerms): readonly UsedBlock[] {
   return blocks.flatMap((block) => {
     const mayUse = (host: PeerKey) =>

@@ -138,7 +138,6 @@ export class AssignedAddresses {
     return [...this.#byOwner].filter(([key]) => key.startsWith(`${owner.container}\0`)).flatMap(([, set]) => [...set]);
   }
 
-  /** All allocations, by owner. */
   allocations(): { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[] {
     return [...this.#byOwner.values()].flatMap((addresses) => {
       const [first] = addresses;

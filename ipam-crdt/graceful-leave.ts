@@ -137,9 +137,7 @@ export class GracefulLeave {
     return true;
   }
 
-  /**
-   * Picks a peer that may own our addresses: a permanent host before an ephemeral one, then an owner before others, then by key.
-   */
+  /** Picks a peer that may own our addresses. Prefers permanent hosts, then owners; keys break ties. */
   #nextHeir(present: ReadonlySet<PeerKey>): PeerKey | undefined {
     const { identity, authority, ownership } = this.#replica;
     const mayInherit = (key: PeerKey) => this.#replica.owned().every((range) => mayOwn(authority.termsOf(key), range));

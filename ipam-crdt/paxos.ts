@@ -33,7 +33,6 @@ function compareBallots(a: Ballot, b: Ballot): number {
   return a.round - b.round || (a.proposer < b.proposer ? -1 : a.proposer > b.proposer ? 1 : 0);
 }
 
-/** Our promises and accepted values, by instance. */
 export class Acceptors {
   readonly #outbox: Outbox;
   readonly #states = new Map<number, StoredAcceptor>();
@@ -120,7 +119,6 @@ const attemptMs: Millis = 3_000;
 /** The wait for further promises after a quorum: at first boot each peer that promised gets a share of the range. */
 const stragglersMs: Millis = 500;
 
-/** The value to propose, and the peers to invite. */
 export interface ProposalPlan {
   readonly instance: number;
   readonly invited: readonly PeerKey[];

@@ -52,7 +52,7 @@ export function firstEndingAfter(ranges: readonly Range[], address: Ipv4): numbe
   return low;
 }
 
-/** Those of `ranges`, which are sorted and apart, that overlap `window`. O(log ranges + results). */
+/** The ranges that overlap `window`. `ranges` must be sorted and disjoint. O(log ranges + results). */
 export function overlapping<R extends Range>(ranges: readonly R[], window: Range): readonly R[] {
   const first = firstEndingAfter(ranges, window.start);
   let end = first;
@@ -60,7 +60,7 @@ export function overlapping<R extends Range>(ranges: readonly R[], window: Range
   return ranges.slice(first, end);
 }
 
-/** The parts of `ranges`, which are sorted and apart, that lie in `window`. O(log ranges + parts). */
+/** The parts of `ranges` inside `window`. `ranges` must be sorted and disjoint. O(log ranges + parts). */
 export function within(ranges: readonly Range[], window: Range): Range[] {
   return overlapping(ranges, window).map(({ start, end }) => ({
     start: Math.max(start, window.start),
@@ -121,7 +121,7 @@ export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
   const blocks: Cidr[] = [];
   for (let at = start; at < end; ) {
     let prefixLength = 32;
-    // One more bit while the larger block begins here as well and ends in time.
+    // Double the block while it stays aligned and within the range.
     while (prefixLength > 0 && at % 2 ** (33 - prefixLength) === 0 && at + 2 ** (33 - prefixLength) <= end)
       prefixLength--;
     blocks.push({ address: at, prefixLength });

@@ -252,7 +252,6 @@ export class Replica {
     return this.#confirmed.ranges;
   }
 
-  /** The latest refused records. */
   refused(): readonly RefusedRecord[] {
     return this.#refused;
   }

@@ -77,7 +77,6 @@ export async function listAll<T extends KubeObject, Kept>(
   }
 }
 
-/** The point at which a watch resumes. */
 interface Position<T, Kept> {
   readonly collection: Collection<T, Kept>;
   version: string;

@@ -7,7 +7,6 @@ import type { Millis } from "../base/time.ts";
 export interface PodContainer {
   readonly containerId: string;
   readonly interface: string;
-  /** Which pod it is, as `Pods` names them. */
   readonly pod: string;
 }
 

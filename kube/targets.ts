@@ -10,7 +10,6 @@ import type { NodeFacts } from "./nodes.ts";
 
 type Dialled = Pick<NodeFacts, "name" | "key" | "internal" | "external">;
 
-/** The mesh as the dialling router sees it. */
 export interface MeshView {
   /** The remote address of each established connection. */
   readonly connected: ReadonlyMap<string, string>;

@@ -145,7 +145,7 @@ export interface MeshPorts {
 /** The router's configuration has the defaults. */
 export interface MeshOptions {
   readonly identity: Identity;
-  /** Shown to people; at most 63 bytes are kept. */
+  /** For display; at most 63 bytes are kept. */
   readonly nickname: string;
   /** Random at each launch, 8 bytes. */
   readonly bootNonce: Uint8Array;
@@ -154,7 +154,7 @@ export interface MeshOptions {
   /** From the command line. Targets of earlier `connect` inputs are added. */
   readonly targets: readonly string[];
   readonly discovery: boolean;
-  /** At most so many control connections; 0: no limit. */
+  /** The limit of control connections; 0: none. */
   readonly connectionLimit: number;
   readonly restartWindowMs: number;
   /** False: others should prefer paths that do not lead over this host. */
@@ -230,7 +230,7 @@ export interface ConnectionStatus {
   readonly peer: PeerKey | undefined;
   readonly name: PeerName | undefined;
   readonly nickname: string | undefined;
-  /** Why it is not established: a code of `crypto/refusal.ts` or `lost`, `unreachable`, `slow`, and a message for people. */
+  /** Why it is not established: a code of `crypto/refusal.ts` or `lost`, `unreachable`, `slow`, and a message. */
   readonly reason: { readonly code: string; readonly message: string; readonly byRemote: boolean } | undefined;
   /** When `reason` happened. */
   readonly failedAt?: Millis;

@@ -68,9 +68,7 @@ export interface MeshSummary {
 export const needs = ["none", "wanted", "named"] as const;
 export type Need = (typeof needs)[number];
 
-/**
- * Proves that two living hosts have the receiver's identity: `twin` was signed by the other one. The addresses are for display.
- */
+/** Proves that two hosts have the receiver's identity: the other one signed `twin`. The addresses are for display. */
 export interface Fence {
   readonly kind: "fence";
   readonly firstAddress: string;

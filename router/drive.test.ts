@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { RouterInput, RouterOutput } from "./core-types.ts";
 import { drive, transportKinds } from "./drive.ts";
 
-/** A core that answers each input with what `react` gives. */
+/** A core that answers each input with the result of `react`. */
 function driven(react: (input: RouterInput) => readonly RouterOutput[]) {
   const done: string[] = [];
   const core = {
@@ -54,7 +54,7 @@ test("requests of one turn share a sync, and nothing leaves before it", async ()
     ];
   });
   const answers = [1, 2].map(() => driver.request({ kind: "prime" }).then(() => done.push("answered")));
-  // Who gives up now hears of what was granted all the same.
+  // A caller that gives up now still gets the granted answer.
   const caller = new AbortController();
   answers.push(driver.request({ kind: "prime" }, undefined, caller.signal).then(() => done.push("answered")));
   caller.abort();

@@ -29,7 +29,7 @@ export async function logs(options: LogsOptions): Promise<void> {
   if (options.follow) await follow(file, size, write);
 }
 
-/** Where the running router writes; else where it would. @throws LOG_UNREADABLE */
+/** The running router's log file, or else the configured one. @throws LOG_UNREADABLE */
 export async function logFile(): Promise<string> {
   const status = await new WeaveClient({ timeoutMs: 2_000 }).call("GET /v1/status").catch(() => undefined);
   if (status === undefined) return defaultLogFile;

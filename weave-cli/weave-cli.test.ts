@@ -155,9 +155,7 @@ test("the units pass systemd's own check, and are as closed as it can be", ({ sk
   const folder = mkdtempSync(`${tmpdir()}/weave-units-`);
   const texts = unitTexts(installation, process.execPath);
   for (const [unit, text] of texts) writeFileSync(`${folder}/${unit}`, text);
-  /**
-   * systemd's exposure score, out of 100. The router needs its rights, and the datapath process drops its own after the start.
-   */
+  /** systemd's exposure score, of 100. The router needs its rights; the datapath process drops its own at the start. */
   const exposureMax: Readonly<Record<string, number>> = { "weave.service": 55, "weave-datapath.service": 40 };
   for (const unit of texts.keys()) {
     const verified = spawnSync("systemd-analyze", ["verify", "--man=no", `${folder}/${unit}`], { encoding: "utf8" });

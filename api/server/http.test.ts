@@ -1,4 +1,4 @@
-/** The API over a real socket: requests become what the schemas say, errors are problems, and events arrive. */
+/** The API over a real socket: requests are parsed by the schemas, errors are problems, and events arrive. */
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { type IncomingMessage, request, type Server } from "node:http";
 import { tmpdir } from "node:os";

@@ -1,9 +1,9 @@
-/** How much goes to addresses that proved nothing: budgets that answers refill once, and that one peer cannot use up. */
+/** Probe budgets for unverified addresses: an answer refills them once, and one peer cannot use them up. */
 import { expect, it } from "vitest";
 import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
-  /** Of each step [peer, requests, echoes, ms], to a place of its own, how many requests were allowed. */
+  /** Returns the allowed requests for each step [peer, requests, echoes, ms]. Each step has its own address. */
   probeCandidates(steps: readonly number[]): number[];
 }
 

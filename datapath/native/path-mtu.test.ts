@@ -1,4 +1,4 @@
-/** The search for a path's MTU, driven in virtual time against a path of which the test knows what it lets through. */
+/** The search for a path's MTU, in virtual time, on a path whose real MTU the test knows. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { loadHooks } from "../testing/hooks.ts";
@@ -17,16 +17,16 @@ const heartbeatMs = 400;
 const precision = 8;
 const addon = loadHooks() as Addon;
 
-/** A path: silent about what is too long for it; `device` refuses at once what is too long for the interface. */
+/** A path that silently drops packets above `mtu`. Packets above `device` are refused at once. */
 class Path {
   now = 100_000;
   mtu: number;
   device = 9_216;
   busy = true;
   answers = true;
-  /** What the short requests measured. */
+  /** The round trip that the short requests measured. */
   roundTripMs = 1;
-  /** Of probes, by chance. */
+  /** Decides whether a probe is lost. */
   loss: () => boolean = () => false;
   probes: number[] = [];
   #lastEcho = this.now;
@@ -97,7 +97,7 @@ describe("the search for a path's MTU", () => {
         path.run(2_000);
         expect(path.found.size).toBeLessThanOrEqual(path.mtu);
         expect(path.found.blackHoles).toBe(size > path.mtu ? 1 : 0);
-        // Before it looks for more, 5 s after what it found.
+        // It searches for a larger size only 5 s after the last result.
         path.run(3_500);
         expect(path.found.isComplete).toBe(true);
         expect(path.found.size).toBeGreaterThan(path.mtu - precision);

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
-  /** Of each frame [peer, bytes], whether it was taken (1 or 0); then the bytes that wait of each peer, by its number. */
+  /** Returns 1 or 0 for each frame [peer, bytes], for whether it was taken; then the waiting bytes of each peer, by number. */
   queueFrames(steps: readonly number[]): number[];
 }
 

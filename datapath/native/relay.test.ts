@@ -18,7 +18,7 @@ const tickMs = 100;
 const addon = loadHooks() as Addon;
 
 interface Relay {
-  /** Of the whole way there and back; undefined: nothing comes back. */
+  /** The whole round trip; undefined: no answer. */
   rttMs: number | undefined;
   isUsable?: boolean;
   load?: number;

@@ -1,4 +1,4 @@
-/** What only the packet thread uses, held against simple twins: the windows against a set, the sealing against tweetnacl and node:crypto. */
+/** Compares parts of the packet thread with simple models: the windows with a set, the sealing with tweetnacl and node:crypto. */
 import { createCipheriv } from "node:crypto";
 import fc from "fast-check";
 import nacl from "tweetnacl";
@@ -14,7 +14,7 @@ interface Addon {
 const windowSpan = 511n * 64n;
 const addon = loadHooks() as Addon;
 
-/** What a window must do, by remembering everything. */
+/** A model of a window that remembers every counter. */
 function acceptAllByMemory(counters: readonly bigint[]): boolean[] {
   const seen = new Set<bigint>();
   let highest = -1n;

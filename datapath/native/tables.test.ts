@@ -1,4 +1,4 @@
-/** What the packet thread grows by others' frames: the table of MACs under claims of several hosts, and what may be flooded. */
+/** Tables that other hosts' frames can fill: the MAC table under claims of several hosts, and the flood limits. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { loadHooks } from "../testing/hooks.ts";
@@ -21,7 +21,7 @@ const addon = loadHooks() as Addon;
 
 type Frame = readonly [owner: number, atMs: number];
 
-/** What came of frames with one MAC as their source; `!` where it was told to flap. */
+/** The outcome of each frame from one source MAC; `!` marks a report of flapping. */
 function learn(frames: readonly Frame[]): readonly string[] {
   const results = addon.learnMacs(frames.flatMap(([owner, atMs]) => [7, owner, 1_000_000 + atMs]));
   return results.map((result) => (outcomes[result % 10] as string) + (result >= 10 ? "!" : ""));

@@ -1,6 +1,6 @@
 /**
- * Control machines joined by a toy gossip and toy processes under virtual time: unicasts are delayed, lost, repeated and
- * reordered as told; routers and processes end and start again.
+ * Control machines joined by a toy gossip and toy processes under virtual time: unicasts are delayed, lost, repeated
+ * and reordered as configured; routers and processes end and start again.
  */
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
@@ -18,9 +18,9 @@ import { ToyProcess } from "./toy-process.ts";
 export interface ToyHost {
   readonly identity: Identity;
   readonly shortId: number;
-  /** What its router takes. */
+  /** The suites that its router accepts. */
   suites: readonly DataSuite[];
-  /** What its next router passes on. */
+  /** The relay limit of its next router. */
   relayKbits?: number;
   router: DatapathControl | undefined;
   process: ToyProcess | undefined;
@@ -44,7 +44,7 @@ export class ToyMesh {
   /** Every payload that was ever sent, for replays. */
   readonly carried: { readonly from: PeerKey; readonly to: PeerKey; readonly payload: Uint8Array }[] = [];
   /** Peers whose control connections do not exist: their first hop is another. */
-  /** Of the routers that start from now on. */
+  /** Applies to routers that start from now on. */
   fastPath: FastPathOptions | undefined;
   isNeighbour: (a: number, b: number) => boolean = () => true;
   readonly #crypto: Crypto;

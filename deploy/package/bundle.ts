@@ -10,10 +10,7 @@ import { fileURLToPath } from "node:url";
 import { build, RUNTIME_MODULE_ID } from "rolldown";
 import { boringSslPart, linkedParts, npmPart, pageParts, writeInventory } from "./inventory.ts";
 
-/**
- * All programs that are started by path. Their shared chunks are also one folder below the root, as `host/program.ts`
- * expects.
- */
+/** All programs that are started by path. Shared chunks are one folder below the root too (`host/program.ts`). */
 const programs = [
   "weave-cli/main.ts",
   "router/main.ts",

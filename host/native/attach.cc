@@ -1,8 +1,8 @@
 /**
- * build/weave-attach: puts containers' interfaces on the bridge, or makes those right that are there, in both namespaces.
- * `host/attach.ts` decides, and says it on standard input: for each attach lines of a word and a value, then an empty line.
- * It runs as long as that is open, since to start a program costs the router more than an attach does; each attach is done
- * by a fork of its own, which may enter a namespace, fail and end without harm to others.
+ * build/weave-attach: puts containers' interfaces on the bridge, or repairs existing ones, in both namespaces. `host/attach.ts`
+ * decides, and writes requests to standard input: for each attach lines of a word and a value, then an empty line. The program
+ * runs until that closes, because starting a program costs the router more than an attach does; each attach is done by a fork of
+ * its own, which may enter a namespace, fail and end without harm to others.
  *
  *   id N          begins the line of the answer
  *   bridge NAME   outside NAME   inside NAME   netns PATH   mac MAC   mtu N   hairpin 0|1   alias TEXT
@@ -17,12 +17,12 @@
  *   address 10.32.0.5/12           any number, both families
  *   route DESTINATION GATEWAY|- PROTOCOL METRIC MTU       any number; 0: none
  *
- * The order matters: the record (`alias`) is written when all else is there, and addresses are announced when the bridge lets
- * frames through. The answer is `N done MAC-OF-THE-OUTER-END`, or `N failed STEP: REASON`: the caller takes back what
- * was made. An attach that takes longer than `kSecondsMax` ends without one.
+ * The order matters: the record (`alias`) is written after everything else, and addresses are announced when the bridge lets
+ * frames through. The answer is `N done MAC-OF-THE-OUTER-END`, or `N failed STEP: REASON`: the caller undoes the partial attach.
+ * An attach that takes longer than `kSecondsMax` ends without one.
  *
- * To take an interface away: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` when there
- * was none.
+ * To remove an interface: `id N`, `remove`, `outside NAME`. The answer is `N done removed`, or `N done absent` when there was
+ * none.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -61,7 +61,7 @@ std::string wordOf(const Words &words, const char *name) {
   return found == words.end() ? "" : found->second;
 }
 
-/** Of the attach that this process does. */
+/** The id of the attach that this process performs. */
 std::string id;
 
 void answer(const std::string &text) {
@@ -117,7 +117,7 @@ const rtattr *attributeIn(const rtattr *nest, unsigned short type) {
   return nest == nullptr ? nullptr : attributeIn(static_cast<const rtattr *>(RTA_DATA(nest)), RTA_PAYLOAD(nest), type);
 }
 
-/** What the kernel tells of an interface. */
+/** An interface's attributes, as the kernel reports them. */
 class LinkView {
  public:
   LinkView(Netlink &netlink, unsigned index) {
@@ -134,7 +134,7 @@ class LinkView {
   std::string answer_;
 };
 
-/** The largest super-frame that the bridge takes holds for all that hangs on it. */
+/** The bridge's largest super-frame, which applies to all its ports. */
 uint32_t gsoMaxSizeOf(Netlink &host, unsigned bridge) {
   const LinkView view(host, bridge);
   const rtattr *size = view.attribute(IFLA_GSO_MAX_SIZE);
@@ -275,7 +275,7 @@ void awaitForwarding(Netlink &host, unsigned outside) {
   }
 }
 
-/** What a restarted router knows the attachment by. */
+/** Writes the alias by which a restarted router recognizes the attachment. */
 void writeRecord(Netlink &host, const Words &words, unsigned outside) {
   Message record(RTM_NEWLINK, 0, linkOf(outside));
   const std::string alias = wordOf(words, "alias");
@@ -342,7 +342,7 @@ void attach(const Words &words, const ChecksumGuard &guard) {
   const Mac mac(wordOf(words, "mac"));
   Message same(RTM_NEWLINK, 0, linkOf(inside));
   check("announce", container.send(same.add(IFLA_ADDRESS, mac.bytes, sizeof mac.bytes)));
-  // Last: who waits for it finds everything else in place.
+  // Added last, so that a program that waits for this route finds everything else in place.
   addRoute(container, "224.0.0.0/4 - 3 0 0", inside, NLM_F_REPLACE);
   answerDone(host, outside);
 }

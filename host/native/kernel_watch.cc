@@ -73,8 +73,8 @@ struct LinkMessage {
   }
 };
 
-// The kinds of all that waits. Only the start of a datagram is read: the kernel does not mix kinds in one. An overflow is
-// told once; what came before it still waits, and must go, or the next one would not be told.
+// Returns the kinds of all pending changes. Only the start of a datagram is read: the kernel does not mix kinds in one. After an
+// overflow the socket must be drained, or the next overflow would not be reported.
 uint32_t drainRoutes(int descriptor) {
   uint32_t changed = 0;
   for (;;) {
@@ -91,11 +91,11 @@ uint32_t drainRoutes(int descriptor) {
   }
 }
 
-// From now on the kernel keeps back from a socket what this process changes by transactions, of which there may be a lot.
+// Attaches a filter that drops notifications of this process's own transactions, which may be many.
 void ignoreOwn(int descriptor) {
   static std::set<int> ignoring;
   if (transactionsPort == 0 || !ignoring.insert(descriptor).second) return;
-  // The port is what a header ends with; such programs read numbers as big-endian.
+  // The port id is the last field of the header. Classic BPF reads numbers as big-endian.
   sock_filter program[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(nlmsghdr, nlmsg_pid)),
                            BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ntohl(transactionsPort), 0, 1), BPF_STMT(BPF_RET | BPF_K, 0),
                            BPF_STMT(BPF_RET | BPF_K, UINT32_MAX)};

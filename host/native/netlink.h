@@ -14,7 +14,7 @@
 
 namespace weave {
 
-/** A message with its attributes. Room for what an attach sends; more is a programmer's error and is cut off by `send`. */
+/** A message with its attributes. It has room for the messages of an attach; anything longer is a bug, and is cut off. */
 class Message {
  public:
   template <typename Body>
@@ -35,7 +35,7 @@ class Message {
   Message &addByte(uint16_t type, uint8_t value) { return add(type, &value, sizeof value); }
   Message &add(uint16_t type, const std::string &text) { return add(type, text.c_str(), text.size() + 1); }
 
-  /** `inner` adds what is nested. */
+  /** `inner` adds the nested attributes. */
   template <typename Inner>
   Message &nest(uint16_t type, Inner inner) {
     const size_t start = header()->nlmsg_len;
@@ -45,7 +45,7 @@ class Message {
     return *this;
   }
 
-  /** Bytes that are no attribute, as a nested link's header. */
+  /** Appends raw bytes, such as a nested link's header. */
   void append(const void *value, size_t length) {
     const size_t at = header()->nlmsg_len;
     if (at + NLMSG_ALIGN(length) > sizeof bytes_) return;

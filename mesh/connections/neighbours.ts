@@ -32,7 +32,6 @@ export interface NeighbourPorts {
   readonly listener: NeighbourListener;
 }
 
-/** Callbacks by which the mesh reacts to its connections. */
 export interface NeighbourListener {
   /** For the shell, gossip or the datapath; nothing in the mesh depends on it. */
   output(output: MeshOutput): void;
@@ -75,9 +74,7 @@ export class Neighbours {
   #nextDial: ConnectionId = 1;
   #ownAddresses: readonly string[] = [];
   readonly clock: WallClock = new WallClock();
-  /**
-   * A lower bound of the earliest deadline. Most deadlines are extended before they pass, so the exact one is computed only then.
-   */
+  /** A lower bound of the earliest deadline. Most are extended before they pass, so the exact one is computed lazily. */
   #earliest: Millis = never;
 
   constructor(ports: NeighbourPorts, limits: ConnectionLimits) {

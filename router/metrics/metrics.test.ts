@@ -1,4 +1,4 @@
-/** What a scrape holds: names, bounds, and that the documentation lists every metric. */
+/** The contents of a scrape: names and limits. */
 
 import { get } from "node:http";
 import { expect, test } from "vitest";

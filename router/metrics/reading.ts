@@ -11,7 +11,6 @@ export interface Reading {
   readonly features: readonly Metric<void>[];
   readonly events: Readonly<Record<string, number>>;
   readonly times: TimesRead;
-  /** The router's own process only. */
   readonly residentBytes: number;
   readonly cpuSeconds: number;
 }

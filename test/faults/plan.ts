@@ -6,9 +6,7 @@
  */
 import { type Random, randomBelow, seededRandom, shuffled } from "../../base/random.ts";
 
-/**
- * `end-weave` is `weave stop`. A lost container ends without notifying its router. Other stops use SIGSTOP, and kills SIGKILL.
- */
+/** `end-weave` is `weave stop`. A lost container ends unannounced. Other stops use SIGSTOP, and kills SIGKILL. */
 const strikeKinds = [
   "replace-host",
   "cut-power",

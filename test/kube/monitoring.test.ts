@@ -20,7 +20,7 @@ const known = new Map(
       : [[name, labels] as const],
   ),
 );
-/** What Prometheus adds to each. */
+/** The labels that Prometheus adds to each series. */
 const everywhere = ["instance", "job"];
 
 interface Rules {

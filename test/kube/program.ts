@@ -1,6 +1,4 @@
-/**
- * The API server of the tests as a program: `program.ts HOST PORT [KEY CERT]`, files for HTTPS. Prints `ready` when it listens.
- */
+/** The tests' API server as a program: `program.ts HOST PORT [KEY CERT]` (for HTTPS). Prints `ready` when it listens. */
 import { readFileSync } from "node:fs";
 import { startApiServer } from "./api-server.ts";
 

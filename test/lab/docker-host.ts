@@ -34,9 +34,7 @@ echo $$ >"$2/cgroup.procs"
 rm -f /run/docker/containerd/containerd.pid
 exec dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storage-driver overlay2 >>"$own/log" 2>&1`;
 
-/**
- * Starts Docker, with the state of an earlier daemon if there is one, and waits until it answers. The caller removes `folder`.
- */
+/** Starts Docker, with any earlier daemon's state, and waits until it answers. The caller removes `folder`. */
 export async function startDocker(lab: MeshLab, host: string, folder: string): Promise<LabProgram> {
   const own = join(folder, host);
   await mkdir(own, { recursive: true });

@@ -37,7 +37,6 @@ export interface MeshLabOptions {
 
 /** A program in the background inside a host or container. */
 export interface LabProgram {
-  /** Its output so far. */
   stdout(): string;
   stderr(): string;
   /** Resolves with its exit status, whatever that is. */

@@ -10,7 +10,6 @@ import { Machine } from "../package/machine.ts";
 import type { EventKind } from "./plan.ts";
 import type { Usage } from "./records.ts";
 
-/** The state that all hosts share. */
 export interface Site {
   /** In memory. */
   readonly folder: string;

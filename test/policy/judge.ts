@@ -44,10 +44,7 @@ function endAt({ pods }: PolicyObjects, address: string): End {
   return { address, pod: pods.find((pod) => pod.addresses.some((own) => digitsOf(own) === digits)) };
 }
 
-/**
- * The Admin tier comes first. Then an isolated pod needs a policy that allows the packet; any other pod may send unless the
- * Baseline tier denies it.
- */
+/** The Admin tier comes first. Then an isolated pod needs a policy that allows it; for others the Baseline tier decides. */
 function maySend(objects: PolicyObjects, from: End, to: End, probe: Probe): boolean {
   const says = (tier: "Admin" | "Baseline") => clusterTierSays(objects, tier, "egress", { from, to, probe });
   if (says("Admin") !== undefined) return says("Admin") === "Accept";

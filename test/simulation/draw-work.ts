@@ -25,10 +25,7 @@ export function drawWork(random: Random, hosts: number, range: Cidr, containers:
   return { kind: "claim", host, container: `k${offset}`, address };
 }
 
-/**
- * In a part of the scenarios, from a stream of their own: an operator connects hosts, and forgets targets that the launch did not
- * name.
- */
+/** In some scenarios, from a separate stream: an operator connects hosts, and forgets targets added after the launch. */
 export function drawOperators(random: Random, targets: readonly (readonly string[])[], until: Millis): Step[] {
   if (!chance(random, operatedShare)) return [];
   return Array.from({ length: between(random, 1, connectsMax) }, () => {

@@ -46,7 +46,6 @@ const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
   [3, 21, hostsMax],
 ];
 
-/** Values that are given instead of drawn. */
 export interface Wished {
   readonly hosts?: number | undefined;
   /** As `--conn-limit`; 0: none. */

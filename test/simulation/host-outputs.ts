@@ -2,7 +2,7 @@
 import { membersKindName } from "../../mesh/members/statement.ts";
 import type { RouterOutput } from "../../router/core-types.ts";
 
-/** Something changes that may change who owns what, or whether this host gives. */
+/** Whether the output may change the ownership of addresses, or whether this host allocates. */
 export function touchesSpace(output: RouterOutput): boolean {
   if (output.kind === "event") return output.name.startsWith("store-");
   if (output.kind === "fenced") return true;

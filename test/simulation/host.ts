@@ -1,7 +1,7 @@
 /**
  * One simulated host: a disk, a datapath twin, and the real router core behind the gate that keeps the order of outputs
- * and the persist barriers. It does what the product's shell does (time, transport, process socket, requests), so that
- * a crash may strike between any two outputs.
+ * and the persist barriers. It replaces the product's shell (time, transport, process socket, requests), so that a
+ * crash may strike between any two outputs.
  */
 import { formatIpv4 } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
@@ -23,27 +23,27 @@ import type { DatapathProcess, HostPorts, LaunchOptions } from "./host-ports.ts"
 import { Inlet } from "./inlet.ts";
 import { routerPort } from "./network.ts";
 
-/** Hosts' clocks start anywhere within this: what a host is up when the run begins. */
+/** The largest uptime of a host when the run begins. */
 const uptimeMaxMs = 10_000_000;
 
 type Answer = (reply: IpamReply) => void;
 
 /** How long a caller waits before the shell gives up for it. */
 const requestTimeoutMs: Millis = 60_000;
-/** And for what containers bear (features/containers/adoption.ts). */
+/** The same for claims of addresses found on containers (features/containers/adoption.ts). */
 const claimTimeoutMs: Millis = 3_600_000;
 
 export class Host<Process extends DatapathProcess = DatapathTwin> {
   router: RouterCore | undefined;
   launch: LaunchOptions;
   identity: Identity;
-  /** Set when a takeover gave its space away for good. */
+  /** Set when a takeover gave its space away permanently. */
   removed = false;
-  /** Its containers are stopped, and it hands its space over before it is gone for good. */
+  /** Its containers are stopped, and it hands its space over before it leaves permanently. */
   leaving = false;
   /** The operator of a closed mesh wants it out. */
   ejected = false;
-  /** It said so: what leaves it later was decided later. */
+  /** It reported that it is fenced, so all its later outputs were decided in that state. */
   fenced = false;
   /** Identities that were here before. */
   replaced = 0;
@@ -98,7 +98,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     return this.#members ?? [];
   }
 
-  /** What its clock shows. */
+  /** The time on its own clock. */
   get localNow(): Millis {
     return this.#clock.read(this.#ports.time.now);
   }
@@ -165,7 +165,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     time.after(tellTimeEveryMs, () => this.#keepTellingTime(router));
   }
 
-  /** As the shell does at launch with what it finds on containers' interfaces. */
+  /** Claims the addresses on containers' interfaces, as the shell does at launch. */
   #claimHoldings(): void {
     const { prefixLength } = this.launch.range;
     for (const [address, { container }] of this.#ports.holdings()) {
@@ -195,7 +195,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     return this.#inlet.stopped;
   }
 
-  /** The router stands still, or the whole host sleeps, with its clock perhaps. */
+  /** Pauses the router or suspends the whole host, optionally with its clock. */
   stop(whole: boolean, clockStands: boolean): void {
     this.#inlet.stop();
     this.#gate?.pause(true);

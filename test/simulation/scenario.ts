@@ -58,7 +58,6 @@ const lastValuesMs: Millis = 20_000;
 /** Events between two looks at everything. */
 const checkEvery = 1000;
 
-/** The external dependencies of a run. */
 export interface PlayPorts {
   readonly crypto: Crypto;
   readonly log?: ((line: string) => void) | undefined;

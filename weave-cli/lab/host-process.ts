@@ -125,7 +125,6 @@ export async function awaitRouter(lab: Lab, host: LabHost, deadline: number, sig
   }
 }
 
-/** The environment of programs inside a host. */
 export function hostEnvironment(lab: Lab, host: LabHost): Readonly<Record<string, string>> {
   return {
     PATH: `${programsFolder(host)}:${process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin"}`,

@@ -35,7 +35,6 @@ export interface LabContainerView {
   readonly ipv6: readonly string[];
 }
 
-/** One lab. @throws LAB_UNKNOWN */
 export async function labShow(name: string): Promise<LabView> {
   return describeLab(await readLab(name));
 }

@@ -15,7 +15,6 @@ import type { RuleGroup, Table } from "./rule-set.ts";
 import type { SubjectGroup, SubjectGroups } from "./subject-groups.ts";
 import { decidingWithoutPort } from "./tiers.ts";
 
-/** The facts about a peer that the compiler needs. */
 export interface PeerIdentity {
   /**
    * The same for peers that the same rules match, with the same ports. It does not contain the rules, so a new subject or policy

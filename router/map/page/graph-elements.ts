@@ -22,7 +22,6 @@ export interface GraphEdge {
   readonly classes: string;
 }
 
-/** Which lines are drawn. */
 export const lineChoices = ["all", "busy", "trouble"] as const;
 export type LineChoice = (typeof lineChoices)[number];
 

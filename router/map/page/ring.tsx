@@ -137,7 +137,6 @@ function drawnOf(ring: MapRingView, { hosts }: Mesh): readonly Drawn[] {
   });
 }
 
-/** Converts an IPv4 address to a number. */
 function numberOf(address: string): number {
   return address.split(".").reduce((number, byte) => number * 256 + Number(byte), 0);
 }
