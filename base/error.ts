@@ -20,7 +20,7 @@ export class WeaveError extends Error {
 }
 
 /** For `catch`: ignores errors with this code, and throws others again. */
-export function ignoring(code: string): (error: unknown) => void {
+export function ignoring(code: string): (error: unknown) => undefined {
   return (error) => {
     if (!(error instanceof WeaveError) || error.code !== code) throw error;
   };

@@ -15,9 +15,11 @@ interface Addon {
    * A descriptor, or a negative errno. `netns`: a path, empty for our own namespace. `isForChanges`: `takeChanges` does not tell what is
    * changed through it.
    */
-  openNftables(netns: string, isForChanges: boolean): number;
+  openNetlink(netns: string, protocol: number, isForChanges: boolean): number;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
-  askNftables(descriptor: number, messages: Buffer, isLast: boolean): Promise<Buffer | number>;
+  askNetlink(descriptor: number, messages: Buffer, isLast: boolean): Promise<Buffer | number>;
+  /** Creates a persistent TAP device with several queues. Returns a negative errno if it fails. */
+  createTap(netns: string, name: string): number;
   /** 0, or an errno. */
   packetsGone(): Promise<number>;
   /** A descriptor, or a negative errno. It receives frames of this EtherType, and sends with this mark. */

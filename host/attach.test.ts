@@ -12,7 +12,7 @@ import {
   listAttached,
 } from "./attachment.ts";
 import { ensureBridge, overlayBridge } from "./bridge.ts";
-import { showLink } from "./link.ts";
+import { getLink } from "./netlink/link.ts";
 import { run } from "./run.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { readPortDrops, restorePorts } from "./spoof.ts";
@@ -58,7 +58,7 @@ test("two attached containers reach each other by IPv4, IPv6 and link-local addr
   expect((await ping(a, "-W5", "-6", "fd00:77::a20:2")).status).toBe(0);
   expect((await ping(a, "-W5", "-6", `${linkLocalOfMac(attached.mac)}%ethwe`)).status).toBe(0);
   expect((await a.run("ip", "route", "show", "224.0.0.0/4")).stdout).toContain("dev ethwe");
-  expect((await showLink("ethwe", a.path))?.gso_max_size).toBe(62_400);
+  expect((await getLink("ethwe", a.path))?.gsoMaxSize).toBe(62_400);
   expect(await spoofedAt(host.path)).toBe(0);
 });
 
@@ -66,10 +66,10 @@ test("attaching again changes nothing; with other addresses it adds and removes 
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   const first = await attachContainer(requestFor(a, 1), host.path);
-  const before = await showLink("ethwe", a.path);
+  const before = await getLink("ethwe", a.path);
   const again = await attachContainer(requestFor(a, 1), host.path);
   expect(again).toEqual(first);
-  expect((await showLink("ethwe", a.path))?.ifindex).toBe(before?.ifindex);
+  expect((await getLink("ethwe", a.path))?.index).toBe(before?.index);
   const two = [parseAddressWithPrefix("10.32.0.1/12") as Cidr, parseAddressWithPrefix("10.33.0.9/24") as Cidr];
   await attachContainer(requestFor(a, 1, { addresses: two }), host.path);
   expect((await a.run("ip", "-4", "-br", "addr", "show", "ethwe")).stdout).toMatch(
@@ -89,7 +89,7 @@ test("who asks again and is gone, his path to the namespace with him, takes noth
   await attachContainer(requestFor(a, 1), host.path);
   const gone = attachContainer(requestFor(a, 1, { netns: "/proc/0/fd/3" }), host.path);
   await expect(gone).rejects.toMatchObject({ code: "HOST_NAMESPACE_INVALID" });
-  expect(await showLink("ethwe", a.path)).toBeDefined();
+  expect(await getLink("ethwe", a.path)).toBeDefined();
 });
 
 test("the MTU follows the request, also below what IPv6 needs and back", async () => {
@@ -97,9 +97,9 @@ test("the MTU follows the request, also below what IPv6 needs and back", async (
   await using a = await scratchNamespace("a");
   const attached = await attachContainer(requestFor(a, 1), host.path);
   expect((await attachContainer(requestFor(a, 1, { mtu: 1000 }), host.path)).ipv6).toEqual([]);
-  expect((await showLink("ethwe", a.path))?.mtu).toBe(1000);
+  expect((await getLink("ethwe", a.path))?.mtu).toBe(1000);
   expect(await attachContainer(requestFor(a, 1), host.path)).toEqual(attached);
-  expect((await showLink(attached.hostInterface, host.path))?.mtu).toBe(1400);
+  expect((await getLink(attached.hostInterface, host.path))?.mtu).toBe(1400);
   expect((await a.run("ip", "-6", "addr", "show", "ethwe")).stdout).toContain("fd00:77::a20:1/96");
 });
 
@@ -113,7 +113,7 @@ test("a router that comes back finds what is attached, and removes what an inter
   await host.run("nft", "flush", "ruleset");
   expect((await findAttachments(host.path)).halfMade).toEqual([half]);
   expect(await reconcileAttachments(host.path)).toEqual([attached]);
-  expect(await showLink(half, host.path)).toBeUndefined();
+  expect(await getLink(half, host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain(attached.mac);
   // And an attach of the half-made one works, without a router in between too.
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
@@ -161,7 +161,7 @@ test("detaching removes the pair, and may be repeated, also after the container'
   for (let time = 0; time < 2; time++) {
     const attached = await attachContainer(requestFor(a, 1), host.path);
     expect(await detachContainer(who, host.path)).toBe(true);
-    expect(await showLink("ethwe", a.path)).toBeUndefined();
+    expect(await getLink("ethwe", a.path)).toBeUndefined();
     // The count of its broadcasts ages by itself.
     const { stdout } = await host.run("nft", "list", "table", "bridge", "weave");
     expect(stdout.replace(/set storms \{.*?\n\t\}/s, "")).not.toContain(attached.hostInterface);
@@ -189,7 +189,7 @@ test("an interface that weave did not make is left alone", async () => {
   await using a = await scratchNamespace("a");
   await a.run("ip", "link", "add", "ethwe", "type", "bridge");
   await expect(attachContainer(requestFor(a, 1), host.path)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
-  expect((await showLink("ethwe", a.path))?.linkinfo?.info_kind).toBe("bridge");
+  expect((await getLink("ethwe", a.path))?.kind).toBe("bridge");
   expect((await host.run("nft", "list", "table", "bridge", "weave")).stdout).not.toMatch(/"vethwepl[^*]/);
 });
 

@@ -4,7 +4,7 @@
  * fewer removes them. Crash-safe: the host end's record (`attachment.ts`) is written last, and a pair without one is
  * removed before it is made again. A pair vanishes with the container's namespace.
  *
- * This file decides what to create, and `native/attach.cc` creates it in both namespaces (docs/decisions/0001). The
+ * This file decides what to create, and `native/attach.cc` creates it in both namespaces (decision 0067). The
  * anti-spoofing rules exist before the interface. The multicast route comes last: a program that waits for it finds
  * everything else in place.
  */
@@ -15,23 +15,18 @@ import { familyOf, ipOf, parsePrefix } from "../base/ip.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 import { carryOutAttach } from "./attach-program.ts";
 import { type Attachment, decodeAlias, encodeAlias, findAttachments, hostInterfaceName } from "./attachment.ts";
-import { addBridgePort, linkLocalAddress, pinForwardingEntries, pinWhatIsThere } from "./bridge.ts";
-import { type ContainerRoute, flushedRoutes, routeLine } from "./container-route.ts";
+import { addBridgePort, linkLocalAddress, pinForwardingEntries } from "./bridge.ts";
+import { type ContainerRoute, routeLine } from "./container-route.ts";
 import { hostError } from "./error.ts";
-import { sameAddress } from "./inside.ts";
-import {
-  deleteLink,
-  globalAddresses,
-  interfaceNamePattern,
-  ipBatch,
-  type LinkRecord,
-  showLink,
-  showLinks,
-} from "./link.ts";
+import { routesThrough, sameAddress } from "./inside.ts";
+import { listAddresses } from "./netlink/address.ts";
+import { deleteLink, getLink, interfaceNamePattern, type Link, listLinks, setLink } from "./netlink/link.ts";
+import { deleteMacEntries } from "./netlink/neighbour.ts";
+import { ownProtocol } from "./netlink/route.ts";
+import { deleteListed } from "./netlink/rtnetlink.ts";
 import { netnsIdentity } from "./netns.ts";
 import { bridgeOf } from "./network-devices.ts";
 import { learnsMacs, pinnedOf, portIdentityOf } from "./port.ts";
-import { run } from "./run.ts";
 import { allowPort, forgetPort, isPortAllowed, restorePorts } from "./spoof.ts";
 import { carriesIpv6, switchOffIpv6 } from "./sysctl.ts";
 
@@ -113,8 +108,8 @@ async function attachAgain(
   hostNetns: string | undefined,
 ): Promise<Attachment> {
   const [outside, inside] = await Promise.all([
-    showLink(hostInterface, hostNetns),
-    showLink(request.interface, request.netns),
+    getLink(hostInterface, hostNetns),
+    getLink(request.interface, request.netns),
   ]);
   // What was allowed for a new port is no longer right, whatever follows.
   await allowAsRecorded(hostInterface, outside, hostNetns);
@@ -122,7 +117,7 @@ async function attachAgain(
   if (inside === undefined) await netnsIdentity(request.netns);
   const existing = await existingPair(outside, inside, request, hostNetns);
   // Never the one that the interface has now: the container may have taken a neighbour's.
-  const mac = request.mac ?? (existing && decodeAlias(outside?.ifalias)?.mac) ?? randomMac();
+  const mac = request.mac ?? (existing && decodeAlias(outside?.alias)?.mac) ?? randomMac();
   const attachment: Attachment = { ...recordOf(request, mac), hostInterface };
   encodeAlias(attachment);
   // The other end may be gone, half-made or in a namespace that the id meant before.
@@ -164,12 +159,12 @@ export async function reconcileAttachments(hostNetns?: string): Promise<readonly
   );
   for (const name of halfMade) await deleteLink(name, hostNetns);
   for (const one of complete.filter(({ hostInterface }) => loose.includes(hostInterface)))
-    if ((await showLink(bridgeOf(one.network), hostNetns)) !== undefined) await rejoin(one, hostNetns);
+    if ((await getLink(bridgeOf(one.network), hostNetns)) !== undefined) await rejoin(one, hostNetns);
   await switchOffIpv6(
     complete.map(({ hostInterface }) => hostInterface),
     hostNetns,
   );
-  await pinWhatIsThere(complete.flatMap(pinnedOf), hostNetns);
+  await pinForwardingEntries(complete.flatMap(pinnedOf), hostNetns);
   return complete;
 }
 
@@ -182,7 +177,7 @@ export async function rejoinNetwork(network: number): Promise<void> {
 async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
   const { network, hostInterface: port } = attachment;
   await addBridgePort(bridgeOf(network), port, { isolated: false, learning: learnsMacs(attachment) }, hostNetns);
-  await pinWhatIsThere(pinnedOf(attachment), hostNetns);
+  await pinForwardingEntries(pinnedOf(attachment), hostNetns);
 }
 
 /** The interface inside has another MAC already: from now on the host knows it by that. */
@@ -191,19 +186,14 @@ export async function changeMac(attachment: Attachment, mac: string, hostNetns?:
   const port = attachment.hostInterface;
   await allowPort(port, portIdentityOf(changed), hostNetns);
   await pinForwardingEntries([{ mac, port }], hostNetns);
-  await run("bridge", ["fdb", "del", attachment.mac, "dev", port, "master"], {
-    netns: hostNetns,
-    acceptStatus: [0, 1, 2, 255],
-  });
+  await deleteMacEntries([{ kind: "pinned", mac: attachment.mac, device: port }], hostNetns);
   await writeRecord(changed, hostNetns);
   return changed;
 }
 
 /** Replaces the record, and changes nothing else. */
 export async function writeRecord(attachment: Attachment, hostNetns?: string): Promise<void> {
-  await run("ip", ["link", "set", "dev", attachment.hostInterface, "alias", encodeAlias(attachment)], {
-    netns: hostNetns,
-  });
+  await setLink(attachment.hostInterface, { alias: encodeAlias(attachment) }, hostNetns);
 }
 
 /** Removes every attachment: `weave reset`. */
@@ -271,23 +261,28 @@ async function prepareExisting(
 ): Promise<void> {
   const { interface: name, netns } = request;
   if (mtu !== request.mtu) await changeMtu(request, attachment, hostNetns);
-  const learning = learnsMacs(attachment) ? "on" : "off";
-  await ipBatch([`link set dev ${attachment.hostInterface} type bridge_slave learning ${learning}`], hostNetns);
+  await setLink(
+    attachment.hostInterface,
+    { port: { IFLA_BRPORT_LEARNING: Number(learnsMacs(attachment)) } },
+    hostNetns,
+  );
   const wanted = [...attachment.addresses.map(formatCidr), ...attachment.ipv6];
-  const present = await globalAddresses(name, netns);
+  const present = (await listAddresses(name, netns)).filter(({ isLocal }) => !isLocal);
   // The container itself adds those that it is allowed, and takes them away.
   const isItsOwn = (address: string) => isAllowed(attachment.allowed ?? [], ipOf(address));
-  const stale = present.filter((one) => !isItsOwn(one) && !wanted.some((text) => sameAddress(text, one)));
-  const routes = request.routes === undefined ? [] : flushedRoutes(name);
-  await ipBatch([...stale.map((address) => `address del ${address} dev ${name}`), ...routes], netns);
+  const stale = present.filter(
+    ({ address }) => !isItsOwn(address) && !wanted.some((text) => sameAddress(text, address)),
+  );
+  const routes = request.routes === undefined ? [] : await routesThrough(name, netns);
+  await deleteListed([...routes.filter(({ protocol }) => protocol === ownProtocol), ...stale], netns);
 }
 
 /** Before anything else is set: an interface that had no IPv6 for its small MTU gets it by this. */
 async function changeMtu(request: AttachRequest, attachment: Attachment, hostNetns: string | undefined): Promise<void> {
   const { hostInterface } = attachment;
-  await ipBatch([`link set dev ${hostInterface} mtu ${request.mtu}`], hostNetns);
+  await setLink(hostInterface, { mtu: request.mtu }, hostNetns);
   await switchOffIpv6([hostInterface], hostNetns);
-  await ipBatch([`link set dev ${request.interface} mtu ${request.mtu}`], request.netns);
+  await setLink(request.interface, { mtu: request.mtu }, request.netns);
 }
 
 function insideSettings(name: string, mtu: number): Readonly<Record<string, string>> {
@@ -305,28 +300,28 @@ function insideSettings(name: string, mtu: number): Readonly<Record<string, stri
 
 /** The pair that an earlier attach made, if both ends are there and belong together. */
 async function existingPair(
-  outside: LinkRecord | undefined,
-  inside: LinkRecord | undefined,
+  outside: Link | undefined,
+  inside: Link | undefined,
   request: AttachRequest,
   hostNetns: string | undefined,
-): Promise<{ readonly inside: LinkRecord } | undefined> {
+): Promise<{ readonly inside: Link } | undefined> {
   if (inside === undefined) return undefined;
   if (outside === undefined || !arePair(outside, inside)) throw await interfaceTaken(request, inside, hostNetns);
-  return outside.ifalias !== undefined && outside.master === bridgeOf(request.network) ? { inside } : undefined;
+  return outside.alias !== undefined && outside.master === bridgeOf(request.network) ? { inside } : undefined;
 }
 
-function arePair(outside: LinkRecord, inside: LinkRecord): boolean {
-  return outside.link_index === inside.ifindex && inside.link_index === outside.ifindex;
+function arePair(outside: Link, inside: Link): boolean {
+  return outside.parent?.index === inside.index && inside.parent?.index === outside.index;
 }
 
 /** By another program; or by us for another container in the same network namespace, as those of a pod are. */
 async function interfaceTaken(
   { containerId, interface: name }: AttachRequest,
-  inside: LinkRecord,
+  inside: Link,
   hostNetns: string | undefined,
 ): Promise<Error> {
-  const outside = (await showLinks(["type", "veth"], hostNetns)).find((link) => arePair(link, inside));
-  const other = decodeAlias(outside?.ifalias)?.containerId;
+  const outside = (await listLinks("veth", hostNetns)).find((link) => arePair(link, inside));
+  const other = decodeAlias(outside?.alias)?.containerId;
   const text =
     other === undefined
       ? `${containerId} has an interface ${name} that weave did not make; remove it, or use --interface with another name`
@@ -336,7 +331,6 @@ async function interfaceTaken(
 
 async function removePair(hostInterface: string, hostNetns: string | undefined): Promise<boolean> {
   const answer = await carryOutAttach(["remove", `outside ${hostInterface}`], hostNetns).catch(() => undefined);
-  // The kernel may be taking it away by itself just now: with more patience, then.
   const wasThere = answer === undefined ? await deleteLink(hostInterface, hostNetns) : answer === "removed";
   await forgetPort(hostInterface, hostNetns);
   return wasThere;
@@ -345,10 +339,10 @@ async function removePair(hostInterface: string, hostNetns: string | undefined):
 /** After an attach that failed half-way: another container may soon get what the record does not name. */
 async function allowAsRecorded(
   hostInterface: string,
-  outside: LinkRecord | undefined,
+  outside: Link | undefined,
   hostNetns: string | undefined,
 ): Promise<void> {
-  const record = decodeAlias(outside?.ifalias);
+  const record = decodeAlias(outside?.alias);
   if (record === undefined) await forgetPort(hostInterface, hostNetns);
   else await allowPort(hostInterface, portIdentityOf({ ...record, hostInterface }), hostNetns);
 }

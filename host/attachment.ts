@@ -12,7 +12,7 @@ import { type Cidr, formatCidr, parseAddressWithPrefix } from "../base/address.t
 import { familyOf, ipBytes, ipOf, parseIp } from "../base/ip.ts";
 import { ipv6Of } from "../base/ipv6.ts";
 import { hostError } from "./error.ts";
-import { type LinkRecord, showLink, showLinks } from "./link.ts";
+import { getLink, type Link, listLinks } from "./netlink/link.ts";
 import { bridgeOf, defaultNetwork, networkOfBridge } from "./network-devices.ts";
 
 export interface Attachment {
@@ -216,19 +216,19 @@ export async function findAttachments(netns?: string): Promise<AttachmentsFound>
   const complete: Attachment[] = [];
   const loose: string[] = [];
   const halfMade: string[] = [];
-  for (const link of await showLinks(["type", "veth"], netns)) {
+  for (const link of await listLinks("veth", netns)) {
     if (!isOurs(link)) continue;
-    const record = decodeAlias(link.ifalias);
-    if (record === undefined) halfMade.push(link.ifname);
+    const record = decodeAlias(link.alias);
+    if (record === undefined) halfMade.push(link.name);
     else complete.push(attachmentOf(link, record));
-    if (record !== undefined && link.master === undefined) loose.push(link.ifname);
+    if (record !== undefined && link.master === undefined) loose.push(link.name);
   }
   return { complete, loose, halfMade };
 }
 
-function attachmentOf(link: LinkRecord, record: Omit<Attachment, "hostInterface">): Attachment {
-  const isInHost = link.link !== undefined;
-  return { ...record, hostInterface: link.ifname, hostMac: link.address, ...(isInHost && { waits: true }) };
+function attachmentOf(link: Link, record: Omit<Attachment, "hostInterface">): Attachment {
+  const isInHost = link.parent?.isInOtherNamespace === false;
+  return { ...record, hostInterface: link.name, hostMac: link.mac, ...(isInHost && { waits: true }) };
 }
 
 /** The complete attachments of all networks, in the kernel's order. */
@@ -241,12 +241,12 @@ export async function findAttachment(
   container: { readonly containerId: string; readonly interface: string },
   netns?: string,
 ): Promise<Attachment | undefined> {
-  const link = await showLink(hostInterfaceName(container.containerId, container.interface), netns);
-  const record = decodeAlias(link?.ifalias);
+  const link = await getLink(hostInterfaceName(container.containerId, container.interface), netns);
+  const record = decodeAlias(link?.alias);
   if (link === undefined || record === undefined || link.master !== bridgeOf(record.network)) return undefined;
   return attachmentOf(link, record);
 }
 
-function isOurs({ ifname, master }: LinkRecord): boolean {
-  return ifname.startsWith(namePrefix) && (master === undefined || networkOfBridge(master) !== undefined);
+function isOurs({ name, master }: Link): boolean {
+  return name.startsWith(namePrefix) && (master === undefined || networkOfBridge(master) !== undefined);
 }

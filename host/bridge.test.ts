@@ -1,15 +1,8 @@
 /** Bridge, TAP device, forwarding entries and other people's firewalls, in namespaces of our own; needs root. */
 import { expect, test } from "vitest";
-import {
-  addBridgePort,
-  ensureBridge,
-  pinForwardingEntries,
-  pinWhatIsThere,
-  removeBridge,
-  writeForwardingEntries,
-} from "./bridge.ts";
+import { addBridgePort, ensureBridge, removeBridge } from "./bridge.ts";
 import { allowForwarding, withdrawForwarding } from "./firewall.ts";
-import { ipBatch, showLink } from "./link.ts";
+import { getLink } from "./netlink/link.ts";
 import { isInstalled } from "./run.ts";
 import { scratchNamespace } from "./scratch-namespace.ts";
 import { ensureTap, removeTap } from "./tap.ts";
@@ -20,9 +13,9 @@ test("the bridge is made once, made right again, and keeps its MAC and MTU whate
   await using host = await scratchNamespace("h");
   const first = await ensureBridge(options, host.path);
   expect(first).toMatchObject({
-    address: options.mac,
+    mac: options.mac,
     mtu: 1400,
-    linkinfo: { info_data: { mcast_snooping: 1, stp_state: 0 } },
+    options: { IFLA_BR_MCAST_SNOOPING: 1, IFLA_BR_STP_STATE: 0 },
   });
   await ensureTap("weave-tap", 1400, host.path);
   await addBridgePort("weave", "weave-tap", { isolated: true, learning: false }, host.path);
@@ -30,29 +23,29 @@ test("the bridge is made once, made right again, and keeps its MAC and MTU whate
   await host.run("ip", "link", "set", "weave", "address", "02:00:00:00:00:77", "mtu", "900");
   await host.run("ip", "link", "set", "weave", "type", "bridge", "mcast_snooping", "0");
   const again = await ensureBridge(options, host.path);
-  expect(again).toMatchObject({ ifindex: first.ifindex, address: options.mac, mtu: 1400 });
-  expect(again.linkinfo?.info_data?.["mcast_snooping"]).toBe(1);
-  expect((await showLink("weave-tap", host.path))?.linkinfo?.info_slave_data).toMatchObject({
-    isolated: true,
-    learning: false,
+  expect(again).toMatchObject({ index: first.index, mac: options.mac, mtu: 1400 });
+  expect(again.options.IFLA_BR_MCAST_SNOOPING).toBe(1);
+  expect((await getLink("weave-tap", host.path))?.port).toMatchObject({
+    IFLA_BRPORT_ISOLATED: 1,
+    IFLA_BRPORT_LEARNING: 0,
   });
   expect((await host.run("ip", "-6", "addr", "show")).stdout).not.toContain("fe80");
   await removeBridge("weave", host.path);
   await removeBridge("weave", host.path);
-  expect(await showLink("weave", host.path)).toBeUndefined();
+  expect(await getLink("weave", host.path)).toBeUndefined();
 });
 
 test("a TAP device that exists already is used as it is, and its port stays where it is", async () => {
   await using host = await scratchNamespace("h");
   await ensureBridge(options, host.path);
   await host.run("ip", "tuntap", "add", "dev", "weave-tap", "mode", "tap", "vnet_hdr", "multi_queue");
-  const before = await showLink("weave-tap", host.path);
+  const before = await getLink("weave-tap", host.path);
   await ensureTap("weave-tap", 1300, host.path);
   await addBridgePort("weave", "weave-tap", { isolated: false, learning: true }, host.path);
   await ensureTap("weave-tap", 1400, host.path);
   await addBridgePort("weave", "weave-tap", { isolated: false, learning: true }, host.path);
-  expect(await showLink("weave-tap", host.path)).toMatchObject({
-    ifindex: before?.ifindex,
+  expect(await getLink("weave-tap", host.path)).toMatchObject({
+    index: before?.index,
     master: "weave",
     mtu: 1400,
   });
@@ -62,34 +55,9 @@ test("a TAP device that exists already is used as it is, and its port stays wher
 
 test("a name that is something else's is refused", async () => {
   await using host = await scratchNamespace("h");
-  await ipBatch(["link add weave type ifb", "link add weave-tap type ifb"], host.path);
+  for (const name of ["weave", "weave-tap"]) await host.run("ip", "link", "add", name, "type", "ifb");
   await expect(ensureBridge(options, host.path)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
   await expect(ensureTap("weave-tap", 1400, host.path)).rejects.toMatchObject({ code: "HOST_INTERFACE_TAKEN" });
-});
-
-test("a batch that fails names its line", async () => {
-  await using host = await scratchNamespace("h");
-  await expect(ipBatch(["link set dev lo up", "link set dev wt-none up"], host.path)).rejects.toMatchObject({
-    code: "HOST_COMMAND_FAILED",
-    facts: { command: "ip link set dev wt-none up" },
-  });
-});
-
-test("entries are written to ports, and a pinned one does not move", async () => {
-  await using host = await scratchNamespace("h");
-  await ensureBridge(options, host.path);
-  await ensureTap("weave-tap", 1400, host.path);
-  await addBridgePort("weave", "weave-tap", { isolated: false, learning: false }, host.path);
-  await writeForwardingEntries([{ mac: "02:00:00:00:00:05", port: "weave-tap" }], host.path);
-  await pinForwardingEntries([{ mac: "02:00:00:00:00:06", port: "weave-tap" }], host.path);
-  const gone = { mac: "02:00:00:00:00:07", port: "wt-none" };
-  const there = { mac: "02:00:00:00:00:08", port: "weave-tap" };
-  await expect(pinForwardingEntries([gone, there], host.path)).rejects.toMatchObject({ code: "HOST_COMMAND_FAILED" });
-  await pinWhatIsThere([gone, there], host.path);
-  const entries = (await host.run("bridge", "fdb", "show", "dev", "weave-tap")).stdout;
-  expect(entries).toMatch(/02:00:00:00:00:08 .*sticky/);
-  expect(entries).toMatch(/02:00:00:00:00:05 .*extern_learn/);
-  expect(entries).toMatch(/02:00:00:00:00:06 .*sticky/);
 });
 
 test("Docker's chain gets our rules once, more for a gateway, and they go again; another's drop is reported and not touched", async () => {

@@ -6,8 +6,9 @@
  * functions may be repeated; what is right is left alone.
  */
 import { hostError } from "./error.ts";
-import { allAddresses, deleteLink, ipBatch, type LinkRecord, showLink } from "./link.ts";
-import { run } from "./run.ts";
+import { listAddresses } from "./netlink/address.ts";
+import { addLink, deleteLink, getLink, type Link, setLink } from "./netlink/link.ts";
+import { replaceMacEntries } from "./netlink/neighbour.ts";
 import { carriesIpv6, releaseSysctlsOf, switchOffIpv6, writeSysctls } from "./sysctl.ts";
 
 export const overlayBridge = "weave";
@@ -41,34 +42,38 @@ export interface BridgeOptions {
   readonly gsoMaxSize: number;
 }
 
+const bridgeOptions = {
+  IFLA_BR_STP_STATE: 0,
+  IFLA_BR_FORWARD_DELAY: 0,
+  IFLA_BR_MCAST_SNOOPING: 1,
+  IFLA_BR_MCAST_QUERIER: 0,
+  // The bridge does not learn from link-local frames, because some of them pass no rule of ours (spoof.ts).
+  IFLA_BR_MULTI_BOOLOPT: 1,
+};
+
 /**
  * Makes the bridge, or makes an existing one right.
  * @throws HOST_INTERFACE_TAKEN when an interface of the name is no bridge
  */
-export async function ensureBridge(options: BridgeOptions, netns?: string): Promise<LinkRecord> {
+export async function ensureBridge(options: BridgeOptions, netns?: string): Promise<Link> {
   const { name, mac, mtu, gsoMaxSize } = options;
-  const found = await showLink(name, netns);
-  if (found !== undefined && found.linkinfo?.info_kind !== "bridge") {
+  const found = await getLink(name, netns);
+  if (found !== undefined && found.kind !== "bridge") {
     throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is not a bridge; rename or remove it`, {
       interface: name,
     });
   }
-  // Frames that no bridge forwards teach it nothing: some pass no rule of ours (spoof.ts).
-  const settings = "stp_state 0 forward_delay 0 mcast_snooping 1 mcast_querier 0 no_linklocal_learn 1";
-  await ipBatch(
-    [
-      ...(found === undefined ? [`link add name ${name} address ${mac} mtu ${mtu} type bridge ${settings}`] : []),
-      ...(found === undefined ? [] : [`link set dev ${name} type bridge ${settings}`]),
-      // The MTU set by hand stays; one that was not would follow the smallest port's.
-      `link set dev ${name} address ${mac} mtu ${mtu} gso_max_size ${gsoMaxSize}`,
-      ...(carriesIpv6(mtu) ? [`link set dev ${name} addrgenmode none`] : []),
-    ],
-    netns,
-  );
+  const bridge = { kind: "bridge", options: bridgeOptions };
+  if (found === undefined) await addLink(name, { ...bridge, mac, mtu }, netns);
+  // A link that is up gets a link-local address as soon as its MTU allows IPv6.
+  else if (carriesIpv6(mtu) && !carriesIpv6(found.mtu)) await setLink(name, { isUp: false }, netns);
+  // The MTU set by hand stays; one that was not would follow the smallest port's.
+  await setLink(name, { ...bridge, mac, mtu, gsoMaxSize }, netns);
+  if (carriesIpv6(mtu)) await setLink(name, { withoutLinkLocal: true }, netns);
   // Before it comes up: no router advertisement is believed that a container sends.
   if (carriesIpv6(mtu)) await writeSysctls({ [`net/ipv6/conf/${name}/accept_ra`]: "0" }, netns);
-  await ipBatch([`link set dev ${name} up`], netns);
-  return (await showLink(name, netns)) as LinkRecord;
+  await setLink(name, { isUp: true }, netns);
+  return (await getLink(name, netns)) as Link;
 }
 
 /**
@@ -78,8 +83,8 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
  */
 export async function closeWithoutAddress(name: string, netns?: string): Promise<void> {
   await writeSysctls({ [`net/ipv4/conf/${name}/rp_filter`]: "1" }, netns);
-  const { mtu } = (await showLink(name, netns)) as LinkRecord;
-  const hasIpv6Address = (await allAddresses(name, netns)).some((address) => address.includes(":"));
+  const { mtu } = (await getLink(name, netns)) as Link;
+  const hasIpv6Address = (await listAddresses(name, netns)).some(({ address }) => address.includes(":"));
   if (carriesIpv6(mtu) && !hasIpv6Address) await writeSysctls({ [`net/ipv6/conf/${name}/disable_ipv6`]: "1" }, netns);
 }
 
@@ -98,16 +103,14 @@ export async function addBridgePort(
   netns?: string,
 ): Promise<void> {
   await switchOffIpv6([port], netns);
-  await ipBatch(
-    [
-      `link set dev ${port} arp off master ${bridge}`,
-      `link set dev ${port} type bridge_slave isolated ${onOff(options.isolated)} learning ${onOff(options.learning)}`,
-      // A TAP device gets every group's frames and all reports: only the datapath process knows who listens on other hosts.
-      ...(port.startsWith(`${overlayBridge}-tap`) ? [`link set dev ${port} type bridge_slave mcast_router 2`] : []),
-      `link set dev ${port} up`,
-    ],
-    netns,
-  );
+  await setLink(port, { hasArp: false, master: bridge }, netns);
+  const settings = {
+    IFLA_BRPORT_ISOLATED: Number(options.isolated),
+    IFLA_BRPORT_LEARNING: Number(options.learning),
+    // A TAP device gets every group's frames and all reports: only the datapath process knows who listens on other hosts.
+    ...(port.startsWith(`${overlayBridge}-tap`) && { IFLA_BRPORT_MULTICAST_ROUTER: 2 }),
+  };
+  await setLink(port, { port: settings, isUp: true }, netns);
 }
 
 /** Removes the bridge; its ports stay, outside any bridge. */
@@ -122,30 +125,12 @@ export interface ForwardingEntry {
 }
 
 /**
- * Binds MACs to ports such that no frame from another port moves them (`sticky`): a remote host cannot draw a local
- * container's traffic to itself by sending from its MAC.
+ * Binds MACs to ports such that no frame from another port moves them: a remote host cannot draw a local container's traffic to
+ * itself by sending from its MAC. Ports whose container has ended are skipped.
  */
-export async function pinForwardingEntries(entries: readonly ForwardingEntry[], netns?: string): Promise<void> {
-  if (entries.length > 0) await run("bridge", ["-batch", "-"], { netns, input: pinning(entries) });
-}
-
-/** The same for ports that were seen a moment ago: one whose container ended since keeps no other from it. */
-export async function pinWhatIsThere(entries: readonly ForwardingEntry[], netns?: string): Promise<void> {
-  const acceptStatus = [0, 1, 2];
-  if (entries.length > 0)
-    await run("bridge", ["-force", "-batch", "-"], { netns, input: pinning(entries), acceptStatus });
-}
-
-function pinning(entries: readonly ForwardingEntry[]): string {
-  return entries.map(({ mac, port }) => `fdb replace ${mac} dev ${port} master static sticky\n`).join("");
-}
-
-/** Writes entries for MACs behind a port that does not learn, e.g. of remote hosts behind the TAP device. */
-export async function writeForwardingEntries(entries: readonly ForwardingEntry[], netns?: string): Promise<void> {
-  const lines = entries.map(({ mac, port }) => `fdb replace ${mac} dev ${port} master extern_learn`);
-  if (lines.length > 0) await run("bridge", ["-batch", "-"], { netns, input: `${lines.join("\n")}\n` });
-}
-
-function onOff(value: boolean): string {
-  return value ? "on" : "off";
+export function pinForwardingEntries(entries: readonly ForwardingEntry[], netns?: string): Promise<void> {
+  return replaceMacEntries(
+    entries.map(({ mac, port }) => ({ kind: "pinned", mac, device: port })),
+    netns,
+  );
 }

@@ -7,7 +7,7 @@
  * The module affects all bridges of the host. So the router loads it only when it needs it (decision 0061).
  */
 import { hostError } from "./error.ts";
-import { ipBatch, showLinks } from "./link.ts";
+import { listLinks, setLink } from "./netlink/link.ts";
 import { networkOfBridge } from "./network-devices.ts";
 import { check } from "./nftables/kernel.ts";
 import { Transaction } from "./nftables/transaction.ts";
@@ -32,7 +32,7 @@ export async function filterBridgedFrames(): Promise<void> {
   await inTurn(async () => {
     if (!(await isLoaded())) await loadModule();
     if (areBridgesTold) return;
-    const bridges = (await showLinks(["type", "bridge"])).map(({ ifname }) => ifname);
+    const bridges = (await listLinks("bridge")).map(({ name }) => name);
     await tell(bridges.filter((name) => networkOfBridge(name) !== undefined));
     areBridgesTold = true;
   });
@@ -50,8 +50,8 @@ export function filterNewBridge(bridge: string): Promise<void> {
 }
 
 async function tell(bridges: readonly string[]): Promise<void> {
-  const lines = bridges.map((name) => `link set dev ${name} type bridge nf_call_iptables 1 nf_call_ip6tables 1`);
-  if (lines.length > 0) await ipBatch(lines);
+  const options = { IFLA_BR_NF_CALL_IPTABLES: 1, IFLA_BR_NF_CALL_IP6TABLES: 1 };
+  for (const name of bridges) await setLink(name, { kind: "bridge", options });
 }
 
 /** Lets other programs switch the host's setting off. Our bridges keep their own. */

@@ -5,6 +5,7 @@
  */
 import { familyOf, parseIpOrPrefix } from "../base/ip.ts";
 import { hostError } from "./error.ts";
+import { ownProtocol } from "./netlink/route.ts";
 
 export interface ContainerRoute {
   /** `0.0.0.0/0`, `fd00:1::/64`. */
@@ -14,15 +15,8 @@ export interface ContainerRoute {
   readonly mtu?: number | undefined;
 }
 
-/** Free in iproute2's list; the kernel gives it no meaning. */
-const protocol = 87;
 /** The kernel's own for IPv6 is 1024. */
 const ipv6Metric = 1_025;
-
-/** Lines of `ip -batch` that take away what an earlier attach set. */
-export function flushedRoutes(interfaceName: string): readonly string[] {
-  return ["0.0.0.0/0", "::/0"].map((root) => `route flush root ${root} dev ${interfaceName} proto ${protocol}`);
-}
 
 /** For `native/attach.cc`. @throws HOST_INVALID_ARGUMENT */
 export function routeLine({ destination, gateway, mtu = 0 }: ContainerRoute): string {
@@ -31,5 +25,5 @@ export function routeLine({ destination, gateway, mtu = 0 }: ContainerRoute): st
       throw hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(text)} is no address`, { text });
   }
   const metric = familyOf(destination) === "IPv6" ? ipv6Metric : 0;
-  return `route ${destination} ${gateway ?? "-"} ${protocol} ${metric} ${mtu}`;
+  return `route ${destination} ${gateway ?? "-"} ${ownProtocol} ${metric} ${mtu}`;
 }

@@ -11,6 +11,8 @@ export type HostErrorCode =
   | "HOST_COMMAND_MISSING"
   /** The kernel refused to change or to list nftables' rules. Facts: errno (its name). */
   | "HOST_NFTABLES_REFUSED"
+  /** The kernel refused to change or to list links, addresses, routes or routing rules. Facts: errno (its name). */
+  | "HOST_NETLINK_REFUSED"
   /** The kernel refused a BPF program, or a change to its maps. Facts: errno (its name). */
   | "HOST_BPF_REFUSED"
   /** An interface with a name that we need has another type, or belongs to another program. Facts: interface. */

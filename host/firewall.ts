@@ -6,7 +6,7 @@
  * reorder rules when they restart.
  */
 import { existsSync } from "node:fs";
-import { ipv4Addresses } from "./link.ts";
+import { ipv4Addresses } from "./netlink/address.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
 import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devices.ts";
 import { type ListedChain, listChains } from "./nftables/listing.ts";

@@ -1,7 +1,8 @@
 /** Reads a container's network configuration in its namespace, to check that it is as it was created. */
 import { parseIpOrPrefix } from "../base/ip.ts";
-import { globalAddresses, showLink } from "./link.ts";
-import { run } from "./run.ts";
+import { listAddresses } from "./netlink/address.ts";
+import { getLink } from "./netlink/link.ts";
+import { type ListedRoute, listRoutes, mainTable } from "./netlink/route.ts";
 
 export interface InterfaceInside {
   readonly mac: string;
@@ -14,20 +15,17 @@ export interface InterfaceInside {
 
 /** Undefined when there is no such interface. @throws HOST_COMMAND_FAILED when there is no such namespace */
 export async function lookInside(netns: string, name: string): Promise<InterfaceInside | undefined> {
-  const link = await showLink(name, netns);
+  const link = await getLink(name, netns);
   if (link === undefined) return undefined;
-  const [addresses, ipv4, ipv6] = await Promise.all([
-    globalAddresses(name, netns),
-    destinations("-4", "0.0.0.0/0"),
-    destinations("-6", "::/0"),
-  ]);
-  return { mac: link.address, isUp: link.flags.includes("UP"), addresses, routes: [...ipv4, ...ipv6] };
+  const addresses = (await listAddresses(name, netns)).flatMap(({ address, isLocal }) => (isLocal ? [] : address));
+  const routes = (await routesThrough(name, netns)).map(({ destination }) => destination);
+  return { mac: link.mac, isUp: link.isUp, addresses, routes };
+}
 
-  async function destinations(family: string, everywhere: string): Promise<readonly string[]> {
-    const { stdout } = await run("ip", ["-j", family, "route", "show", "dev", name], { netns });
-    const routes = JSON.parse(stdout.trim() || "[]") as { dst?: string }[];
-    return routes.map(({ dst = "default" }) => (dst === "default" ? everywhere : dst));
-  }
+/** The main table's routes of both families through an interface. */
+export async function routesThrough(name: string, netns: string): Promise<readonly ListedRoute[]> {
+  const routes = await Promise.all(([4, 6] as const).map((family) => listRoutes({ family, table: mainTable }, netns)));
+  return routes.flat().filter(({ device }) => device === name);
 }
 
 /** Whether two texts mean the same address or network; a single address may go without its prefix length. */

@@ -4,7 +4,7 @@
  * of separate networks.
  */
 import { overlayBridge } from "./bridge.ts";
-import { showLinks } from "./link.ts";
+import { listLinks } from "./netlink/link.ts";
 import { overlayTap } from "./tap.ts";
 
 /** The network `weave`, which every mesh has. Separate networks have the numbers 1 to 65,535. */
@@ -44,10 +44,10 @@ export function networkOfVxlanDevice(name: string): number | undefined {
 
 /** The separate networks that have a bridge or a TAP device in the kernel. */
 export async function separateNetworks(netns?: string): Promise<readonly number[]> {
-  const links = await Promise.all(["bridge", "tun"].map((type) => showLinks(["type", type], netns)));
-  const networks = links.flat().flatMap(({ ifname }) => {
-    const network = numberIn(ifname);
-    return network !== defaultNetwork && [bridgeOf(network), tapOf(network)].includes(ifname) ? [network] : [];
+  const links = await Promise.all(["bridge", "tun"].map((kind) => listLinks(kind, netns)));
+  const networks = links.flat().flatMap(({ name }) => {
+    const network = numberIn(name);
+    return network !== defaultNetwork && [bridgeOf(network), tapOf(network)].includes(name) ? [network] : [];
   });
   return [...new Set(networks)];
 }

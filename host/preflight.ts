@@ -14,8 +14,6 @@ export interface Requirement {
 }
 
 const programs: readonly { readonly name: string; readonly args: readonly string[]; readonly package: string }[] = [
-  { name: "ip", args: ["-V"], package: "iproute2" },
-  { name: "bridge", args: ["-V"], package: "iproute2" },
   { name: "nsenter", args: ["--version"], package: "util-linux" },
 ];
 

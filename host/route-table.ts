@@ -5,34 +5,27 @@
  */
 
 import { type Cidr, formatCidr } from "../base/address.ts";
-import { ipBatch } from "./link.ts";
+import { type MacEntry, replaceMacEntries } from "./netlink/neighbour.ts";
+import { listRoutes, mainTable, type Route, replaceRoutes } from "./netlink/route.ts";
+import { addRoutingRules, listRoutingRules, type RoutingRule } from "./netlink/routing-rule.ts";
+import { deleteListed } from "./netlink/rtnetlink.ts";
 import { tunnelDevices } from "./network-devices.ts";
-import { run } from "./run.ts";
 
 /** The control port's number, so that users recognize the table. */
-export const routeTable = "6783";
-/** For `ip rule add`. systemd-networkd deletes the rules of every other protocol. */
-export const ruleProtocol = "protocol kernel";
+export const routeTable = 6783;
 /** Before the main table's 32766. */
 const preferences = { main: 6_781, mesh: 6_782 } as const;
-
-interface RuleRecord {
-  readonly priority: number;
-  readonly dst?: string;
-  readonly dstlen?: number;
-  readonly table?: string;
-}
 
 /** What is right already stays. @throws HOST_COMMAND_FAILED */
 export async function ensureRouteRules(range: Cidr, netns?: string): Promise<void> {
   const present = await ourRules(netns);
   if (areFor(range, present)) return;
   const to = formatCidr(range);
-  await deleteRules(present, netns);
-  await ipBatch(
+  await deleteListed(present, netns);
+  await addRoutingRules(
     [
-      `rule add pref ${preferences.main} to ${to} lookup main suppress_prefixlength 0 ${ruleProtocol}`,
-      `rule add pref ${preferences.mesh} to ${to} lookup ${routeTable} ${ruleProtocol}`,
+      { priority: preferences.main, to, table: mainTable, suppressPrefixLength: 0 },
+      { priority: preferences.mesh, to, table: routeTable },
     ],
     netns,
   );
@@ -43,28 +36,21 @@ export async function routeRulesHold(range: Cidr, netns?: string): Promise<boole
 }
 
 export async function removeRouteTable(netns?: string): Promise<void> {
-  await deleteRules(await ourRules(netns), netns);
-  // There is none where no route ever was.
-  await run("ip", ["-4", "route", "flush", "table", routeTable], { netns, acceptStatus: [0, 1, 2] });
+  await deleteListed(await ourRules(netns), netns);
+  await deleteListed(await listRoutes({ family: 4, table: routeTable }, netns), netns);
 }
 
-async function ourRules(netns?: string): Promise<readonly RuleRecord[]> {
-  const { stdout } = await run("ip", ["-j", "-4", "rule", "show"], { netns });
-  const rules = JSON.parse(stdout.trim() || "[]") as RuleRecord[];
-  const isOurs = ({ priority, table, dstlen }: RuleRecord) =>
-    dstlen !== undefined &&
-    ((priority === preferences.main && table === "main") || (priority === preferences.mesh && table === routeTable));
-  return rules.filter(isOurs);
+async function ourRules(netns?: string) {
+  const isOurs = ({ priority, table, to }: RoutingRule) =>
+    to !== undefined &&
+    ((priority === preferences.main && table === mainTable) || (priority === preferences.mesh && table === routeTable));
+  return (await listRoutingRules(netns)).filter(isOurs);
 }
 
-function areFor(range: Cidr, rules: readonly RuleRecord[]): boolean {
-  const isDue = (rule: RuleRecord) => `${rule.dst}/${rule.dstlen}` === formatCidr(range);
-  return rules.length === 2 && rules.every(isDue) && rules[0]?.priority !== rules[1]?.priority;
-}
-
-async function deleteRules(rules: readonly RuleRecord[], netns?: string): Promise<void> {
-  const lines = rules.map(({ priority, dst, dstlen }) => `rule del pref ${priority} to ${dst}/${dstlen}`);
-  await ipBatch(lines, netns);
+function areFor(range: Cidr, rules: readonly RoutingRule[]): boolean {
+  return (
+    rules.length === 2 && rules.every(({ to }) => to === formatCidr(range)) && rules[0]?.priority !== rules[1]?.priority
+  );
 }
 
 export interface HostRoute {
@@ -82,43 +68,33 @@ export interface HostRoute {
 
 /** The routes that are there, without MACs and MTUs. */
 export async function listHostRoutes(netns?: string): Promise<readonly HostRoute[]> {
-  const { status, stdout } = await run("ip", ["-j", "-4", "route", "show", "table", routeTable], {
-    netns,
-    // The table comes with its first route.
-    acceptStatus: [0, 2],
-  });
-  if (status !== 0) return [];
-  const rows = JSON.parse(stdout.trim() || "[]") as { dst: string; dev?: string; gateway?: string }[];
-  return rows.map(({ dst, dev, gateway }) => ({
-    block: dst.includes("/") ? dst : `${dst}/32`,
-    via: gateway,
-    device: dev,
-  }));
+  const routes = await listRoutes({ family: 4, table: routeTable }, netns);
+  return routes.map(({ destination, gateway, device }) => ({ block: destination, via: gateway, device }));
 }
 
-/** Two programs for any number of routes. @throws HOST_COMMAND_FAILED; those before the one that failed are set */
+/** @throws HOST_NETLINK_REFUSED */
 export async function setHostRoutes(routes: readonly HostRoute[], netns?: string): Promise<void> {
-  const byVxlan = routes.filter(({ device }) => device === tunnelDevices.vxlan);
-  const entries = new Set(byVxlan.map(({ via, device, mac }) => `fdb replace ${mac} dev ${device} self dst ${via}\n`));
-  if (entries.size > 0) await run("bridge", ["-batch", "-"], { netns, input: [...entries].join("") });
-  const lines = routes.flatMap((route) => {
-    const { via, device, mac } = route;
-    const neighbour = mac === undefined ? [] : [`neigh replace ${via} lladdr ${mac} dev ${device} nud permanent`];
-    return [...neighbour, `route replace ${wayTo(route)} table ${routeTable}`];
+  const entries = routes.flatMap(({ via: address, device, mac }): MacEntry[] => {
+    if (mac === undefined || device === undefined) return [];
+    const kinds = device === tunnelDevices.vxlan ? (["tunnel", "neighbour"] as const) : (["neighbour"] as const);
+    return kinds.map((kind) => ({ kind, mac, device, address }));
   });
-  await ipBatch(lines, netns);
+  await replaceMacEntries(entries, netns);
+  await replaceRoutes(routes.map(routeOf), netns);
 }
 
-function wayTo({ block, via, device, mac, lockedMtu }: HostRoute): string {
-  if (device === undefined) return `unreachable ${block}`;
-  if (via === undefined) return `${block} dev ${device} scope link`;
-  const onlink = mac !== undefined || device === tunnelDevices.ipip ? " onlink" : "";
-  return `${block} via ${via} dev ${device}${onlink}${lockedMtu === undefined ? "" : ` mtu lock ${lockedMtu}`}`;
+function routeOf({ block: destination, via: gateway, device, mac, lockedMtu }: HostRoute): Route {
+  if (device === undefined) return { table: routeTable, destination, type: "unreachable" };
+  const isOnLink = mac !== undefined || device === tunnelDevices.ipip;
+  return { table: routeTable, destination, device, gateway, isOnLink, lockedMtu };
 }
 
 /** What is gone already is no failure. */
 export async function deleteHostRoutes(blocks: readonly string[], netns?: string): Promise<void> {
   if (blocks.length === 0) return;
-  const input = blocks.map((block) => `route del ${block} table ${routeTable}\n`).join("");
-  await run("ip", ["-force", "-batch", "-"], { netns, input, acceptStatus: [0, 1, 2] });
+  const routes = await listRoutes({ family: 4, table: routeTable }, netns);
+  await deleteListed(
+    routes.filter(({ destination }) => blocks.includes(destination)),
+    netns,
+  );
 }

@@ -5,8 +5,8 @@
  */
 
 import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
+import { listRoutes, localTable, mainTable } from "./netlink/route.ts";
 import { networkOfBridge, tunnelDevices } from "./network-devices.ts";
-import { run } from "./run.ts";
 import { overlayTap } from "./tap.ts";
 
 export interface OverlappingRoute {
@@ -17,10 +17,7 @@ export interface OverlappingRoute {
 
 /** Those of the main table that share addresses with the range, and addresses in it that no such route leads to. */
 export async function routesOverlapping(range: Cidr, netns?: string): Promise<readonly OverlappingRoute[]> {
-  const [routes, addresses] = await Promise.all([
-    routesIn(["table", "main"], netns),
-    routesIn(["table", "local", "type", "local"], netns),
-  ]);
+  const [routes, addresses] = await Promise.all([routesIn(mainTable, netns), routesIn(localTable, netns)]);
   const overlapping = (one: Route) => cidrContains(range, one.to.address) || cidrContains(one.to, range.address);
   const taken = routes.filter(overlapping);
   const alone = addresses.filter(
@@ -31,7 +28,7 @@ export async function routesOverlapping(range: Cidr, netns?: string): Promise<re
 
 /** The destinations of the main table, except those of the mesh, default routes, and their halves that VPNs add. */
 export async function ownNetworks(): Promise<readonly Cidr[]> {
-  return (await routesIn(["table", "main"], undefined)).map(({ to }) => to).filter((to) => to.prefixLength > 1);
+  return (await routesIn(mainTable, undefined)).map(({ to }) => to).filter((to) => to.prefixLength > 1);
 }
 
 /** The TAP device and the tunnels have addresses in a mesh that routes. */
@@ -43,11 +40,10 @@ interface Route {
   readonly device: string;
 }
 
-async function routesIn(which: readonly string[], netns: string | undefined): Promise<readonly Route[]> {
-  const { stdout } = await run("ip", ["-j", "-4", "route", "show", ...which], { netns });
-  const rows = JSON.parse(stdout.trim() || "[]") as { dst?: string; dev?: string }[];
-  return rows.flatMap(({ dst = "default", dev: device = "none" }) => {
-    const to = parseAddressWithPrefix(dst.includes("/") ? dst : `${dst}/32`);
+/** Of the local table only the host's addresses. */
+async function routesIn(table: number, netns: string | undefined): Promise<readonly Route[]> {
+  return (await listRoutes({ family: 4, table }, netns)).flatMap(({ destination, type, device = "none" }) => {
+    const to = table === localTable && type !== "local" ? undefined : parseAddressWithPrefix(destination);
     return to === undefined || to.prefixLength === 0 || isOurs(device) ? [] : [{ to, device }];
   });
 }

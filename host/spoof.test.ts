@@ -13,7 +13,7 @@ import type { Attachment } from "./attachment.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
 import { kernelOf } from "./kernel/reconciler.ts";
 import { everythingChanged } from "./kernel/watch.ts";
-import { showLink } from "./link.ts";
+import { getLink } from "./netlink/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "./scratch-namespace.ts";
 import { readPortDrops, restorePorts } from "./spoof.ts";
 import { frameMaker } from "./testing/frame-maker.ts";
@@ -281,7 +281,7 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
   for (const allowed of [floating, ["10.40.0.0/16", "fd00:77::/64", floating[2]], ["0.0.0.0/0", "::/0", floating[2]]]) {
     // An attach gives it back the MAC that it was given.
     await attach(a, host, 1, { allowed });
-    expect((await showLink("ethwe", a.path))?.address).toBe(mac);
+    expect((await getLink("ethwe", a.path))?.mac).toBe(mac);
     expect((await a.run("ip", "addr", "show", "dev", "ethwe")).stdout).toContain(floating[0]);
     await takeThem();
     expect(await reach(), allowed.join()).toEqual([0, 0]);

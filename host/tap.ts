@@ -6,7 +6,7 @@
 
 import { gsoMaxSizes } from "./bridge.ts";
 import { hostError } from "./error.ts";
-import { deleteLink, ipBatch, showLink } from "./link.ts";
+import { addLink, deleteLink, getLink, setLink } from "./netlink/link.ts";
 import { switchOffIpv6 } from "./sysctl.ts";
 
 export const overlayTap = "weave-tap";
@@ -21,20 +21,15 @@ const framesPerQueue = 500;
  * @throws HOST_INTERFACE_TAKEN when an interface of the name is no TAP device
  */
 export async function ensureTap(name: string, mtu: number, netns?: string): Promise<void> {
-  const found = await showLink(name, netns);
-  if (found !== undefined && found.linkinfo?.info_kind !== "tun") {
+  const found = await getLink(name, netns);
+  if (found !== undefined && found.kind !== "tun") {
     throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is not a TAP device; rename or remove it`, {
       interface: name,
     });
   }
-  await ipBatch(
-    [
-      ...(found === undefined ? [`tuntap add dev ${name} mode tap multi_queue`] : []),
-      // Never less than what is attached, or the kernel would cut each super-frame before the device.
-      `link set dev ${name} mtu ${mtu} gso_max_size ${gsoMaxSizes.kernel} txqueuelen ${framesPerQueue}`,
-    ],
-    netns,
-  );
+  if (found === undefined) await addLink(name, { kind: "tun" }, netns);
+  // Never less than what is attached, or the kernel would cut each super-frame before the device.
+  await setLink(name, { mtu, gsoMaxSize: gsoMaxSizes.kernel, txQueueLength: framesPerQueue }, netns);
   // Or the host would send neighbour discovery of its own over the overlay.
   await switchOffIpv6([name], netns);
 }

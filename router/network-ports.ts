@@ -7,7 +7,7 @@ import { EventEmitter, once } from "node:events";
 import { WeaveError } from "../base/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
-import { showLinks } from "../host/link.ts";
+import { listLinks } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, networksPerHostMax, separateNetworks, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { oneAtATime, sharedTurns } from "../host/turns.ts";
@@ -196,11 +196,16 @@ export class NetworkPorts {
   }
 
   async #damaged(): Promise<readonly number[]> {
-    const lists = await Promise.all(["bridge", "tun"].map((type) => showLinks(["up", "type", type])));
-    const links = new Map(lists.flat().map((link) => [link.ifname, link]));
+    const lists = await Promise.all(["bridge", "tun"].map((kind) => listLinks(kind)));
+    const links = new Map(
+      lists
+        .flat()
+        .filter(({ isUp }) => isUp)
+        .map((link) => [link.name, link]),
+    );
     return this.present().filter(
       (network) =>
-        links.get(bridgeOf(network))?.address !== this.#parts.bridge.mac ||
+        links.get(bridgeOf(network))?.mac !== this.#parts.bridge.mac ||
         links.get(tapOf(network))?.master !== bridgeOf(network),
     );
   }

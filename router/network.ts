@@ -41,7 +41,7 @@ import {
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
-import { ipBatch, type LinkRecord, showLink } from "../host/link.ts";
+import { getLink, setLink } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
 import { recordProtection } from "../host/protections.ts";
@@ -105,7 +105,7 @@ function joinBridge(network: number): Promise<void> {
 
 /** Bridge and TAP device of a separate network (network-ports.ts). */
 export async function ensureSeparateDevices(network: number, bridge: BridgeSettings): Promise<void> {
-  const isNew = (await showLink(bridgeOf(network))) === undefined;
+  const isNew = (await getLink(bridgeOf(network))) === undefined;
   await ensureBridge({ name: bridgeOf(network), ...bridge });
   await filterNewBridge(bridgeOf(network));
   await closeWithoutAddress(bridgeOf(network));
@@ -116,7 +116,7 @@ export async function ensureSeparateDevices(network: number, bridge: BridgeSetti
 
 /** An interface of another type that has one of the names is not ours, and stays. */
 export async function removeSeparateDevices(network: number): Promise<void> {
-  const kindOf = async (name: string) => (await showLink(name))?.linkinfo?.info_kind;
+  const kindOf = async (name: string) => (await getLink(name))?.kind;
   if ((await kindOf(tapOf(network))) === "tun") await removeTap(tapOf(network));
   if ((await kindOf(bridgeOf(network))) === "bridge") await removeBridge(bridgeOf(network));
 }
@@ -174,12 +174,11 @@ export class HostNetwork {
    */
   async restoreBridge(): Promise<void> {
     const { mac, log } = this.#parts;
-    const [bridge, tap] = await Promise.all([showLink(overlayBridge), showLink(overlayTap)]);
+    const [bridge, tap] = await Promise.all([getLink(overlayBridge), getLink(overlayTap)]);
     if (bridge === undefined || tap === undefined) return;
-    const isUp = ({ flags }: LinkRecord) => flags.includes("UP");
-    const isTapRight = isRoutedTap(tap.ifalias) || (isUp(tap) && tap.master === overlayBridge);
-    if (isTapRight && isUp(bridge) && bridge.address === mac) return;
-    await ipBatch([`link set dev ${overlayBridge} address ${mac} up`]);
+    const isTapRight = isRoutedTap(tap.alias) || (tap.isUp && tap.master === overlayBridge);
+    if (isTapRight && bridge.isUp && bridge.mac === mac) return;
+    await setLink(overlayBridge, { mac, isUp: true });
     if (!isTapRight) await joinBridge(defaultNetwork);
     log.logger.warn("bridge-restored");
   }

@@ -97,6 +97,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   MAC_TAKEN: "refused",
   IPAM_TIMEOUT: "timeout",
   HOST_COMMAND_FAILED: "failed",
+  HOST_NETLINK_REFUSED: "failed",
   HOST_NFTABLES_REFUSED: "failed",
   HOST_BPF_REFUSED: "failed",
   HOST_COMMAND_MISSING: "unavailable",

@@ -7,7 +7,7 @@ import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import type { AddressOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { unicastMac } from "../../host/allowed-address.ts";
-import { interfaceNamePattern } from "../../host/link.ts";
+import { interfaceNamePattern } from "../../host/netlink/link.ts";
 
 export interface Network {
   /** The name of the mesh's network; undefined until podman has stored the network. */

@@ -8,6 +8,12 @@
  */
 
 import {
+  deleteMacEntries,
+  listForwardingEntries,
+  type MacEntry,
+  replaceMacEntries,
+} from "../../host/netlink/neighbour.ts";
+import {
   defaultNetwork,
   networkOfBridge,
   networkOfVxlanDevice,
@@ -18,7 +24,6 @@ import { commit } from "../../host/nftables/kernel.ts";
 import { type Counts, type ListedElement, listCounters, listElements } from "../../host/nftables/listing.ts";
 import type { Element, NamedSet } from "../../host/nftables/rules.ts";
 import { type Table, Transaction } from "../../host/nftables/transaction.ts";
-import { run } from "../../host/run.ts";
 import {
   droppedCounters,
   familyOf,
@@ -57,11 +62,11 @@ export async function listFastPathEntries(netns?: string): Promise<FastPathEntri
   const addresses = await guardElements("receivers", netns);
   const networks = new Set([defaultNetwork]);
   const forwarded = new Map<string, string>();
-  for (const { mac, ifname, dst } of await listForwarding(netns)) {
-    const network = networkOfVxlanDevice(ifname) ?? networkOfBridge(ifname);
+  for (const { mac, device, address } of await listForwardingEntries(netns)) {
+    const network = networkOfVxlanDevice(device) ?? networkOfBridge(device);
     if (network === undefined) continue;
     networks.add(network);
-    if (dst !== undefined) forwarded.set(macIn(network, mac), dst);
+    if (address !== undefined) forwarded.set(macIn(network, mac), address);
   }
   const steered = new Map<string, number>();
   for (const network of networks)
@@ -160,13 +165,13 @@ async function changeElements(
 }
 
 async function changeForwarding(present: FastPathEntries, wanted: FastPathEntries, netns?: string): Promise<void> {
-  const onVxlan = (text: string, address: string) => {
+  const onVxlan = ([text, address]: readonly [string, string]): MacEntry => {
     const { network, mac } = splitMac(text);
-    return `${mac} dev ${vxlanDevicesOf(network)[familyOf(address)]} self`;
+    return { kind: "tunnel", mac, device: vxlanDevicesOf(network)[familyOf(address)], address };
   };
-  const onTap = (text: string) => {
+  const onTap = (text: string): MacEntry => {
     const { network, mac } = splitMac(text);
-    return `${mac} dev ${tapOf(network)} master`;
+    return { kind: "learned", mac, device: tapOf(network) };
   };
   const gone = [...present.forwarded].filter(([mac, address]) => {
     const next = wanted.forwarded.get(mac);
@@ -178,36 +183,16 @@ async function changeForwarding(present: FastPathEntries, wanted: FastPathEntrie
   if (gone.length + set.length + learned.length + forgotten.length === 0) return;
   // A MAC that is here stays here, whatever a remote host says of it.
   const local = learned.length > 0 ? await localMacs(netns) : new Set();
-  const lines = [
-    ...gone.map(([mac, address]) => `fdb del ${onVxlan(mac, address)}`),
-    ...set.map(([mac, address]) => `fdb replace ${onVxlan(mac, address)} dst ${address}`),
-    ...learned.filter((mac) => !local.has(mac)).map((mac) => `fdb replace ${onTap(mac)} extern_learn`),
-    ...forgotten.map((mac) => `fdb del ${onTap(mac)}`),
-  ];
-  // What is gone already, or has moved to a port of this host, fails by itself and stops nothing else.
-  await run("bridge", ["-force", "-batch", "-"], { netns, input: `${lines.join("\n")}\n`, acceptStatus: [0, 1, 2] });
+  await deleteMacEntries([...gone.map(onVxlan), ...forgotten.map(onTap)], netns);
+  await replaceMacEntries([...set.map(onVxlan), ...learned.filter((mac) => !local.has(mac)).map(onTap)], netns);
 }
 
 async function localMacs(netns: string | undefined): Promise<ReadonlySet<string>> {
   return new Set(
-    (await listForwarding(netns)).flatMap(({ mac, ifname, master = "" }) => {
-      const network = networkOfBridge(master);
-      const isAway = network === undefined || ifname === tapOf(network) || networkOfVxlanDevice(ifname) !== undefined;
+    (await listForwardingEntries(netns)).flatMap(({ mac, device, bridge = "" }) => {
+      const network = networkOfBridge(bridge);
+      const isAway = network === undefined || device === tapOf(network) || networkOfVxlanDevice(device) !== undefined;
       return isAway ? [] : [macIn(network, mac)];
     }),
   );
-}
-
-interface ListedForwarding {
-  readonly mac: string;
-  readonly ifname: string;
-  /** The bridge, for an entry of a bridge. */
-  readonly master?: string;
-  /** The underlay address, for an entry of a VXLAN device. */
-  readonly dst?: string;
-}
-
-async function listForwarding(netns: string | undefined): Promise<readonly ListedForwarding[]> {
-  const { stdout } = await run("bridge", ["-j", "fdb", "show"], { netns });
-  return JSON.parse(stdout.trim() || "[]") as ListedForwarding[];
 }

@@ -4,9 +4,10 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
-import { ipBatch, showLink } from "../../host/link.ts";
+import { getLink } from "../../host/netlink/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ensureTap } from "../../host/tap.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import {
   ensureFastPath,
   ensureFastPathDevices,
@@ -70,16 +71,12 @@ test("the device is a port that learns nothing and is flooded with nothing, and 
   await using host = await ground("h");
   const first = (await ensureFastPath(settings, host.path)) as FastPathDevices;
   expect(await ensureFastPath(settings, host.path)).toEqual(first);
-  const link = await showLink("weave-vxlan", host.path);
-  expect(link).toMatchObject({ ifindex: first.vxlan, mtu: 1400, master: "weave" });
-  expect(link?.linkinfo?.info_data).toMatchObject({ id: 6783, port: 6784, learning: false });
-  expect(link?.linkinfo?.info_slave_data).toMatchObject({
-    isolated: true,
-    learning: false,
-    flood: false,
-    mcast_flood: false,
-    bcast_flood: false,
-  });
+  const link = await getLink("weave-vxlan", host.path);
+  expect(link).toMatchObject({ index: first.vxlan, mtu: 1400, master: "weave" });
+  expect(link?.options).toMatchObject({ IFLA_VXLAN_ID: 6783, IFLA_VXLAN_PORT: 6784, IFLA_VXLAN_LEARNING: 0 });
+  const { stdout } = await host.run("ip", "-details", "link", "show", "weave-vxlan");
+  for (const setting of ["isolated on", "learning off", "flood off", "mcast_flood off", "bcast_flood off", "df set"])
+    expect(stdout).toContain(` ${setting} `);
   expect(await fastPathHolds("plain", first, host.path)).toBe(true);
   await host.run("nft", "flush", "ruleset");
   expect(await fastPathHolds("plain", first, host.path)).toBe(false);
@@ -99,7 +96,7 @@ test("the device is a port that learns nothing and is flooded with nothing, and 
   expect(await fastPathHolds("plain", first, host.path)).toBe(false);
   await removeFastPath(host.path);
   await removeFastPath(host.path);
-  expect(await showLink("weave-vxlan", host.path)).toBeUndefined();
+  expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("weave_fast_path");
 });
 
@@ -128,7 +125,7 @@ test("entries are listed as they were written, and go without a trace", async ()
 test("hosts behind IPv6 have a device, sets and a map of their own, and may change from one family to the other", async () => {
   await using host = await ground("h");
   const { vxlan, vxlan6 } = (await ensureFastPath(settings, host.path)) as FastPathDevices;
-  expect(await showLink("weave-vxlan6", host.path)).toMatchObject({ ifindex: vxlan6, master: "weave" });
+  expect(await getLink("weave-vxlan6", host.path)).toMatchObject({ index: vxlan6, master: "weave" });
   expect(vxlan6).not.toBe(vxlan);
   // No frame is flooded to any peer, not even to the address that gave the device its family.
   expect((await host.run("bridge", "fdb", "show", "dev", "weave-vxlan6")).stdout).not.toContain("100::");
@@ -150,7 +147,7 @@ test("hosts behind IPv6 have a device, sets and a map of their own, and may chan
   await changeFastPathEntries(six, noFastPathEntries, host.path);
   expect(await listFastPathEntries(host.path)).toEqual(noFastPathEntries);
   await removeFastPath(host.path);
-  expect(await showLink("weave-vxlan6", host.path)).toBeUndefined();
+  expect(await getLink("weave-vxlan6", host.path)).toBeUndefined();
 });
 
 test("a remote host's word does not move a MAC that is here", async () => {
@@ -203,7 +200,7 @@ test("frames take the device only between a flip that renews and one that ends, 
 test("a guard alone has no device and lets no VXLAN in or out", async () => {
   await using host = await ground("h");
   expect(await ensureFastPath({ ...settings, mode: "guarded" }, host.path)).toBeUndefined();
-  expect(await showLink("weave-vxlan", host.path)).toBeUndefined();
+  expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
   expect(await fastPathHolds("guarded", undefined, host.path)).toBe(true);
   const program = "import socket; socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b'x', ('127.0.0.1', 6784))";
   expect((await host.run("python3", "-c", program)).status).not.toBe(0);
@@ -281,14 +278,14 @@ test("an interface of another program is left alone, and there is no fast path",
     unusable: expect.stringContaining("is no VXLAN device"),
   });
   await removeFastPath(host.path);
-  expect((await showLink("weave-vxlan", host.path))?.linkinfo?.info_kind).toBe("veth");
+  expect((await getLink("weave-vxlan", host.path))?.kind).toBe("veth");
 });
 
 test("without a steering there is no device, the guard stays, and the answer says why", async () => {
   await using host = await ground("h");
   const expectNone = async (unusable: string) => {
     expect(await ensureFastPathDevices(settings, host.path)).toEqual({ unusable });
-    expect(await showLink("weave-vxlan", host.path)).toBeUndefined();
+    expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
     expect(await fastPathHolds("plain", undefined, host.path)).toBe(true);
   };
   expect(await guardFastPath(settings, host.path)).toBeUndefined();

@@ -17,7 +17,8 @@
  */
 import type { Endpoint } from "../../base/address.ts";
 import { hostError } from "../../host/error.ts";
-import { deleteLink, ipBatch, showLink, showLinks } from "../../host/link.ts";
+import { addLink, deleteLink, getLink, listLinks, setLink } from "../../host/netlink/link.ts";
+import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { hasTable, listChains, listRules } from "../../host/nftables/listing.ts";
@@ -70,8 +71,6 @@ export interface FastPathDevices {
 }
 
 const vxlanDevices = vxlanDevicesOf(defaultNetwork);
-/** RFC 6666: a device is of the family of an address that it was made with. Its entry for the address is deleted. */
-const discard = "100::";
 
 /** Why this host has no fast path: VXLAN or nftables on the way out (before Linux 5.16) is missing, or the port is taken. */
 export interface FastPathUnusable {
@@ -126,8 +125,8 @@ async function guard(settings: FastPathSettings, netns: string | undefined): Pro
     await removeTable(guardTable, netns);
     return;
   }
-  const found = await showLink(vxlanDevices.ipv4, netns);
-  const isAsBefore = found?.ifalias === aliasOf(mode) && found.linkinfo?.info_data?.["port"] === port;
+  const found = await getLink(vxlanDevices.ipv4, netns);
+  const isAsBefore = found?.alias === aliasOf(mode) && found.options.IFLA_VXLAN_PORT === port;
   if (mode === "guarded" || !isAsBefore) await removeDevices(netns);
   if (!isAsBefore && (await isUdpPortTaken(port, netns))) {
     // The other program would lose its datagrams by the guard.
@@ -167,7 +166,7 @@ export async function fastPathHolds(
     [vxlanDevices.ipv4, devices.vxlan],
     [vxlanDevices.ipv6, devices.vxlan6],
   ] as const;
-  const found = await Promise.all(wanted.map(async ([name]) => (await showLink(name, netns))?.ifindex ?? 0));
+  const found = await Promise.all(wanted.map(async ([name]) => (await getLink(name, netns))?.index ?? 0));
   return wanted.every(([, index], at) => index === 0 || found[at] === index);
 }
 
@@ -179,7 +178,9 @@ export async function damagedNetworks(
 ): Promise<readonly number[]> {
   if (networks.length === 0) return [];
   const chains = new Set((await listRules(steeringTable, netns)).map(({ chain }) => chain));
-  const masters = new Map((await showLinks(["up", "type", "vxlan"], netns)).map((link) => [link.ifname, link.master]));
+  const masters = new Map(
+    (await listLinks("vxlan", netns)).filter(({ isUp }) => isUp).map((link) => [link.name, link.master]),
+  );
   const families = devices.vxlan6 === 0 ? (["ipv4"] as const) : underlayFamilies;
   return networks.filter(
     (network) =>
@@ -212,8 +213,8 @@ export async function ensureNetworkDevices(
   await ensureDevice(network, "ipv4", settings, netns);
   const second = await ensureIpv6Device(network, settings, netns);
   const index = async (name: string) => {
-    const link = await showLink(name, netns);
-    if (link !== undefined) return link.ifindex;
+    const link = await getLink(name, netns);
+    if (link !== undefined) return link.index;
     throw hostError("HOST_REQUIREMENT_MISSING", `interface ${name} is missing; restart the router`, { missing: name });
   };
   const { ipv4, ipv6 } = vxlanDevicesOf(network);
@@ -243,48 +244,51 @@ async function ensureDevice(
 ): Promise<void> {
   const { mode, port, mtu } = settings;
   const name = vxlanDevicesOf(network)[family];
-  const found = await showLink(name, netns);
-  if (found !== undefined && found.linkinfo?.info_kind !== "vxlan") {
+  const found = await getLink(name, netns);
+  if (found !== undefined && found.kind !== "vxlan") {
     throw hostError("HOST_INTERFACE_TAKEN", `interface ${name} exists and is no VXLAN device; rename or remove it`, {
       interface: name,
     });
   }
-  const isMade = found === undefined;
-  // `df set`: what does not fit the underlay is lost, so that a full-size probe tells; not cut into fragments.
-  const remote = family === "ipv6" ? `remote ${discard} ` : "";
-  const kind = `vxlan id ${vniOf(network)} ${remote}dstport ${port} nolearning df set ttl 64 udpcsum`;
-  await ipBatch(
-    [
-      ...(isMade ? [`link add name ${name} type ${kind}`] : []),
-      `link set dev ${name} mtu ${mtu} alias ${aliasOf(mode)}`,
-    ],
-    netns,
-  );
-  if (isMade && family === "ipv6") {
-    await run("bridge", ["fdb", "del", "00:00:00:00:00:00", "dev", name, "dst", discard, "self"], { netns });
-  }
+  // A device is of the family of the address that it was made with.
+  const options = { ...vxlanOptions(vniOf(network), port), ...(family === "ipv6" && { IFLA_VXLAN_LOCAL6: "::" }) };
+  if (found === undefined) await addLink(name, { kind: "vxlan", options }, netns);
+  await setLink(name, { mtu, alias: aliasOf(mode) }, netns);
   await switchOffIpv6([name], netns);
-  const port0 = "isolated on learning off flood off mcast_flood off bcast_flood off";
-  await ipBatch(
-    [
-      `link set dev ${name} master ${bridgeOf(network)}`,
-      `link set dev ${name} type bridge_slave ${port0}`,
-      `link set dev ${name} up`,
-    ],
-    netns,
-  );
+  await setLink(name, { master: bridgeOf(network) }, netns);
+  await setLink(name, { port: receivingPort, isUp: true }, netns);
+}
+
+const receivingPort = {
+  IFLA_BRPORT_ISOLATED: 1,
+  IFLA_BRPORT_LEARNING: 0,
+  IFLA_BRPORT_UNICAST_FLOOD: 0,
+  IFLA_BRPORT_MCAST_FLOOD: 0,
+  IFLA_BRPORT_BCAST_FLOOD: 0,
+};
+
+/** Outer packets are not fragmented, so a full-size probe fails where the underlay's MTU is too small. */
+export function vxlanOptions(vni: number, port: number): LinkOptions {
+  return {
+    IFLA_VXLAN_ID: vni,
+    IFLA_VXLAN_PORT: port,
+    IFLA_VXLAN_LEARNING: 0,
+    IFLA_VXLAN_DF: 1,
+    IFLA_VXLAN_TTL: 64,
+    IFLA_VXLAN_UDP_CSUM: 1,
+  };
 }
 
 /** The steering goes first: then nothing leads to a device any more. */
 async function removeDevices(netns?: string): Promise<void> {
   await removeTable(steeringTable, netns);
-  for (const { ifname } of await showLinks(["type", "vxlan"], netns))
-    if (networkOfVxlanDevice(ifname) !== undefined) await deleteLink(ifname, netns);
+  for (const { name } of await listLinks("vxlan", netns))
+    if (networkOfVxlanDevice(name) !== undefined) await deleteLink(name, netns);
 }
 
 async function removeDevice(name: string, netns?: string): Promise<void> {
-  const found = await showLink(name, netns);
-  if (found?.linkinfo?.info_kind === "vxlan") await deleteLink(name, netns);
+  const found = await getLink(name, netns);
+  if (found?.kind === "vxlan") await deleteLink(name, netns);
 }
 
 async function isUdpPortTaken(port: number, netns?: string): Promise<boolean> {

@@ -2,6 +2,8 @@
  * Keeps the tunnels that a host of a routed mesh can have, and their guard (datapath/kernel/routed-tunnels.ts). If the kernel
  * lacks a device, or its port is taken, it is not tried again until the next launch. The devices of an earlier router stay.
  */
+
+import { errnoOf } from "../../host/netlink/rtnetlink.ts";
 import {
   ensureTunnel,
   findIpipDevices,
@@ -56,7 +58,7 @@ export class HostTunnels {
         await ensureTunnel(tunnel, this.#settings, local);
       } catch (error) {
         const { message } = error as Error;
-        const lasting = this.#lastingReason(message);
+        const lasting = this.#lastingReason(errnoOf(error));
         if (lasting !== undefined) this.#refused.set(tunnel, lasting);
         lacking.set(tunnel, lasting ?? message);
         await this.#keepAllBut(lacking);
@@ -74,9 +76,9 @@ export class HostTunnels {
     this.#guarded = kept.join();
   }
 
-  #lastingReason(message: string): string | undefined {
-    if (/unknown device type|not supported/i.test(message)) return "this host's kernel does not have it";
-    if (/already in use/i.test(message)) return `another program of this host uses UDP port ${this.#settings.port}`;
+  #lastingReason(errno: string | undefined): string | undefined {
+    if (errno === "ENOTSUP") return "this host's kernel does not have it";
+    if (errno === "EADDRINUSE") return `another program of this host uses UDP port ${this.#settings.port}`;
     return undefined;
   }
 }

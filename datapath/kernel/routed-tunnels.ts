@@ -6,15 +6,18 @@
  * the tunnels that this host has. Set it before a device comes up. All functions may be repeated.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { hostError } from "../../host/error.ts";
-import { deleteLink, ipBatch, type LinkRecord, showLink, showLinks } from "../../host/link.ts";
+import { addLink, deleteLink, getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
+import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listRules } from "../../host/nftables/listing.ts";
 import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import { type Hook, Transaction } from "../../host/nftables/transaction.ts";
 import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
+import { vxlanOptions } from "./fast-path.ts";
 import { agreed, routedTable } from "./routed-rules.ts";
 
 /** The better one first: IPIP adds 20 bytes to a packet, and VXLAN 50. */
@@ -126,11 +129,11 @@ export interface IpipDevices {
 }
 
 export async function findIpipDevices(): Promise<IpipDevices> {
-  const links = await showLinks(["type", "ipip"]);
-  const isOurs = ({ ifname }: LinkRecord) => ifname === tunnelDevices.ipip;
+  const links = await listLinks("ipip");
+  const isOurs = ({ name }: Link) => name === tunnelDevices.ipip;
   return {
-    local: links.find(isOurs)?.linkinfo?.info_data?.["local"] as string | undefined,
-    foreign: links.find((link) => !isOurs(link) && link.flags.includes("UP"))?.ifname,
+    local: links.find(isOurs)?.options.IFLA_IPTUN_LOCAL as string | undefined,
+    foreign: links.find((link) => !isOurs(link) && link.isUp)?.name,
   };
 }
 
@@ -142,30 +145,30 @@ export async function findIpipDevices(): Promise<IpipDevices> {
 export async function ensureTunnel(tunnel: Tunnel, settings: TunnelSettings, local: string | undefined): Promise<void> {
   const { mac, mtu, port, vni } = settings;
   const name = tunnelDevices[tunnel];
-  // Outer packets are not fragmented, so a full-size probe fails where the underlay's MTU is too small.
-  const kind =
+  const options: LinkOptions =
     tunnel === "ipip"
-      ? `mtu ${mtu} type ipip local ${local} pmtudisc ttl 64`
-      : `mtu ${mtu} address ${mac} type vxlan id ${vni} dstport ${port} nolearning df set ttl 64 udpcsum`;
-  const alias = kind.replaceAll(" ", "-");
-  const found = await showLink(name);
-  if (found !== undefined && found.linkinfo?.info_kind !== tunnel) {
+      ? { IFLA_IPTUN_LOCAL: local ?? "", IFLA_IPTUN_PMTUDISC: 1, IFLA_IPTUN_TTL: 64 }
+      : vxlanOptions(vni, port);
+  const hasOptions = (link: Link) => isDeepStrictEqual(link.options, { ...link.options, ...options });
+  const found = await getLink(name);
+  if (found !== undefined && found.kind !== tunnel) {
     const text = `interface ${name} exists and is not a tunnel; rename or remove it`;
     throw hostError("HOST_INTERFACE_TAKEN", text, { interface: name });
   }
-  const isRight = found?.ifalias === alias && found.mtu === mtu && (tunnel === "ipip" || found.address === mac);
+  const isRight =
+    found !== undefined && hasOptions(found) && found.mtu === mtu && (tunnel === "ipip" || found.mac === mac);
   if (!isRight) {
     if (found !== undefined) await deleteLink(name);
-    await ipBatch([`link add name ${name} ${kind}`, `link set dev ${name} alias ${alias}`]);
+    await addLink(name, { kind: tunnel, mtu, options, ...(tunnel === "vxlan" && { mac }) });
   }
   await switchOffIpv6([name]);
   // The filter is loose (RFC 3704), because a peer may use another path for a moment.
   await writeSysctls({ [`net/ipv4/conf/${name}/forwarding`]: "1", [`net/ipv4/conf/${name}/rp_filter`]: "2" });
-  if (!isRight || !found.flags.includes("UP")) await ipBatch([`link set dev ${name} up`]);
+  if (!isRight || !found.isUp) await setLink(name, { isUp: true });
 }
 
 /** Its routes go with it. */
 export async function removeTunnel(tunnel: Tunnel, netns?: string): Promise<void> {
   const name = tunnelDevices[tunnel];
-  if ((await showLink(name, netns))?.linkinfo?.info_kind === tunnel) await deleteLink(name, netns);
+  if ((await getLink(name, netns))?.kind === tunnel) await deleteLink(name, netns);
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
-import { showLink } from "../../host/link.ts";
+import { getLink } from "../../host/netlink/link.ts";
 import { routesOverlapping } from "../../host/route.ts";
 import { deleteHostRoutes, type HostRoute, listHostRoutes, setHostRoutes } from "../../host/route-table.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
@@ -88,7 +88,7 @@ test("routes are set, changed and removed, next hops in the sleeve survive a lau
   await guardRouted(settings, host.path);
   await ensureRouted(settings, host.path);
   expect(await routedHolds(settings, undefined, host.path)).toBe(true);
-  expect((await showLink("weave-tap", host.path))?.master).toBeUndefined();
+  expect((await getLink("weave-tap", host.path))?.master).toBeUndefined();
   await setHostAddress("10.32.0.1", host.path);
   await setHostAddress("10.32.0.2", host.path);
   expect((await host.run("ip", "-4", "address", "show", "dev", "weave-tap")).stdout).not.toContain("10.32.0.1/");

@@ -9,7 +9,9 @@
  */
 import { type Cidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { ipBatch, ipv4Addresses, showLink } from "../../host/link.ts";
+import { addAddresses, ipv4Addresses, listAddresses } from "../../host/netlink/address.ts";
+import { getLink, setLink } from "../../host/netlink/link.ts";
+import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listCounters, listElements, listIntervals, listRules } from "../../host/nftables/listing.ts";
 import { removeTable } from "../../host/nftables/remove-table.ts";
@@ -49,7 +51,7 @@ export function isRoutedTap(alias: string | undefined): boolean {
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function guardRouted({ port, consent }: RoutedSettings, netns?: string): Promise<void> {
-  const isAsBefore = (await showLink(overlayTap, netns))?.ifalias === aliasPrefix + consent;
+  const isAsBefore = (await getLink(overlayTap, netns))?.alias === aliasPrefix + consent;
   await commit(routedGuard(port, !isAsBefore), netns);
   if (!isAsBefore) return;
   const tunnelPeersIn = async (set: "tunnelPeers" | "formerTunnelPeers") =>
@@ -99,16 +101,17 @@ function changes(): Transaction {
 
 /** The rest; the guard, bridge and TAP device are there. @throws HOST_COMMAND_FAILED */
 export async function ensureRouted({ mac, consent, range }: RoutedSettings, netns?: string): Promise<void> {
-  const found = await showLink(overlayTap, netns);
+  const found = await getLink(overlayTap, netns);
   // Even setting the same one again makes the kernel forget all next hops.
-  const address = found?.address === mac ? "" : `address ${mac} `;
-  await ipBatch([`link set dev ${overlayTap} nomaster arp on ${address}alias ${aliasPrefix}${consent}`], netns);
-  await letForward(netns);
-  await ensureRouteRules(range, netns);
-  await ipBatch(
-    [`address replace ${linkLocalAddress}/32 dev ${overlayBridge} scope link`, `link set dev ${overlayTap} up`],
+  await setLink(
+    overlayTap,
+    { master: "", hasArp: true, alias: aliasPrefix + consent, ...(found?.mac !== mac && { mac }) },
     netns,
   );
+  await letForward(netns);
+  await ensureRouteRules(range, netns);
+  await addAddresses([{ device: overlayBridge, address: `${linkLocalAddress}/32`, isLocal: true }], netns);
+  await setLink(overlayTap, { isUp: true }, netns);
 }
 
 /** Between our two interfaces, whatever `net.ipv4.ip_forward` is. */
@@ -139,10 +142,10 @@ export async function routedHolds(
 ): Promise<boolean> {
   const present = Map.groupBy(await listRules(routedTable, netns), ({ chain }) => chain);
   if (guardChains(port).some(({ name, rules }) => present.get(name)?.length !== rules.length)) return false;
-  const tap = await showLink(overlayTap, netns);
-  if (!isRoutedTap(tap?.ifalias) || tap?.master !== undefined || tap?.flags.includes("UP") !== true) return false;
+  const tap = await getLink(overlayTap, netns);
+  if (!isRoutedTap(tap?.alias) || tap?.master !== undefined || tap?.isUp !== true) return false;
   // Peers address their frames to it.
-  if (tap.address !== mac) return false;
+  if (tap.mac !== mac) return false;
   if (!(await ipv4On(overlayBridge, netns)).includes(linkLocalAddress)) return false;
   if (hostAddress !== undefined && !(await ipv4On(overlayTap, netns)).includes(hostAddress)) return false;
   return routeRulesHold(range, netns);
@@ -154,10 +157,13 @@ async function ipv4On(name: string, netns?: string): Promise<readonly string[]> 
 
 /** An address of the host in the range: probes come from it. Each tunnel has one of its own. */
 export async function setHostAddress(address: string, netns?: string, device: string = overlayTap): Promise<void> {
-  const present = await ipv4On(device, netns);
-  const gone = present.filter((one) => one !== address).map((one) => `address del ${one}/32 dev ${device}`);
-  const added = present.includes(address) ? [] : [`address replace ${address}/32 dev ${device}`];
-  await ipBatch([...gone, ...added], netns);
+  const present = await listAddresses(device, netns);
+  const wanted = `${address}/32`;
+  await deleteListed(
+    present.filter((one) => one.address !== wanted && one.address.endsWith("/32")),
+    netns,
+  );
+  if (!present.some((one) => one.address === wanted)) await addAddresses([{ device, address: wanted }], netns);
 }
 
 /** The agreements on direct paths. */

@@ -2,7 +2,8 @@
  * Whether the host can send containers' packets straight to an address of the underlay, and take them from there: it must be
  * on a segment of ours, and the host's own settings must let them pass. Changes nothing.
  */
-import { run } from "../../host/run.ts";
+import { isIPv4 } from "node:net";
+import { routeTo } from "../../host/netlink/route.ts";
 import { readSysctl } from "../../host/sysctl.ts";
 
 /** How an underlay address is reached. */
@@ -15,29 +16,15 @@ export interface Segment {
   readonly why: string | undefined;
 }
 
-interface UnderlayRoute {
-  readonly dst: string;
-  readonly dev: string;
-  readonly gateway?: string;
-  readonly prefsrc?: string;
-}
-
-/** One program for all of them. */
 export async function segmentsOf(addresses: readonly string[]): Promise<ReadonlyMap<string, Segment>> {
-  if (addresses.length === 0) return new Map();
-  const input = addresses.map((address) => `route get ${address}\n`).join("");
-  const { stdout } = await run("ip", ["-j", "-4", "-force", "-batch", "-"], { input, acceptStatus: [0, 1, 2] });
-  const routes = stdout
-    .split("\n")
-    .flatMap((line) => (line.startsWith("[") ? (JSON.parse(line) as UnderlayRoute[]) : []));
-  const found = new Map(routes.map((route) => [route.dst, route]));
-  const devices = [...new Set(routes.map(({ dev }) => dev))];
+  const routes = await Promise.all(addresses.map((address) => (isIPv4(address) ? routeTo(address) : undefined)));
+  const devices = [...new Set(routes.flatMap((route) => route?.device ?? []))];
   const troubles = new Map(
     await Promise.all(devices.map(async (device) => [device, await troubleOf(device)] as const)),
   );
   return new Map(
-    addresses.map((address): [string, Segment] => {
-      const { dev: device, gateway, prefsrc: source } = found.get(address) ?? {};
+    addresses.map((address, at): [string, Segment] => {
+      const { device, gateway, source } = routes[at] ?? {};
       if (device === undefined) return [address, { device, why: `this host has no route to ${address}` }];
       // A tunnel must not lead into the mesh itself.
       if (device.startsWith("weave"))

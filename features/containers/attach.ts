@@ -24,7 +24,7 @@ import { type AttachExtras, attachContainer, detachContainer } from "../../host/
 import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { showLink } from "../../host/link.ts";
+import { getLink } from "../../host/netlink/link.ts";
 import { assertProtected } from "../../host/protections.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
@@ -126,7 +126,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     await oneAtATime(containerId, async () => {
       const { netns } = await resolveContainer(containerId);
       const now = (await listAttached()).find((one) => isOf(one, owner));
-      const mtu = (await showLink(name, netns))?.mtu ?? options.mtu;
+      const mtu = (await getLink(name, netns))?.mtu ?? options.mtu;
       if (now === undefined) return;
       const request = { ...now, netns, ipv6: ipv6For(prefix, now.addresses), mtu };
       // Policies must apply to the new addresses first.

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { familyOf, parseNetwork } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge, sleeveMark } from "../../host/bridge.ts";
-import { interfaceNamePattern } from "../../host/link.ts";
+import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { anyBridge } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listRules } from "../../host/nftables/listing.ts";

@@ -6,7 +6,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { jsonIn } from "../../base/fields.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { overlayBridge } from "../../host/bridge.ts";
-import { allAddresses } from "../../host/link.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { removeTable } from "../../host/nftables/remove-table.ts";
@@ -96,7 +96,7 @@ export class Entrances {
   /** A router that lost its state does not know the addresses that the bridges still have. */
   async #removeUnlessAddressed(): Promise<void> {
     if (!(await hasTable(entrancesTable))) return;
-    for (const network of this.#ports.networks.here()) if ((await allAddresses(bridgeOf(network))).length > 0) return;
+    for (const network of this.#ports.networks.here()) if ((await listAddresses(bridgeOf(network))).length > 0) return;
     await removeTable(entrancesTable);
   }
 }

@@ -21,7 +21,7 @@ import { overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding, separateBridges } from "../../host/firewall.ts";
 import { sameAddress } from "../../host/inside.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { allAddresses, ipv4Addresses } from "../../host/link.ts";
+import { ipv4Addresses, listAddresses } from "../../host/netlink/address.ts";
 import { anyBridge, bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { routesOverlapping } from "../../host/route.ts";
@@ -131,8 +131,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
   /** True when an address was missing. */
   async function addAddresses(bridge: string, wanted: readonly Cidr[]): Promise<boolean> {
-    const present = await allAddresses(bridge);
-    const isMissing = (address: string) => !present.some((one) => sameAddress(one, address));
+    const present = await listAddresses(bridge);
+    const isMissing = (address: string) => !present.some((one) => sameAddress(one.address, address));
     const missing = wanted.filter((cidr) => isMissing(formatCidr(cidr)));
     // Apart: the host may forward IPv6 since a moment ago only.
     const ipv6 = await ipv6For(wanted);

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { parseAddressWithPrefix, parseCidr } from "../../base/address.ts";
 import { ensureBridge } from "../../host/bridge.ts";
-import { ipv4Addresses } from "../../host/link.ts";
+import { ipv4Addresses } from "../../host/netlink/address.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import {
   addBridgeAddresses,

@@ -12,13 +12,15 @@
 import { createHash } from "node:crypto";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { closeWithoutAddress } from "../../host/bridge.ts";
-import { ipBatch, showLink } from "../../host/link.ts";
+import { sameAddress } from "../../host/inside.ts";
+import { addAddresses, listAddresses } from "../../host/netlink/address.ts";
+import { getLink, setLink } from "../../host/netlink/link.ts";
+import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listRules } from "../../host/nftables/listing.ts";
 import { removeTable } from "../../host/nftables/remove-table.ts";
 import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
 import { type Table, Transaction } from "../../host/nftables/transaction.ts";
-import { run } from "../../host/run.ts";
 import { carriesIpv6, readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
 
 /** A subnet in both families. */
@@ -59,16 +61,13 @@ export async function addBridgeAddresses(
   await writeSysctls({ [`net/ipv4/conf/${bridge}/arp_notify`]: "1" }, netns);
   // Hosts that have IPv6 switched off for new interfaces refuse addresses otherwise.
   if (ipv6.length > 0) await writeSysctls({ [`net/ipv6/conf/${bridge}/disable_ipv6`]: "0" }, netns);
-  const link = await showLink(bridge, netns);
-  await ipBatch(
-    [
-      ...addresses.map((cidr) => `address replace ${formatCidr(cidr)} brd + dev ${bridge}`),
-      ...ipv6.map((address) => `address replace ${address} dev ${bridge} nodad`),
-      // Setting the MAC, also to the same value, announces the addresses: another host may have had them before.
-      ...(link === undefined ? [] : [`link set dev ${bridge} address ${link.address}`]),
-    ],
+  const link = await getLink(bridge, netns);
+  await addAddresses(
+    [...addresses.map(formatCidr), ...ipv6].map((address) => ({ device: bridge, address })),
     netns,
   );
+  // Setting the MAC, also to the same value, announces the addresses: another host may have had them before.
+  if (link !== undefined) await setLink(bridge, { mac: link.mac }, netns);
 }
 
 /** Succeeds when they are gone already. */
@@ -77,8 +76,11 @@ export async function removeBridgeAddresses(
   addresses: readonly string[],
   netns?: string,
 ): Promise<void> {
-  for (const address of addresses)
-    await run("ip", ["address", "del", address, "dev", bridge], { netns, acceptStatus: [0, 1, 2] });
+  const present = await listAddresses(bridge, netns);
+  await deleteListed(
+    present.filter((one) => addresses.some((address) => sameAddress(one.address, address))),
+    netns,
+  );
   await closeWithoutAddress(bridge, netns);
 }
 

@@ -7,16 +7,16 @@
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { ipBatch } from "../../host/link.ts";
+import { localTable, replaceRoutes } from "../../host/netlink/route.ts";
+import { addRoutingRules, listRoutingRules } from "../../host/netlink/routing-rule.ts";
+import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { bridgeOf, defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { ruleProtocol } from "../../host/route-table.ts";
-import { run } from "../../host/run.ts";
 import { oneAtATime } from "../../host/turns.ts";
 
-const table = "6784";
+const table = 6784;
 /** Before the rules of a routed mesh (route-table.ts). */
-const rule = ["pref", "6780", "from", linkLocalAddress, "lookup", table];
+const rule = { priority: 6780, from: `${linkLocalAddress}/32`, table };
 const sweepEveryMs = 20_000;
 
 /** The addresses behind a network's bridge: the mesh's whole range for the default network. */
@@ -32,7 +32,7 @@ export class DnsAddress {
   ];
   readonly #segments: () => readonly Segment[];
   readonly #inTurn = oneAtATime();
-  /** Lines of `ip -batch` that are in force. */
+  /** Subnets and their networks that have a route. */
   #routes: ReadonlySet<string> = new Set();
 
   /** `segments`: empty if this host runs no DNS server. */
@@ -63,9 +63,11 @@ export class DnsAddress {
   async #addMissing(): Promise<void> {
     const routes = new Set<string>();
     for (const { number, subnet } of this.#segments()) {
-      const route = `route replace ${formatCidr(subnet)} dev ${bridgeOf(number)} table ${table}`;
+      const route = `${formatCidr(subnet)} ${number}`;
       try {
-        if (!this.#routes.has(route)) await ipBatch([...(number === defaultNetwork ? await shared() : []), route]);
+        if (!this.#routes.has(route) && number === defaultNetwork) await shared();
+        if (!this.#routes.has(route))
+          await replaceRoutes([{ table, destination: formatCidr(subnet), device: bridgeOf(number) }]);
         routes.add(route);
       } catch (error) {
         // A bridge that is down or gone must not stop the launch, or containers of other networks. The next call retries.
@@ -76,16 +78,17 @@ export class DnsAddress {
   }
 }
 
-/** The lines of `ip -batch` that all networks need. */
-async function shared(): Promise<readonly string[]> {
-  const { stdout } = await run("ip", ["-4", "rule", "show", ...rule]);
-  return [
-    `route replace local ${linkLocalAddress} dev ${overlayBridge} table local`,
-    ...(stdout.trim() === "" ? [`rule add ${rule.join(" ")} ${ruleProtocol}`] : []),
-  ];
+/** All networks need these. */
+async function shared(): Promise<void> {
+  await replaceRoutes([{ table: localTable, type: "local", destination: rule.from, device: overlayBridge }]);
+  if ((await ownRules()).length === 0) await addRoutingRules([rule]);
+}
+
+async function ownRules() {
+  return (await listRoutingRules()).filter((one) => one.priority === rule.priority && one.table === table);
 }
 
 /** The routes go with the bridge. */
 export async function removeDnsAddress(): Promise<void> {
-  await run("ip", ["-4", "rule", "del", ...rule], { acceptStatus: [0, 2] });
+  await deleteListed(await ownRules());
 }

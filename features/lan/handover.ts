@@ -3,7 +3,7 @@
  * forwarder sends one in the name of each. Without that, frames for a device that only receives would still go to the old forwarder.
  */
 import type { Clock, Millis } from "../../base/time.ts";
-import { showLink } from "../../host/link.ts";
+import { getLink } from "../../host/netlink/link.ts";
 import { announcementOf, groupQueries, macsPerHelloMax } from "./hello.ts";
 import { forgetBehindTap, type LanMac, listLanMacs, setLanMacs } from "./lan-macs.ts";
 import { lanMacsMax } from "./lan-rules.ts";
@@ -63,7 +63,7 @@ export class Handover {
 
   /** When the port has begun to forward: announces devices to the mesh, and the others to the LAN. Ends when `goesOn` is false. */
   async announce(socket: LanFrames, tap: string, goesOn: () => boolean): Promise<void> {
-    const tapIndex = (await showLink(tap))?.ifindex ?? 0;
+    const tapIndex = (await getLink(tap))?.index ?? 0;
     const macs = await listLanMacs(this.#port);
     const send = async (some: readonly LanMac[]) => {
       // The mesh sends a group's frames to this host only after a device has reported it here.

@@ -8,7 +8,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import type { Crypto } from "../../crypto/crypto-port.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { isSigned, openRecord, type SignatureDomain, signRecord } from "../../gossip/signed-record.ts";
-import { interfaceNamePattern } from "../../host/link.ts";
+import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import type { LanMac } from "./lan-macs.ts";
 import { helloEtherType, helloHeader, type LanRole, lanRoles } from "./lan-rules.ts";
 

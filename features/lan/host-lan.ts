@@ -3,7 +3,7 @@
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
 import { event } from "../../base/machine.ts";
-import { interfaceNamePattern, showLink } from "../../host/link.ts";
+import { getLink, interfaceNamePattern } from "../../host/netlink/link.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listRules } from "../../host/nftables/listing.ts";
@@ -124,7 +124,7 @@ export class HostLan {
   async #add(setting: PortSetting): Promise<void> {
     const { port, network } = setting;
     const refused = (reason: string) => apiError("LAN_PORT_REFUSED", `cannot bridge ${port}: ${reason}`, { port });
-    if (!interfaceNamePattern.test(port) || (await showLink(port)) === undefined)
+    if (!interfaceNamePattern.test(port) || (await getLink(port)) === undefined)
       throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
     this.#parts.networks.get(network);
     const before = this.#settings.find((one) => one.port === port);
@@ -188,7 +188,7 @@ export class HostLan {
   async #ensure(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
     if (this.#parts.settings().isRouted) return routedRefusal;
-    const link = await showLink(port);
+    const link = await getLink(port);
     if (link === undefined) return "the interface is missing";
     const refusal = await refusalOf(link);
     if (refusal !== undefined) return refusal;

@@ -3,10 +3,12 @@
  * alias records its former settings, so that they can be restored without a router, and are forgotten when the interface is.
  */
 import { readFile } from "node:fs/promises";
-import { allAddresses, ipBatch, type LinkRecord, showLink, showLinks } from "../../host/link.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
+import { getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
+import { listRoutes } from "../../host/netlink/route.ts";
+import { errnoOf } from "../../host/netlink/rtnetlink.ts";
 import { listChains } from "../../host/nftables/listing.ts";
 import { removeTable } from "../../host/nftables/remove-table.ts";
-import { run } from "../../host/run.ts";
 import { readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
 import { lanMtu, lanTableOf, lanTablePrefix } from "./lan-rules.ts";
 
@@ -16,25 +18,25 @@ const ourNames = /^(weave|vethwe)/;
 /** They receive only frames for their own MAC, or are switches themselves. */
 const unfitKinds = ["bridge", "openvswitch", "macvlan", "macvtap", "ipvlan", "ipvtap"];
 
-export function isLanPort(link: LinkRecord): boolean {
-  return aliasPattern.test(link.ifalias ?? "");
+export function isLanPort(link: Link): boolean {
+  return aliasPattern.test(link.alias ?? "");
 }
 
 /** Why the interface cannot be a LAN port, and what to do; undefined: it can. */
-export async function refusalOf(link: LinkRecord): Promise<string | undefined> {
-  const { ifname: name, master } = link;
-  const kind = link.linkinfo?.info_kind ?? "";
+export async function refusalOf(link: Link): Promise<string | undefined> {
+  const { name, master, kind } = link;
   if (ourNames.test(name)) return "it belongs to weave. Name an Ethernet port of the host";
-  if (link.link_type !== "ether" || unfitKinds.includes(kind))
-    return `its type is ${kind || link.link_type}. Name an Ethernet port, a bond or a VLAN interface`;
+  if (!link.isEthernet || unfitKinds.includes(kind))
+    return `its type is ${kind || "not Ethernet"}. Name an Ethernet port, a bond or a VLAN interface`;
   if (await isWireless(name)) return "it is wireless, and cannot send from the MACs of other devices. Use a cable";
   if (master !== undefined && !(isLanPort(link) && ourNames.test(master)))
     return `it is a port of ${master}. Use another interface, or remove it from ${master}`;
-  // For a veth, `link` names the other end.
-  const upper = (await showLinks([])).find((other) => other.link === name && other.linkinfo?.info_kind !== "veth");
-  if (upper !== undefined)
-    return `it carries the interface ${upper.ifname}. Use an interface that the host does not use`;
-  const address = (await allAddresses(name)).find((one) => !one.startsWith("fe80:"));
+  // For a veth, `parent` is the other end.
+  const upper = (await listLinks()).find(
+    (other) => other.parent?.index === link.index && !other.parent.isInOtherNamespace && other.kind !== "veth",
+  );
+  if (upper !== undefined) return `it carries the interface ${upper.name}. Use an interface that the host does not use`;
+  const address = (await listAddresses(name)).find((one) => !one.address.startsWith("fe80:"))?.address;
   if (address !== undefined)
     return `it has the address ${address}. Use an interface that the host does not use, or remove the address`;
   const route = await routeThrough(name);
@@ -48,22 +50,14 @@ async function isWireless(name: string): Promise<boolean> {
   return listed.split("\n").some((line) => line.trimStart().startsWith(`${name}:`));
 }
 
-interface RouteRow {
-  readonly dst: string;
-  readonly nexthops?: readonly { readonly dev?: string }[];
-}
-
 /** The destination of a route, other than those that come with a link-local address. Without address and route it carries no underlay. */
 async function routeThrough(name: string): Promise<string | undefined> {
-  for (const family of ["-4", "-6"]) {
-    const routes = async (...selection: string[]) => {
-      const { stdout } = await run("ip", ["-j", family, "route", "show", "table", "all", ...selection]);
-      return JSON.parse(stdout.trim() || "[]") as readonly RouteRow[];
-    };
-    const found =
-      (await routes("dev", name)).find(({ dst }) => !/^(fe80|ff00):/.test(dst)) ??
-      (await routes("default")).find(({ nexthops }) => nexthops?.some(({ dev }) => dev === name));
-    if (found !== undefined) return found.dst;
+  for (const family of [4, 6] as const) {
+    const routes = await listRoutes({ family });
+    const found = routes.find(
+      ({ destination, devices }) => devices.includes(name) && !/^(fe80|ff00):/.test(destination),
+    );
+    if (found !== undefined) return found.destination.endsWith("/0") ? "default" : found.destination;
   }
   return undefined;
 }
@@ -71,45 +65,47 @@ async function routeThrough(name: string): Promise<string | undefined> {
 const ipv6Setting = (name: string) => `net/ipv6/conf/${name}/disable_ipv6`;
 
 /** Brings the interface up, without an IP stack. Its rules must exist already. */
-export async function takeInterface(link: LinkRecord): Promise<void> {
-  const { ifname: name, flags, ifalias = "" } = link;
+export async function takeInterface(link: Link): Promise<void> {
+  const { name, isUp, alias: former = "" } = link;
   const ipv6 = await readSysctl(ipv6Setting(name));
   if (!isLanPort(link)) {
-    const alias = `weave-lan:${flags.includes("UP") ? "up" : "down"}:${ipv6 === "0" ? 0 : 1}:${ifalias}`;
-    await run("ip", ["link", "set", "dev", name, "alias", alias]);
+    const alias = `weave-lan:${isUp ? "up" : "down"}:${ipv6 === "0" ? 0 : 1}:${former}`;
+    await setLink(name, { alias });
   }
   if (ipv6 !== undefined) await writeSysctls({ [ipv6Setting(name)]: "1" });
-  if (!flags.includes("UP")) await ipBatch([`link set dev ${name} up`]);
+  if (!isUp) await setLink(name, { isUp: true });
 }
 
 /** Puts the port into the bridge, and lets the bridge's TAP device pass frames of the LAN's size. */
 export async function joinBridge(port: string, bridge: string, tap: string): Promise<void> {
-  const mtu = (await showLink(bridge))?.mtu ?? lanMtu;
-  // A bridge follows its smallest port, unless its MTU was changed once.
-  const widening = [mtu + 1, mtu].map((bytes) => `link set dev ${bridge} mtu ${bytes}`);
-  await ipBatch([
-    ...(mtu < lanMtu ? [...widening, `link set dev ${tap} mtu ${lanMtu}`] : []),
-    `link set dev ${port} master ${bridge}`,
-  ]);
+  const mtu = (await getLink(bridge))?.mtu ?? lanMtu;
+  if (mtu < lanMtu) {
+    // A bridge follows its smallest port, unless its MTU was changed once.
+    for (const bytes of [mtu + 1, mtu]) await setLink(bridge, { mtu: bytes });
+    await setLink(tap, { mtu: lanMtu });
+  }
+  await setLink(port, { master: bridge });
 }
 
 /** No error if the interface is gone. */
 export async function leaveBridge(port: string): Promise<void> {
-  await run("ip", ["link", "set", "dev", port, "nomaster"], { acceptStatus: [0, 1] });
+  await setLink(port, { master: "" }).catch((error) => {
+    if (errnoOf(error) !== "ENODEV") throw error;
+  });
 }
 
 /** Restores the interface and removes its rules. No error if it is gone, or was never taken. */
 export async function releaseInterface(name: string): Promise<void> {
-  const link = await showLink(name);
+  const link = await getLink(name);
   if (link === undefined) releaseSysctls([ipv6Setting(name)]);
-  const [, state, ipv6 = "1", alias = ""] = aliasPattern.exec(link?.ifalias ?? "") ?? [];
+  const [, state, ipv6 = "1", alias = ""] = aliasPattern.exec(link?.alias ?? "") ?? [];
   if (link !== undefined && state !== undefined) {
     if (ourNames.test(link.master ?? "")) await leaveBridge(name);
     // The host may have begun to use the interface.
     const isUnused = state === "down" && (await refusalOf(link)) === undefined;
     if ((await readSysctl(ipv6Setting(name))) !== undefined) await writeSysctls({ [ipv6Setting(name)]: ipv6 });
     releaseSysctls([ipv6Setting(name)]);
-    await run("ip", ["link", "set", "dev", name, "alias", alias, ...(isUnused ? ["down"] : [])]);
+    await setLink(name, { alias, ...(isUnused && { isUp: false }) });
   }
   await removeTable(lanTableOf(name));
 }
@@ -117,14 +113,16 @@ export async function releaseInterface(name: string): Promise<void> {
 /** Releases all LAN ports but these. */
 export async function releaseLanPorts(kept: readonly string[] = []): Promise<void> {
   const tables = (await listChains()).map(({ table }) => table.name).filter((name) => name.startsWith(lanTablePrefix));
-  const taken = (await showLinks([])).filter(isLanPort).map(({ ifname }) => ifname);
+  const taken = (await listLinks()).filter(isLanPort).map(({ name }) => name);
   for (const name of new Set([...taken, ...tables.map((table) => table.slice(lanTablePrefix.length))]))
     if (!kept.includes(name)) await releaseInterface(name);
 }
 
 /** The MTU for a TAP device: `mtu`, or that of the LAN if its bridge has a LAN port. So a restart does not interrupt larger frames. */
 export async function tapMtu(tap: string, mtu: number): Promise<number> {
-  const found = await showLink(tap);
+  const found = await getLink(tap);
   const isWidened = found?.master !== undefined && found.mtu === lanMtu && mtu < lanMtu;
-  return isWidened && (await showLinks(["master", found.master])).some(isLanPort) ? lanMtu : mtu;
+  return isWidened && (await listLinks()).some((link) => link.master === found.master && isLanPort(link))
+    ? lanMtu
+    : mtu;
 }

@@ -1,9 +1,9 @@
 /** On which side of a LAN port each MAC is, as the port's rules record it (lan-rules.ts). */
 
+import { deleteMacEntries } from "../../host/netlink/neighbour.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listElements } from "../../host/nftables/listing.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
-import { run } from "../../host/run.ts";
 import { lanMacsMax, lanSets, lanTableOf } from "./lan-rules.ts";
 
 export interface LanMac {
@@ -41,6 +41,5 @@ export async function setLanMacs(port: string, macs: readonly LanMac[]): Promise
  * cannot move the MAC of a container.
  */
 export async function forgetBehindTap(tap: string, macs: readonly string[]): Promise<void> {
-  const input = macs.map((mac) => `fdb del ${mac} dev ${tap} master\n`).join("");
-  if (input !== "") await run("bridge", ["-force", "-batch", "-"], { input, acceptStatus: [0, 1, 2] });
+  await deleteMacEntries(macs.map((mac) => ({ kind: "learned", mac, device: tap })));
 }

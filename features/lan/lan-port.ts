@@ -8,7 +8,7 @@ import type { LanPortView } from "../../api/lan.ts";
 import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
-import type { LinkRecord } from "../../host/link.ts";
+import type { Link } from "../../host/netlink/link.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";
 import { listElements } from "../../host/nftables/listing.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -41,7 +41,7 @@ export async function isOpen(port: string): Promise<boolean> {
 
 export class LanPort {
   readonly session: number;
-  readonly link: LinkRecord;
+  readonly link: Link;
   readonly network: number;
   readonly #parts: LanPortParts;
   readonly #socket: LanFrames;
@@ -56,14 +56,14 @@ export class LanPort {
   #isStopped = false;
 
   /** Starts at once. `isForwarding`: the port still forwards for an earlier router. @throws HOST_REQUIREMENT_MISSING */
-  constructor(parts: LanPortParts, link: LinkRecord, network: number, isForwarding: boolean) {
+  constructor(parts: LanPortParts, link: Link, network: number, isForwarding: boolean) {
     this.#parts = parts;
     this.link = link;
     this.network = network;
     this.session = parts.random.uint32();
-    this.#socket = parts.openSocket(link.ifindex);
+    this.#socket = parts.openSocket(link.index);
     this.#election = new Election(parts.clock.now(), { host: parts.identity.key, session: this.session }, isForwarding);
-    this.#handover = new Handover(link.ifname, parts.clock);
+    this.#handover = new Handover(link.name, parts.clock);
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#isInBridge = link.master !== undefined;
     this.#running = this.#run();
@@ -109,7 +109,7 @@ export class LanPort {
 
   async #step(): Promise<void> {
     const { crypto, identity } = this.#parts;
-    const { ifname: port, address } = this.link;
+    const { name: port, mac: address } = this.link;
     const { session, network } = this;
     const hasListeners = this.#role === "forwarding" && this.neighbours().length > 0;
     const macs = hasListeners ? await this.#handover.nextPage(this.#parts.clock.now()) : [];
@@ -145,7 +145,7 @@ export class LanPort {
   }
 
   async #follow(now: Millis, role: LanRole): Promise<void> {
-    const port = this.link.ifname;
+    const port = this.link.name;
     const [before, tap] = [this.#role, tapOf(this.network)];
     this.#role = role;
     if (role === "claiming" && before !== role) await this.#handover.prepare(now);
@@ -161,6 +161,6 @@ export class LanPort {
   }
 
   #failed(error: Error): void {
-    this.#parts.event(event("warn", "lan-port-failed", { port: this.link.ifname, reason: error.message }));
+    this.#parts.event(event("warn", "lan-port-failed", { port: this.link.name, reason: error.message }));
   }
 }

@@ -1,10 +1,10 @@
 /** Which frames pass the rules of an open LAN port, and which reach its host. Real namespaces and frames, without a router. Needs root. */
 import { expect, test } from "vitest";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../../host/bridge.ts";
-import { ipBatch } from "../../host/link.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { lanRules } from "./lan-rules.ts";
 
 /** A host with the LAN port `lan0`. Its interface `ethwe` is a device of the LAN, and `mesh` is on the other side of the bridge. */

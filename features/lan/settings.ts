@@ -5,7 +5,7 @@
 import * as v from "valibot";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import { interfaceNamePattern } from "../../host/link.ts";
+import { interfaceNamePattern } from "../../host/netlink/link.ts";
 
 export const lanPortsMax = 16;
 

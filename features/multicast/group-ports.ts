@@ -1,6 +1,7 @@
 /** The ports behind which our bridges have seen listeners of multicast groups (bridge(8), "mdb"). */
+
+import { listGroupEntries } from "../../host/netlink/neighbour.ts";
 import { networkOfBridge } from "../../host/network-devices.ts";
-import { run } from "../../host/run.ts";
 
 export interface GroupPort {
   readonly network: number;
@@ -9,16 +10,10 @@ export interface GroupPort {
   readonly port: string;
 }
 
-interface Listing {
-  readonly mdb?: readonly { readonly dev: string; readonly port: string; readonly grp: string }[];
-}
-
-/** @throws HOST_COMMAND_FAILED */
-export async function listGroupPorts(netns?: string): Promise<readonly GroupPort[]> {
-  const { stdout } = await run("bridge", ["-j", "mdb", "show"], { netns });
-  const entries = (JSON.parse(stdout.trim() || "[]") as readonly Listing[]).flatMap(({ mdb = [] }) => mdb);
-  return entries.flatMap(({ dev, port, grp }) => {
-    const network = networkOfBridge(dev);
-    return network === undefined ? [] : [{ network, group: grp, port }];
+/** @throws HOST_NETLINK_REFUSED */
+export async function listGroupPorts(): Promise<readonly GroupPort[]> {
+  return (await listGroupEntries()).flatMap(({ bridge, port, group }) => {
+    const network = networkOfBridge(bridge);
+    return network === undefined ? [] : [{ network, group, port }];
   });
 }

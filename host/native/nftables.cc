@@ -1,9 +1,12 @@
-// What host/nftables/ asks the kernel, sent by a thread of libuv's pool: the kernel carries a transaction out within the system
+// Netlink messages to the kernel (host/netlink/socket.ts), sent by a thread of libuv's pool: the kernel carries a transaction out within the system
 // call, which for a large one takes a while.
 #include <fcntl.h>
+#include <linux/if_tun.h>
 #include <linux/membarrier.h>
 #include <linux/netlink.h>
+#include <net/if.h>
 #include <sched.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -56,30 +59,59 @@ napi_value promiseOf(napi_env env, std::function<int(std::string &)> act) {
   return promise;
 }
 
-// openNftables(path of a network namespace, or "" for ours; whether our own changes go through it): a descriptor, or a negative errno.
-// A netlink socket belongs to the namespace in which it was opened.
-napi_value openNftables(napi_env env, napi_callback_info info) {
+// Calls `act` in the network namespace with this path, or in ours if it is empty. Returns its result, or a negative errno.
+int inNamespace(const char *path, const std::function<int()> &act) {
+  if (path[0] == 0) return act();
+  const int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+  const int other = open(path, O_RDONLY | O_CLOEXEC);
+  const bool isInside = own >= 0 && other >= 0 && setns(other, CLONE_NEWNET) == 0;
+  const int result = isInside ? act() : -errno;
+  // The rest of this thread's work belongs to our own namespace.
+  if (isInside && setns(own, CLONE_NEWNET) != 0) abort();
+  if (own >= 0) close(own);
+  if (other >= 0) close(other);
+  return result;
+}
+
+// createTap(path of a network namespace, or "" for ours; name): 0, or a negative errno.
+napi_value createTap(napi_env env, napi_callback_info info) {
   char path[4096] = {};
+  ifreq request = {};
   size_t count = 2;
   napi_value values[2] = {};
+  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
+  napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
+  napi_get_value_string_utf8(env, values[1], request.ifr_name, sizeof request.ifr_name, nullptr);
+  request.ifr_flags = static_cast<short>(IFF_TAP | IFF_NO_PI | IFF_MULTI_QUEUE | IFF_TUN_EXCL);
+  const auto create = [&request] {
+    const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
+    if (tap < 0) return -errno;
+    const int result = ioctl(tap, TUNSETIFF, &request) == 0 && ioctl(tap, TUNSETPERSIST, 1) == 0 ? 0 : -errno;
+    close(tap);
+    return result;
+  };
+  return integer(env, inNamespace(path, create));
+}
+
+// openNetlink(path of a network namespace, or "" for ours; protocol; whether our own changes of nftables go through it): a
+// descriptor, or a negative errno. A netlink socket belongs to the namespace in which it was opened.
+napi_value openNetlink(napi_env env, napi_callback_info info) {
+  char path[4096] = {};
+  size_t count = 3;
+  napi_value values[3] = {};
   bool isForChanges = false;
   napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
   napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
-  napi_get_value_bool(env, values[1], &isForChanges);
-  const int own = path[0] == 0 ? -1 : open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-  const int other = path[0] == 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
-  int descriptor = path[0] == 0 || (own >= 0 && other >= 0 && setns(other, CLONE_NEWNET) == 0) ? 0 : -errno;
-  if (descriptor == 0) {
-    descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
-    if (descriptor < 0) descriptor = -errno;
-    // The rest of this thread's work belongs to our own namespace.
-    if (path[0] != 0 && setns(own, CLONE_NEWNET) != 0) abort();
-  }
-  if (own >= 0) close(own);
-  if (other >= 0) close(other);
-  // Otherwise the kernel answers a refused message with the whole of it, which may be longer than `ask` reads.
-  const int capped = 1;
-  if (descriptor >= 0) setsockopt(descriptor, SOL_NETLINK, NETLINK_CAP_ACK, &capped, sizeof capped);
+  const int protocol = argument<1>(env, info);
+  napi_get_value_bool(env, values[2], &isForChanges);
+  const int descriptor = inNamespace(path, [protocol] {
+    const int opened = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
+    return opened < 0 ? -errno : opened;
+  });
+  // A refusal does not repeat the whole message, which may be longer than `ask` reads. It says why. Lists honour filters.
+  const int on = 1;
+  for (const int option : {NETLINK_CAP_ACK, NETLINK_EXT_ACK, NETLINK_GET_STRICT_CHK})
+    if (descriptor >= 0) setsockopt(descriptor, SOL_NETLINK, option, &on, sizeof on);
   // Bound now, so that its port is known.
   sockaddr_nl address = {};
   address.nl_family = AF_NETLINK;
@@ -107,22 +139,24 @@ int ask(int descriptor, const std::string &messages, std::string &answer) {
   const int room = static_cast<int>(2 * messages.size());
   setsockopt(descriptor, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
   if (send(descriptor, messages.data(), messages.size(), 0) < 0) return errno;
-  for (;;) {
-    const ssize_t length = recv(descriptor, bytes, sizeof bytes, 0);
+  // The kernel has answered all messages when `send` returns, so nothing is waited for after the first end.
+  for (bool hasEnded = false;;) {
+    const ssize_t length = recv(descriptor, bytes, sizeof bytes, hasEnded ? MSG_DONTWAIT : 0);
     if (length < 0 && errno == EINTR) continue;
+    if (length < 0 && hasEnded) return 0;
     if (length < 0) {
       const int error = errno;
       answer.clear();
       return error;
     }
     answer.append(bytes, static_cast<size_t>(length));
-    if (isEnd(bytes, length)) return 0;
+    hasEnded = hasEnded || isEnd(bytes, length);
   }
 }
 
-// askNftables(descriptor of `openNftables`, messages, whether to close it afterwards): a promise of the kernel's messages in answer, or
+// askNetlink(descriptor of `openNetlink`, messages, whether to close it afterwards): a promise of the kernel's messages in answer, or
 // of an errno. One at a time.
-napi_value askNftables(napi_env env, napi_callback_info info) {
+napi_value askNetlink(napi_env env, napi_callback_info info) {
   size_t count = 3, length = 0;
   napi_value values[3] = {};
   void *messages = nullptr;
@@ -149,8 +183,9 @@ napi_value packetsGone(napi_env env, napi_callback_info) {
 }  // namespace
 
 void defineNftables(napi_env env, napi_value exports) {
-  define(env, exports, "openNftables", openNftables);
-  define(env, exports, "askNftables", askNftables);
+  define(env, exports, "openNetlink", openNetlink);
+  define(env, exports, "askNetlink", askNetlink);
+  define(env, exports, "createTap", createTap);
   define(env, exports, "packetsGone", packetsGone);
 }
 

@@ -2,8 +2,9 @@
  * The kernel's expressions (linux/netfilter/nf_tables.h) as values, in both directions. A rule is a list of them: each loads
  * something into a register, or tests a register. Names and attributes are the kernel's: NFTA_CMP_SREG is `sreg` of `cmp`.
  */
+
+import type { Attributes, MessageWriter } from "../netlink/message.ts";
 import { nfta } from "./attributes.ts";
-import type { Attributes, MessageWriter } from "./netlink-message.ts";
 
 export interface Verdict {
   /** NF_* and NFT_*: see `verdicts`. */

@@ -2,11 +2,12 @@
  * Lists the contents of nftables, including other programs' tables. Unknown parts of those are skipped. All functions
  * throw HOST_NFTABLES_REFUSED if the kernel does not answer.
  */
+
+import type { Attributes, Message } from "../netlink/message.ts";
 import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
 import type { Family } from "./compile.ts";
 import { type Data, type Expression, readData, readExpression, verdicts } from "./expressions.ts";
 import { listed, type Question } from "./kernel.ts";
-import type { Attributes, Message } from "./netlink-message.ts";
 import type { Interval, NamedSet } from "./rules.ts";
 import { bitsOfType, families, setFlags, type Table, verdictType } from "./transaction.ts";
 import { type Scalar, scalarOf, scalarsOf, type TypeName, types } from "./types.ts";

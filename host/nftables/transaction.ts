@@ -1,9 +1,10 @@
 /** Changes of one table that take effect together or not at all, in the order in which they are added. */
+
+import { MessageWriter } from "../netlink/message.ts";
 import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
 import { compile, type Family, plain, type RuleContext, verdictOf } from "./compile.ts";
 import { type Data, verdicts, writeData, writeExpression } from "./expressions.ts";
 import { optionsOfHook, optionsOfRule, optionsOfTable } from "./kernel-options.ts";
-import { MessageWriter } from "./netlink-message.ts";
 import { counter, type Element, type NamedSet, type Rule, type Value } from "./rules.ts";
 import { bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { type Bounds, boundsOf, neighbourOf } from "./values.ts";

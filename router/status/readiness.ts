@@ -16,7 +16,7 @@ import type { Millis } from "../../base/time.ts";
 import { eagerPeersMax } from "../../datapath/control-peer.ts";
 import { isRoutedTap } from "../../datapath/kernel/routed.ts";
 import { overlayBridge } from "../../host/bridge.ts";
-import { showLink } from "../../host/link.ts";
+import { getLink } from "../../host/netlink/link.ts";
 import { overlayTap } from "../../host/tap.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
@@ -103,15 +103,15 @@ export function bridgeTrouble(): Promise<string | undefined> {
 
 async function lookAtBridge(): Promise<string | undefined> {
   try {
-    const [bridge, tap] = await Promise.all([showLink(overlayBridge), showLink(overlayTap)]);
+    const [bridge, tap] = await Promise.all([getLink(overlayBridge), getLink(overlayTap)]);
     for (const [name, link] of [
       [overlayBridge, bridge],
       [overlayTap, tap],
     ] as const) {
       if (link === undefined) return `the interface ${name} is gone; launch the router again to make it`;
-      if (!link.flags.includes("UP")) return `the interface ${name} is down: ip link set dev ${name} up`;
+      if (!link.isUp) return `the interface ${name} is down: ip link set dev ${name} up`;
     }
-    return tap?.master === overlayBridge || isRoutedTap(tap?.ifalias)
+    return tap?.master === overlayBridge || isRoutedTap(tap?.alias)
       ? undefined
       : `${overlayTap} is not a port of ${overlayBridge}`;
   } catch (error) {

@@ -6,7 +6,7 @@
  */
 import { mkdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { showLink } from "../../host/link.ts";
+import { getLink } from "../../host/netlink/link.ts";
 import { run } from "../../host/run.ts";
 import { type Condition, Ground, underlayLink } from "./ground.ts";
 import { measure, serve } from "./measure.ts";
@@ -91,7 +91,7 @@ async function bringUp(ground: Ground, filter: string): Promise<Flooded> {
   const words = [`--flood-filter=${filter}`];
   const way = await ours({ name: filter, what: "", words, path: "sleeve", cipher: "aes-256-gcm" }).start(ground);
   await serve(way, ground);
-  return { filter, ground, way, mac: (await showLink(underlayLink, netns))?.address ?? "" };
+  return { filter, ground, way, mac: (await getLink(underlayLink, netns))?.mac ?? "" };
 }
 
 /** 60 bytes. The checksums hold for every source that `flood-sender.cc` puts in. */

@@ -2,8 +2,8 @@
  * A routed mesh whose hosts are on different segments: our VXLAN, our sleeve, and routed VXLAN by hand. The wire is the
  * same as in all other rows. Each host only believes in a router, which is a second address of the other host.
  */
-import { ipBatch } from "../../host/link.ts";
 import { run } from "../../host/run.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { containerMtu, type Ground, underlayLink } from "./ground.ts";
 import type { Row } from "./row.ts";
 import { ours } from "./sleeve.ts";

@@ -5,7 +5,8 @@
  *     h1 192.168.1.2, h3 192.168.1.3 === NAT === 10.99.0.1 ─┐
  *     h2 192.168.1.2 =================== NAT === 10.99.0.2 ─┼─ 10.99.0.4: h4, 172.16.0.4
  */
-import { ipBatch } from "../../host/link.ts";
+
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { netnsOf } from "../lab/fast-path-lab.ts";
 import { type Layout, outside } from "./cluster.ts";
 

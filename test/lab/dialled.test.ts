@@ -4,9 +4,9 @@
  */
 import { expect, test } from "vitest";
 import type { ConnectionView } from "../../api/status.ts";
-import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { run } from "../../host/run.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { hostNamed, readLab, switchNetns } from "../../weave-cli/lab/state.ts";
 import { addressLines, switchBridge, unplug } from "../../weave-cli/lab/underlay.ts";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -5,10 +5,10 @@
 
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import type { Tunnel } from "../../datapath/kernel/routed-tunnels.ts";
-import { ipBatch } from "../../host/link.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { addressOf, netnsOf, peerOf } from "./fast-path-lab.ts";
 import { echoRequestsOf } from "./intrusion.ts";
 import { meshLab, until } from "./mesh-lab.ts";

@@ -3,9 +3,9 @@
  * which is "the internet". Each test builds on the ones before it.
  */
 import { beforeAll, expect, test } from "vitest";
-import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { addressOf } from "./fast-path-lab.ts";

@@ -1,9 +1,9 @@
 /** A network outside the mesh, for tests of routes: a switch and one machine, which tells each client its address. */
 import { spawn } from "node:child_process";
 import { afterAll, beforeAll } from "vitest";
-import { ipBatch } from "../../host/link.ts";
 import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { netnsOf } from "./fast-path-lab.ts";
 import { type LabProgram, type MeshLab, programOf, until } from "./mesh-lab.ts";

@@ -12,7 +12,7 @@ import { defaultCniFolders } from "../../api/defaults.ts";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
 import { hostPortsRules } from "../../datapath/kernel/fast-path-rules.ts";
 import { tableChanges } from "../../host/kernel/tables.ts";
-import { ipv4Addresses } from "../../host/link.ts";
+import { ipv4Addresses } from "../../host/netlink/address.ts";
 import { bridgeOf, defaultNetwork, separateNetworks } from "../../host/network-devices.ts";
 import { check } from "../../host/nftables/kernel.ts";
 import { checkRequirements } from "../../host/preflight.ts";

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { writeExpression } from "../../host/nftables/expressions.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { MessageWriter } from "../../host/nftables/netlink-message.ts";
+import { MessageWriter } from "../../host/netlink/message.ts";
 import { metaKeys } from "../../host/nftables/selectors.ts";
 import { families, subsystem, Transaction } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";

@@ -11,11 +11,12 @@
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { deleteLink, ipBatch } from "../../host/link.ts";
+import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { installation } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";
+import { ipBatch } from "./ip-batch.ts";
 import { isAlive, killAndWait, type ProcessRecord, recordOf } from "./process.ts";
 import { hostNamed, type Lab, type LabHost, readJson, switchNetns, writeJson } from "./state.ts";
 import { farPort, switchBridge, underlayInterface, underlayMtu } from "./underlay.ts";

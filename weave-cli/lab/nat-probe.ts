@@ -3,12 +3,12 @@
  * the manner of RFC 5780. The server has a namespace and a port of the switch to itself while it is needed, so it sees
  * all hosts whatever the topology.
  */
-import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { programPath } from "../../host/program.ts";
 import { run, runInBackground } from "../../host/run.ts";
 import { atOnce } from "./at-once.ts";
 import { labError } from "./error.ts";
+import { ipBatch } from "./ip-batch.ts";
 import { behaviourOf, type Dependence, type NatBehaviour } from "./nat.ts";
 import type { Observations } from "./nat-probe-program.ts";
 import { type Lab, type LabHost, probeNetns, switchNetns } from "./state.ts";

@@ -11,7 +11,6 @@
  * dropped silently, before they create a conntrack entry: an entry for a peer's early packet would take the port from
  * the host's own packet to that peer, and hole punching would fail.
  */
-import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import {
@@ -27,6 +26,7 @@ import {
 } from "../../host/nftables/rules.ts";
 import { type Hook, Transaction } from "../../host/nftables/transaction.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
+import { ipBatch } from "./ip-batch.ts";
 import type { NatKind } from "./nat.ts";
 import type { Lab, LabHost } from "./state.ts";
 import { underlayInterface, underlayMtu } from "./underlay.ts";

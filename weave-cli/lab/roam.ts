@@ -4,10 +4,10 @@
  * stop working. Behind a NAT it is the outermost router's address that changes, and the host does not notice.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ipBatch } from "../../host/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { writeHostNames } from "./build.ts";
 import { labError } from "./error.ts";
+import { ipBatch } from "./ip-batch.ts";
 import { renewMappings } from "./nat-router.ts";
 import { type Family, hostNamed, type Lab, type LabHost, movesMax, readLab, writeLab } from "./state.ts";
 import { takeTurn } from "./turn.ts";

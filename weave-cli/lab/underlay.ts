@@ -7,7 +7,8 @@
  * (`left4`, `left6`) are dropped, too: neighbours would still send to the old MAC, and a host that forwards would
  * answer for them.
  */
-import { deleteLink, ipBatch } from "../../host/link.ts";
+
+import { deleteLink } from "../../host/netlink/link.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listElements } from "../../host/nftables/listing.ts";
@@ -15,6 +16,7 @@ import { counter, drop, match, type NamedSet, set } from "../../host/nftables/ru
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
 import { hasIpv6, readSysctl, writeSysctls } from "../../host/sysctl.ts";
+import { ipBatch } from "./ip-batch.ts";
 import { hostsOf, type Lab, type LabHost, switchNetns } from "./state.ts";
 
 /** Ports by which a host's frames may come in: its cable, or the far end of a line put into it. */

@@ -1,8 +1,9 @@
 /**
- * Messages of nfnetlink (linux/netfilter/nfnetlink.h) and their attributes, written and read. Headers are in the byte order of
- * the machine, which is little-endian on all that we are built for; numbers in attributes are big-endian.
+ * Netlink messages and their attributes, written and read. Headers and the numbers of rtnetlink are in the byte order of the
+ * machine, which is little-endian on all that we are built for. The numbers of nfnetlink are big-endian.
  */
 
+const nlmsghdrBytes = 16;
 /** nlmsghdr and nfgenmsg. */
 export const headerBytes = 20;
 const nested = 0x8000;
@@ -19,16 +20,20 @@ export class MessageWriter {
     return this.#count;
   }
 
-  /** Begins a message; the attributes that follow belong to it. `flags`: NLM_F_*. `resource`: nfgenmsg's `res_id`. */
-  begin(type: number, flags: number, family: number, resource = 0): void {
+  /** Begins a message; the attributes that follow belong to it. `flags`: NLM_F_*. `header` follows nlmsghdr. */
+  beginWith(type: number, flags: number, header: ArrayLike<number>): void {
     this.#endMessage();
-    const start = this.#take(headerBytes);
+    const start = this.#take(nlmsghdrBytes + header.length);
     this.#message = start;
     this.#bytes.writeUInt16LE(type, start + 4);
     this.#bytes.writeUInt16LE(flags, start + 6);
     this.#bytes.writeUInt32LE(++this.#count, start + 8);
-    this.#bytes[start + 16] = family;
-    this.#bytes.writeUInt16BE(resource, start + 18);
+    this.#bytes.set(header, start + nlmsghdrBytes);
+  }
+
+  /** Begins a message of nfnetlink. `resource`: nfgenmsg's `res_id`. */
+  begin(type: number, flags: number, family: number, resource = 0): void {
+    this.beginWith(type, flags, [family, 0, resource >> 8, resource & 0xff]);
   }
 
   /** Adds to the flags of the message that was begun last. */
@@ -59,6 +64,13 @@ export class MessageWriter {
   u32(type: number, value: number): void {
     const start = this.#attribute(type, 4);
     this.#bytes.writeUInt32BE(value >>> 0, start);
+  }
+
+  /** In the machine's byte order. Writes nothing for undefined. */
+  hostU32(type: number, value: number | undefined): void {
+    if (value === undefined) return;
+    const start = this.#attribute(type, 4);
+    this.#bytes.writeUInt32LE(value, start);
   }
 
   /** Up to 2^53. */
@@ -118,6 +130,7 @@ export interface Message {
   readonly family: number;
   /** Behind the netlink header. */
   readonly body: Buffer;
+  /** Of a message of nfnetlink. */
   readonly attributes: Attributes;
 }
 
@@ -169,6 +182,16 @@ export class Attributes {
     let value = 0;
     for (let index = at; index < this.#endOf(at); index++) value = value * 256 + (this.#bytes[index] as number);
     return value;
+  }
+
+  /** In the machine's byte order. */
+  hostU32(type: number): number | undefined {
+    return this.bytes(type)?.readUInt32LE();
+  }
+
+  /** The bytes themselves, for a value that is a struct. */
+  get whole(): Buffer {
+    return this.#bytes.subarray(this.#start, this.#end);
   }
 
   nested(type: number): Attributes | undefined {

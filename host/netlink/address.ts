@@ -1,0 +1,84 @@
+/** The IP addresses of interfaces. */
+import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
+import { indexesOf, namesOf } from "./link.ts";
+import {
+  AF_INET,
+  AF_INET6,
+  attributesOf,
+  decodeIp,
+  deletionOf,
+  dump,
+  encodeIp,
+  type Listed,
+  NLM_F_CREATE,
+  NLM_F_REPLACE,
+  type Request,
+  send,
+  struct,
+} from "./rtnetlink.ts";
+
+const RTM = { NEWADDR: 20, GETADDR: 22 };
+const IFA = { ADDRESS: 1, LOCAL: 2, LABEL: 3, BROADCAST: 4 };
+const IFA_F_NODAD = 2;
+const RT_SCOPE = { UNIVERSE: 0, LINK: 253 };
+const ifaddrmsgBytes = 8;
+
+export interface Address {
+  readonly device: string;
+  /** With prefix length. */
+  readonly address: string;
+  /** Its scope is the link or the host, not global. */
+  readonly isLocal?: boolean;
+  /** IPv4 only. By default the device's name. */
+  readonly label?: string | undefined;
+}
+
+/** The addresses of one interface, or of all. None if there is no such interface. @throws HOST_NETLINK_REFUSED */
+export async function listAddresses(device?: string, netns?: string): Promise<readonly (Address & Listed)[]> {
+  const index = device === undefined ? 0 : (await indexesOf([device], netns))(device);
+  const header = struct(ifaddrmsgBytes, [], { 4: index });
+  const messages = await dump({ what: "list addresses", type: RTM.GETADDR, header, tolerated: ["ENODEV"] }, netns);
+  const names = await namesOf(
+    messages.map(({ body }) => body.readUInt32LE(4)),
+    netns,
+  );
+  return messages.flatMap((message) => {
+    const [family, length, , scope] = message.body;
+    const name = names.get(message.body.readUInt32LE(4));
+    if (name === undefined || (family !== AF_INET && family !== AF_INET6)) return [];
+    const attributes = attributesOf(message, ifaddrmsgBytes);
+    const address = `${decodeIp(attributes.bytes(IFA.LOCAL) ?? attributes.bytes(IFA.ADDRESS))}/${length}`;
+    const deletion = deletionOf(message, `the address ${address} of ${name}`);
+    return { device: name, address, isLocal: scope !== RT_SCOPE.UNIVERSE, label: attributes.text(IFA.LABEL), deletion };
+  });
+}
+
+/** The IPv4 addresses of an interface. @throws HOST_NETLINK_REFUSED */
+export async function ipv4Addresses(device: string, netns?: string): Promise<readonly Cidr[]> {
+  return (await listAddresses(device, netns)).flatMap(({ address }) => parseAddressWithPrefix(address) ?? []);
+}
+
+/** IPv4 subnets get their broadcast address. IPv6 addresses are usable at once. @throws HOST_NETLINK_REFUSED */
+export async function addAddresses(addresses: readonly Address[], netns?: string): Promise<void> {
+  const indexOf = await indexesOf(
+    addresses.map(({ device }) => device),
+    netns,
+  );
+  const requests = addresses.map(({ device, address, isLocal, label }): Request => {
+    const { family, bytes, length } = encodeIp(address);
+    const start = [family, length, family === AF_INET6 ? IFA_F_NODAD : 0, isLocal ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE];
+    return {
+      what: `add the address ${address} to ${device}`,
+      type: RTM.NEWADDR,
+      flags: NLM_F_CREATE | NLM_F_REPLACE,
+      header: struct(ifaddrmsgBytes, start, { 4: indexOf(device) }),
+      attributes(to) {
+        to.bytes(IFA.LOCAL, bytes);
+        to.bytes(IFA.ADDRESS, bytes);
+        if (label !== undefined) to.text(IFA.LABEL, label);
+        if (family === AF_INET && length < 31) to.u32(IFA.BROADCAST, bytes.readUInt32BE() | (0xffff_ffff >>> length));
+      },
+    };
+  });
+  await send(requests, netns);
+}

@@ -1,0 +1,245 @@
+/** Network interfaces. They are never read through /sys, because that shows the namespace of the process that mounted it. */
+import { ignoring } from "../../base/error.ts";
+import { loadAddon } from "../addon.ts";
+import { hostError } from "../error.ts";
+import { type LinkOptions, type PortOptions, readOptions, writeOptions } from "./link-options.ts";
+import type { Message, MessageWriter } from "./message.ts";
+import {
+  AF_INET6,
+  attributesOf,
+  decodeMac,
+  dump,
+  encodeMac,
+  errnoOf,
+  get,
+  NLM_F_CREATE,
+  NLM_F_EXCL,
+  type Request,
+  send,
+  struct,
+} from "./rtnetlink.ts";
+import { describeErrno } from "./socket.ts";
+
+const RTM = { NEWLINK: 16, DELLINK: 17, GETLINK: 18 };
+const IFLA = {
+  ADDRESS: 1,
+  IFNAME: 3,
+  MTU: 4,
+  LINK: 5,
+  MASTER: 10,
+  TXQLEN: 13,
+  LINKINFO: 18,
+  IFALIAS: 20,
+  AF_SPEC: 26,
+  EXT_MASK: 29,
+  LINK_NETNSID: 37,
+  GSO_MAX_SIZE: 41,
+};
+const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
+const IFLA_INET6_ADDR_GEN_MODE = 8;
+const IN6_ADDR_GEN_MODE_NONE = 1;
+const RTEXT_FILTER_SKIP_STATS = 8;
+const IFF = { UP: 1, NOARP: 0x80 };
+const ARPHRD_ETHER = 1;
+const ifinfomsgBytes = 16;
+const nameBytesMax = 15;
+/** For more links than this, one list of all is faster than a question for each. */
+const singleQuestionsMax = 16;
+
+/** Interface names as the kernel takes them and as our rules can quote them. */
+export const interfaceNamePattern: RegExp = /^[A-Za-z0-9_.:-]{1,15}$/;
+
+export interface Link {
+  readonly index: number;
+  readonly name: string;
+  /** For example `bridge`, `veth` or `tun`; empty for hardware and loopback. */
+  readonly kind: string;
+  readonly isEthernet: boolean;
+  readonly isUp: boolean;
+  readonly hasArp: boolean;
+  readonly mac: string;
+  readonly mtu: number;
+  readonly gsoMaxSize: number;
+  readonly txQueueLength: number;
+  readonly alias: string | undefined;
+  /** The name of its bridge or bond. */
+  readonly master: string | undefined;
+  /** The link that this one is built on. For a veth it is the other end. */
+  readonly parent: { readonly index: number; readonly isInOtherNamespace: boolean } | undefined;
+  readonly options: LinkOptions;
+  readonly port: PortOptions;
+}
+
+/** The kernel applies the settings of one request in an order of its own: `isUp` before `master`, and `port` before both. */
+export interface LinkSettings {
+  readonly isUp?: boolean;
+  readonly hasArp?: boolean;
+  readonly mac?: string;
+  readonly mtu?: number;
+  readonly gsoMaxSize?: number;
+  readonly txQueueLength?: number;
+  /** Empty: none. */
+  readonly alias?: string;
+  /** Empty: none. */
+  readonly master?: string;
+  /** The kernel gives the link no IPv6 link-local address. */
+  readonly withoutLinkLocal?: true;
+  /** Needed with `options`. */
+  readonly kind?: string;
+  readonly options?: LinkOptions;
+  readonly port?: PortOptions;
+}
+
+/** Undefined when there is no such interface, or no such namespace. @throws HOST_NETLINK_REFUSED */
+export async function getLink(name: string, netns?: string): Promise<Link | undefined> {
+  const message = await findMessage(name, netns).catch(ignoring("HOST_NAMESPACE_INVALID"));
+  return message === undefined ? undefined : (await linksIn([message], netns))[0];
+}
+
+/** All links, or those of one kind. @throws HOST_NETLINK_REFUSED */
+export async function listLinks(kind?: string, netns?: string): Promise<readonly Link[]> {
+  const ofKind = (to: MessageWriter) => kind && to.nest(IFLA.LINKINFO, () => to.text(IFLA_INFO.KIND, kind));
+  const links = await linksIn(await dump(question(0, ofKind), netns), netns);
+  // The kernel ignores a kind whose module is not loaded.
+  return links.filter((link) => link.kind === (kind ?? link.kind));
+}
+
+/** The names of those links that exist. */
+export async function namesOf(indexes: Iterable<number>, netns?: string): Promise<ReadonlyMap<number, string>> {
+  const distinct = [...new Set(indexes)].filter((index) => index > 0);
+  const messages =
+    distinct.length > singleQuestionsMax
+      ? await dump(question(0), netns)
+      : await Promise.all(distinct.map((index) => get(question(index), netns)));
+  return new Map(messages.flatMap((one) => (one === undefined ? [] : [[indexIn(one), nameIn(one)]])));
+}
+
+/** Stands for a link that does not exist, so that the kernel refuses each request for it with ENODEV. */
+const missingIndex = 0x7fff_ffff;
+
+/** Looks each name up once. */
+export async function indexesOf(
+  names: Iterable<string | undefined>,
+  netns?: string,
+): Promise<(name: string) => number> {
+  const distinct = [...new Set(names)].filter((name) => name !== undefined);
+  const messages =
+    distinct.length > singleQuestionsMax
+      ? await dump(question(0), netns)
+      : await Promise.all(distinct.map((name) => findMessage(name, netns)));
+  const indexes = new Map(messages.flatMap((one) => (one === undefined ? [] : [[nameIn(one), indexIn(one)]])));
+  return (name) => indexes.get(name) ?? missingIndex;
+}
+
+/** Creates a link that is down. A `tun` is a persistent TAP device with several queues. @throws HOST_NETLINK_REFUSED */
+export async function addLink(
+  name: string,
+  settings: Pick<LinkSettings, "mac" | "mtu" | "options"> & { readonly kind: string },
+  netns?: string,
+): Promise<void> {
+  const what = `create the interface ${name}`;
+  if (settings.kind !== "tun")
+    return send([{ ...change(name, settings, 0), what, flags: NLM_F_CREATE | NLM_F_EXCL }], netns);
+  // Netlink cannot create this kind.
+  const result = loadAddon().createTap(netns ?? "", name);
+  const { name: errno, text } = describeErrno(-result);
+  if (result < 0) throw hostError("HOST_NETLINK_REFUSED", `cannot ${what}: ${text} (${errno})`, { errno });
+}
+
+/** @throws HOST_NETLINK_REFUSED, with ENODEV if there is no such interface */
+export async function setLink(name: string, settings: LinkSettings, netns?: string): Promise<void> {
+  const { master } = settings;
+  await send([change(name, settings, master ? (await indexesOf([master], netns))(master) : 0)], netns);
+}
+
+/** False when the interface is gone already. @throws HOST_NETLINK_REFUSED */
+export async function deleteLink(name: string, netns?: string): Promise<boolean> {
+  try {
+    await send([{ ...change(name, {}, 0), what: `delete the interface ${name}`, type: RTM.DELLINK }], netns);
+    return true;
+  } catch (error) {
+    if (errnoOf(error) === "ENODEV") return false;
+    throw error;
+  }
+}
+
+function change(name: string, settings: LinkSettings, masterIndex: number): Request {
+  const { isUp, hasArp, mac, mtu, gsoMaxSize, txQueueLength, alias, master, kind, options = {}, port } = settings;
+  const flags = (isUp === true ? IFF.UP : 0) | (hasArp === false ? IFF.NOARP : 0);
+  const changedFlags = (isUp === undefined ? 0 : IFF.UP) | (hasArp === undefined ? 0 : IFF.NOARP);
+  const info = (to: MessageWriter) => {
+    if (kind !== undefined) to.text(IFLA_INFO.KIND, kind);
+    if (kind !== undefined) to.nest(IFLA_INFO.DATA, () => writeOptions(to, kind, options));
+    if (port !== undefined) to.nest(IFLA_INFO.SLAVE_DATA, () => writeOptions(to, "port", port));
+  };
+  return {
+    what: `change the interface ${name}`,
+    type: RTM.NEWLINK,
+    header: struct(ifinfomsgBytes, [], { 8: flags, 12: changedFlags }),
+    attributes(to) {
+      to.text(IFLA.IFNAME, name);
+      if (mac !== undefined) to.bytes(IFLA.ADDRESS, encodeMac(mac));
+      if (alias !== undefined) to.bytes(IFLA.IFALIAS, Buffer.from(alias));
+      to.hostU32(IFLA.MTU, mtu);
+      to.hostU32(IFLA.GSO_MAX_SIZE, gsoMaxSize);
+      to.hostU32(IFLA.TXQLEN, txQueueLength);
+      if (master !== undefined) to.hostU32(IFLA.MASTER, masterIndex);
+      if (settings.withoutLinkLocal)
+        to.nest(IFLA.AF_SPEC, () => to.nest(AF_INET6, () => to.u8(IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE)));
+      if (kind !== undefined || port !== undefined) to.nest(IFLA.LINKINFO, () => info(to));
+    },
+  };
+}
+
+function question(index: number, selection?: (to: MessageWriter) => void): Request {
+  return {
+    what: "read the interfaces",
+    type: RTM.GETLINK,
+    header: struct(ifinfomsgBytes, [], { 4: index }),
+    attributes(to) {
+      to.hostU32(IFLA.EXT_MASK, RTEXT_FILTER_SKIP_STATS);
+      selection?.(to);
+    },
+    tolerated: ["ENODEV"],
+  };
+}
+
+async function findMessage(name: string, netns: string | undefined): Promise<Message | undefined> {
+  if (Buffer.byteLength(name) > nameBytesMax) return undefined;
+  const named = question(0, (to) => to.text(IFLA.IFNAME, name));
+  return get(named, netns);
+}
+
+const indexIn = ({ body }: Message) => body.readUInt32LE(4);
+const nameIn = (message: Message) => attributesOf(message, ifinfomsgBytes).text(IFLA.IFNAME) ?? "";
+const masterIn = (message: Message) => attributesOf(message, ifinfomsgBytes).hostU32(IFLA.MASTER) ?? 0;
+
+async function linksIn(messages: readonly Message[], netns: string | undefined): Promise<readonly Link[]> {
+  const masters = await namesOf(messages.map(masterIn), netns);
+  return messages.map((message) => {
+    const attributes = attributesOf(message, ifinfomsgBytes);
+    const info = attributes.nested(IFLA.LINKINFO);
+    const kind = info?.text(IFLA_INFO.KIND) ?? "";
+    const isPort = info?.text(IFLA_INFO.SLAVE_KIND) === "bridge";
+    const flags = message.body.readUInt32LE(8);
+    const parent = attributes.hostU32(IFLA.LINK);
+    const isInOtherNamespace = attributes.bytes(IFLA.LINK_NETNSID) !== undefined;
+    return {
+      index: indexIn(message),
+      name: nameIn(message),
+      kind,
+      isEthernet: message.body.readUInt16LE(2) === ARPHRD_ETHER,
+      isUp: (flags & IFF.UP) !== 0,
+      hasArp: (flags & IFF.NOARP) === 0,
+      mac: decodeMac(attributes.bytes(IFLA.ADDRESS)),
+      mtu: attributes.hostU32(IFLA.MTU) ?? 0,
+      gsoMaxSize: attributes.hostU32(IFLA.GSO_MAX_SIZE) ?? 0,
+      txQueueLength: attributes.hostU32(IFLA.TXQLEN) ?? 0,
+      alias: attributes.text(IFLA.IFALIAS),
+      master: masters.get(masterIn(message)),
+      parent: parent ? { index: parent, isInOtherNamespace } : undefined,
+      options: readOptions(info?.nested(IFLA_INFO.DATA), kind),
+      port: isPort ? readOptions(info.nested(IFLA_INFO.SLAVE_DATA), "port") : {},
+    };
+  });
+}

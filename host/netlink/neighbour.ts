@@ -1,0 +1,136 @@
+/** Neighbours (ip-neighbour(8)), and the forwarding and multicast databases of bridges and VXLAN devices (bridge(8)). */
+import { indexesOf, namesOf } from "./link.ts";
+import {
+  AF_BRIDGE,
+  attributesOf,
+  decodeIp,
+  decodeMac,
+  dump,
+  encodeIp,
+  encodeMac,
+  NLM_F_CREATE,
+  NLM_F_REPLACE,
+  type Request,
+  send,
+  struct,
+} from "./rtnetlink.ts";
+
+const RTM = { NEWNEIGH: 28, DELNEIGH: 29, GETNEIGH: 30, GETMDB: 86 };
+const NDA = { DST: 1, LLADDR: 2, MASTER: 9 };
+const NTF = { SELF: 2, MASTER: 4, EXT_LEARNED: 0x10, STICKY: 0x40 };
+const NUD = { REACHABLE: 2, NOARP: 0x40, PERMANENT: 0x80 };
+const MDBA_MDB = 1;
+const ndmsgBytes = 12;
+const brPortMsgBytes = 8;
+/** By EtherType. Other groups are MACs. */
+const groupBytes: Readonly<Record<number, number>> = { 2048: 4, 34525: 16 };
+
+const kinds = {
+  /** The MAC of the next hop `address`, which answers no ARP. */
+  neighbour: { state: NUD.PERMANENT, flags: 0 },
+  /** In a VXLAN device: the MAC is behind the underlay's `address`. */
+  tunnel: { state: NUD.NOARP | NUD.PERMANENT, flags: NTF.SELF },
+  /** In a bridge: the MAC is behind the port, and no frame from another port moves it. */
+  pinned: { state: NUD.NOARP | NUD.REACHABLE, flags: NTF.MASTER | NTF.STICKY },
+  /** In a bridge: the MAC is behind the port, and the entry does not age. */
+  learned: { state: NUD.NOARP | NUD.PERMANENT, flags: NTF.MASTER | NTF.EXT_LEARNED },
+};
+
+export interface MacEntry {
+  readonly kind: keyof typeof kinds;
+  readonly mac: string;
+  readonly device: string;
+  readonly address?: string | undefined;
+}
+
+/** Skips the entries of devices that are gone, or are not in a bridge any more. @throws HOST_NETLINK_REFUSED */
+export function replaceMacEntries(entries: readonly MacEntry[], netns?: string): Promise<void> {
+  return change(entries, { type: RTM.NEWNEIGH, flags: NLM_F_CREATE | NLM_F_REPLACE }, netns);
+}
+
+/** In a bridge it deletes the port's entry of either kind. No error if there is none. @throws HOST_NETLINK_REFUSED */
+export function deleteMacEntries(entries: readonly MacEntry[], netns?: string): Promise<void> {
+  return change(entries, { type: RTM.DELNEIGH }, netns);
+}
+
+async function change(entries: readonly MacEntry[], how: Pick<Request, "type" | "flags">, netns?: string): Promise<void> {
+  const indexOf = await indexesOf(
+    entries.map(({ device }) => device),
+    netns,
+  );
+  const requests = entries.map(({ kind, mac, device, address }): Request => {
+    const ip = address === undefined ? undefined : encodeIp(address);
+    const { state, flags } = kinds[kind];
+    const family = kind === "neighbour" ? (ip?.family ?? 0) : AF_BRIDGE;
+    return {
+      ...how,
+      what: `change the entry for ${mac} on ${device}`,
+      header: struct(ndmsgBytes, [family], { 4: indexOf(device), 8: state | (flags << 16) }),
+      attributes(to) {
+        to.bytes(NDA.LLADDR, encodeMac(mac));
+        if (ip !== undefined) to.bytes(NDA.DST, ip.bytes);
+      },
+      tolerated: ["ENODEV", "ENOENT", "ENOTSUP"],
+    };
+  });
+  await send(requests, netns);
+}
+
+export interface ForwardingEntry {
+  readonly mac: string;
+  readonly device: string;
+  /** For an entry of a bridge. */
+  readonly bridge: string | undefined;
+  /** In the underlay, for an entry of a VXLAN device. */
+  readonly address: string | undefined;
+}
+
+/** The entries of all devices. @throws HOST_NETLINK_REFUSED */
+export async function listForwardingEntries(netns?: string): Promise<readonly ForwardingEntry[]> {
+  const header = struct(ndmsgBytes, [AF_BRIDGE]);
+  const messages = await dump({ what: "list forwarding entries", type: RTM.GETNEIGH, header }, netns);
+  const entries = messages.map((message) => {
+    const attributes = attributesOf(message, ndmsgBytes);
+    return { attributes, device: message.body.readUInt32LE(4), bridge: attributes.hostU32(NDA.MASTER) ?? 0 };
+  });
+  const names = await namesOf(
+    entries.flatMap(({ device, bridge }) => [device, bridge]),
+    netns,
+  );
+  return entries.map(({ attributes, device, bridge }) => ({
+    mac: decodeMac(attributes.bytes(NDA.LLADDR)),
+    device: names.get(device) ?? "",
+    bridge: names.get(bridge),
+    address: decodeIp(attributes.bytes(NDA.DST)),
+  }));
+}
+
+export interface GroupEntry {
+  readonly bridge: string;
+  /** The bridge itself for a program of the host. */
+  readonly port: string;
+  readonly group: string;
+}
+
+/** The ports behind which bridges have seen listeners of IP multicast groups. @throws HOST_NETLINK_REFUSED */
+export async function listGroupEntries(netns?: string): Promise<readonly GroupEntry[]> {
+  const header = struct(brPortMsgBytes, [AF_BRIDGE]);
+  const messages = await dump({ what: "list multicast groups", type: RTM.GETMDB, header }, netns);
+  const entries = messages.flatMap((message) =>
+    [...(attributesOf(message, brPortMsgBytes).nested(MDBA_MDB)?.items() ?? [])]
+      .flatMap((group) => [...group.items()])
+      // struct br_mdb_entry
+      .map(({ whole }) => ({
+        bridge: message.body.readUInt32LE(4),
+        port: whole.readUInt32LE(0),
+        group: decodeIp(whole.subarray(8, 8 + (groupBytes[whole.readUInt16BE(24)] ?? 0))),
+      })),
+  );
+  const names = await namesOf(
+    entries.flatMap(({ bridge, port }) => [bridge, port]),
+    netns,
+  );
+  return entries.flatMap(({ bridge, port, group }) =>
+    group === undefined ? [] : { bridge: names.get(bridge) ?? "", port: names.get(port) ?? "", group },
+  );
+}

@@ -1,0 +1,169 @@
+/** The routes of all routing tables. */
+import { indexesOf, namesOf } from "./link.ts";
+import type { Message } from "./message.ts";
+import {
+  AF_INET,
+  AF_INET6,
+  attributesOf,
+  decodeIp,
+  deletionOf,
+  dump,
+  encodeIp,
+  get,
+  type Listed,
+  NLM_F_CREATE,
+  NLM_F_REPLACE,
+  type Request,
+  send,
+  struct,
+} from "./rtnetlink.ts";
+
+const RTM = { NEWROUTE: 24, GETROUTE: 26 };
+const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7, METRICS: 8, MULTIPATH: 9, TABLE: 15, VIA: 18 };
+const RTAX = { LOCK: 1, MTU: 2 };
+const RTN = { unicast: 1, local: 2, unreachable: 7, throw: 9 };
+const RT_SCOPE = { UNIVERSE: 0, LINK: 253, HOST: 254 };
+const RTNH_F_ONLINK = 4;
+const rtmsgBytes = 12;
+const rtnexthopBytes = 8;
+
+export const mainTable = 254;
+export const localTable = 255;
+/** Marks the routes that we add, on the host and in containers. Free in iproute2's list; the kernel gives it no meaning. */
+export const ownProtocol = 87;
+
+export interface Route {
+  readonly table: number;
+  /** With prefix length. */
+  readonly destination: string;
+  /** By default `unicast`. `throw` continues with the next routing rule. */
+  readonly type?: keyof typeof RTN | "other" | undefined;
+  readonly device?: string | undefined;
+  readonly gateway?: string | undefined;
+  /** The gateway is on the device's link, although no route says so. */
+  readonly isOnLink?: boolean | undefined;
+  /** The source address of the host's own packets. */
+  readonly source?: string | undefined;
+  readonly metric?: number | undefined;
+  /** The host does not fragment its own packets up to this size, whatever path MTU it has learned. */
+  readonly lockedMtu?: number | undefined;
+}
+
+export interface ListedRoute extends Route, Listed {
+  readonly protocol: number;
+  /** `device`, or those of all next hops. */
+  readonly devices: readonly string[];
+}
+
+export interface RouteSelection {
+  readonly family: 4 | 6;
+  readonly table?: number;
+  readonly protocol?: number;
+}
+
+/** The kernel selects, so the routes of a full BGP table cost little unless they are asked for. @throws HOST_NETLINK_REFUSED */
+export async function listRoutes(
+  { family, table, protocol = 0 }: RouteSelection,
+  netns?: string,
+): Promise<readonly ListedRoute[]> {
+  const wanted = family === 4 ? AF_INET : AF_INET6;
+  const question: Request = {
+    what: "list routes",
+    type: RTM.GETROUTE,
+    header: struct(rtmsgBytes, [wanted, 0, 0, 0, 0, protocol]),
+    attributes: (to) => to.hostU32(RTA.TABLE, table),
+    // A table exists only after its first route.
+    tolerated: ["ENOENT"],
+  };
+  // A kernel without IPv6 answers with the routes of all families.
+  const messages = (await dump(question, netns)).filter((message) => message.family === wanted);
+  return routesIn(messages, netns);
+}
+
+/** The route that a packet to this address would take; undefined if there is none. @throws HOST_NETLINK_REFUSED */
+export async function routeTo(address: string, netns?: string): Promise<Route | undefined> {
+  const { family, bytes, length } = encodeIp(address);
+  const question: Request = {
+    what: `find the route to ${address}`,
+    type: RTM.GETROUTE,
+    header: struct(rtmsgBytes, [family, length]),
+    attributes: (to) => to.bytes(RTA.DST, bytes),
+    // No route; one of the types unreachable, prohibit and blackhole; no IPv6.
+    tolerated: ["ENETUNREACH", "EHOSTUNREACH", "EACCES", "EINVAL", "ENOTSUP"],
+  };
+  const message = await get(question, netns);
+  return message && (await routesIn([message], netns))[0];
+}
+
+/** Each replaces the route with the same table, destination and metric. @throws HOST_NETLINK_REFUSED */
+export async function replaceRoutes(routes: readonly Route[], netns?: string): Promise<void> {
+  const indexOf = await indexesOf(
+    routes.map(({ device }) => device),
+    netns,
+  );
+  await send(
+    routes.map((route) => replacement(route, route.device === undefined ? undefined : indexOf(route.device))),
+    netns,
+  );
+}
+
+function replacement(route: Route, deviceIndex: number | undefined): Request {
+  const { table, destination, type = "unicast", gateway, isOnLink, source, metric, lockedMtu } = route;
+  const { family, bytes, length } = encodeIp(destination);
+  const isDirect = type === "unicast" && gateway === undefined;
+  const scope = type === "local" ? RT_SCOPE.HOST : isDirect ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE;
+  const start = [family, length, 0, 0, 0, ownProtocol, scope, type === "other" ? 0 : RTN[type]];
+  return {
+    what: `add the route to ${destination} to table ${table}`,
+    type: RTM.NEWROUTE,
+    flags: NLM_F_CREATE | NLM_F_REPLACE,
+    header: struct(rtmsgBytes, start, { 8: isOnLink ? RTNH_F_ONLINK : 0 }),
+    attributes(to) {
+      to.hostU32(RTA.TABLE, table);
+      to.bytes(RTA.DST, bytes);
+      to.hostU32(RTA.OIF, deviceIndex);
+      to.hostU32(RTA.PRIORITY, metric);
+      if (gateway !== undefined) to.bytes(RTA.GATEWAY, encodeIp(gateway).bytes);
+      if (source !== undefined) to.bytes(RTA.PREFSRC, encodeIp(source).bytes);
+      if (lockedMtu === undefined) return;
+      to.nest(RTA.METRICS, () => {
+        to.hostU32(RTAX.LOCK, 1 << RTAX.MTU);
+        to.hostU32(RTAX.MTU, lockedMtu);
+      });
+    },
+  };
+}
+
+async function routesIn(messages: readonly Message[], netns: string | undefined): Promise<readonly ListedRoute[]> {
+  const names = await namesOf(messages.flatMap(deviceIndexesIn), netns);
+  return messages.map((message) => {
+    const [family, length, , , shortTable = 0, protocol = 0, , type] = message.body;
+    const attributes = attributesOf(message, rtmsgBytes);
+    const destination = `${decodeIp(attributes.bytes(RTA.DST)) ?? (family === AF_INET ? "0.0.0.0" : "::")}/${length}`;
+    return {
+      table: attributes.hostU32(RTA.TABLE) ?? shortTable,
+      destination,
+      type: (Object.keys(RTN) as (keyof typeof RTN)[]).find((name) => RTN[name] === type) ?? "other",
+      device: names.get(attributes.hostU32(RTA.OIF) ?? 0),
+      devices: deviceIndexesIn(message).flatMap((index) => names.get(index) ?? []),
+      // RTA_VIA is a gateway of the other family, after two bytes that name it.
+      gateway: decodeIp(attributes.bytes(RTA.GATEWAY) ?? attributes.bytes(RTA.VIA)?.subarray(2)),
+      isOnLink: (message.body.readUInt32LE(8) & RTNH_F_ONLINK) !== 0,
+      source: decodeIp(attributes.bytes(RTA.PREFSRC)),
+      metric: attributes.hostU32(RTA.PRIORITY),
+      lockedMtu: attributes.nested(RTA.METRICS)?.hostU32(RTAX.MTU),
+      protocol,
+      deletion: deletionOf(message, `the route to ${destination}`),
+    };
+  });
+}
+
+function deviceIndexesIn(message: Message): readonly number[] {
+  const attributes = attributesOf(message, rtmsgBytes);
+  const hops = attributes.bytes(RTA.MULTIPATH);
+  if (hops === undefined) return [attributes.hostU32(RTA.OIF) ?? 0];
+  const indexes: number[] = [];
+  for (let at = 0; at + rtnexthopBytes <= hops.length; at += Math.max(rtnexthopBytes, hops.readUInt16LE(at)))
+    indexes.push(hops.readUInt32LE(at + 4));
+  return indexes;
+}

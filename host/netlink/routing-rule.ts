@@ -1,0 +1,79 @@
+/** The IPv4 rules that choose a routing table (ip-rule(8)). */
+import {
+  AF_INET,
+  attributesOf,
+  decodeIp,
+  deletionOf,
+  dump,
+  encodeIp,
+  type Listed,
+  NLM_F_CREATE,
+  type Request,
+  send,
+  struct,
+} from "./rtnetlink.ts";
+
+const RTM = { NEWRULE: 32, GETRULE: 34 };
+const FRA = { DST: 1, SRC: 2, IIFNAME: 3, PRIORITY: 6, SUPPRESS_PREFIXLEN: 14, TABLE: 15, PROTOCOL: 21 };
+const FR_ACT_TO_TBL = 1;
+/** systemd-networkd deletes the rules of every other protocol. */
+const RTPROT_KERNEL = 2;
+const fibRuleHdrBytes = 12;
+const noSuppression = 0xffff_ffff;
+
+export interface RoutingRule {
+  readonly priority: number;
+  readonly table: number;
+  /** With prefix length. */
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  /** The interface by which the packet came; `lo` for the host's own. */
+  readonly inputDevice?: string | undefined;
+  /** Routes with a prefix up to this length are ignored. */
+  readonly suppressPrefixLength?: number | undefined;
+}
+
+/** @throws HOST_NETLINK_REFUSED */
+export async function listRoutingRules(netns?: string): Promise<readonly (RoutingRule & Listed)[]> {
+  const header = struct(fibRuleHdrBytes, [AF_INET]);
+  const messages = await dump({ what: "list routing rules", type: RTM.GETRULE, header }, netns);
+  return messages.map((message) => {
+    const [, toLength, fromLength] = message.body;
+    const attributes = attributesOf(message, fibRuleHdrBytes);
+    const prefix = (type: number, length = 0) => (length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined);
+    const priority = attributes.hostU32(FRA.PRIORITY) ?? 0;
+    const suppressed = attributes.hostU32(FRA.SUPPRESS_PREFIXLEN);
+    return {
+      priority,
+      table: attributes.hostU32(FRA.TABLE) ?? 0,
+      from: prefix(FRA.SRC, fromLength),
+      to: prefix(FRA.DST, toLength),
+      inputDevice: attributes.text(FRA.IIFNAME),
+      suppressPrefixLength: suppressed === noSuppression ? undefined : suppressed,
+      deletion: deletionOf(message, `the routing rule ${priority}`),
+    };
+  });
+}
+
+/** The kernel adds a rule even if it has the same one. @throws HOST_NETLINK_REFUSED */
+export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): Promise<void> {
+  const requests = rules.map((rule): Request => {
+    const [from, target] = [rule.from, rule.to].map((text) => (text === undefined ? undefined : encodeIp(text)));
+    return {
+      what: `add the routing rule ${rule.priority}`,
+      type: RTM.NEWRULE,
+      flags: NLM_F_CREATE,
+      header: struct(fibRuleHdrBytes, [AF_INET, target?.length ?? 0, from?.length ?? 0, 0, 0, 0, 0, FR_ACT_TO_TBL]),
+      attributes(to) {
+        to.hostU32(FRA.PRIORITY, rule.priority);
+        to.hostU32(FRA.TABLE, rule.table);
+        to.u8(FRA.PROTOCOL, RTPROT_KERNEL);
+        to.hostU32(FRA.SUPPRESS_PREFIXLEN, rule.suppressPrefixLength);
+        if (from !== undefined) to.bytes(FRA.SRC, from.bytes);
+        if (target !== undefined) to.bytes(FRA.DST, target.bytes);
+        if (rule.inputDevice !== undefined) to.text(FRA.IIFNAME, rule.inputDevice);
+      },
+    };
+  });
+  return send(requests, netns);
+}
