@@ -12,7 +12,6 @@ import type { Crypto } from "../crypto/crypto-port.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
-import type { SharedValuesView } from "../gossip/shared-values.ts";
 import type { Attachment } from "../host/attachment.ts";
 import type { Container } from "../host/container.ts";
 import type { Kernel } from "../host/kernel/state.ts";
@@ -22,6 +21,7 @@ import type { IpamRequest, IpamStatus, Ownership, ReplyOf } from "../ipam-crdt/i
 import type { MembersStatus } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { PeerView } from "../mesh/mesh-types.ts";
+import type { SharingPorts } from "./shared-value.ts";
 
 /** A part of the router. The router calls each member for all features, in the order of `router/features.ts`. */
 export interface Feature extends Partial<AttachHooks> {
@@ -104,12 +104,9 @@ export interface FeatureContext extends MeshContext {
 }
 
 /** The state of the protocols. */
-export interface MeshContext {
+export interface MeshContext extends SharingPorts {
   /** This host's key. */
   readonly self: PeerKey;
-  readonly values: SharedValuesView;
-  /** Shares a value with all hosts, or withdraws it. Resolves when it is durable. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
-  readonly share: (name: string, value: Uint8Array | undefined) => Promise<unknown>;
 
   readonly ipam: () => IpamStatus;
   /** The mesh's settings. Until there is a ring, they are those of `weave launch`. */

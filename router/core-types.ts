@@ -29,7 +29,7 @@ export interface RouterPorts {
   readonly records?: MeshPorts["records"];
   /** See `SharedValuesPorts`. */
   readonly validateValue?: SharedValuesPorts["validate"];
-  /** See `confined-values.ts`. Absent: confined hosts share nothing. */
+  /** See `shared-values.ts`. Absent: confined hosts share nothing. */
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
 }
 

@@ -15,7 +15,7 @@ import { Pacing } from "../base/pacing.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { DatapathOutput } from "../datapath/datapath-types.ts";
-import { type Approval, approvalsIn, isApprovalName } from "../features/subnet-routes/approval.ts";
+import { type Approval, approvalsIn, routeApprovals } from "../features/subnet-routes/approval.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesOutput, SharedValuesView } from "../gossip/shared-values.ts";
 import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
@@ -396,7 +396,8 @@ class Core implements RouterCore {
   #fromValues(stepped: readonly SharedValuesOutput[], request: number | undefined, outputs: RouterOutput[]): void {
     let reply: IpamReply = { ok: true, done: true };
     for (const output of stepped) {
-      if (output.kind === "values-changed" && [...output.names].some(isApprovalName)) this.#approvals = undefined;
+      if (output.kind === "values-changed" && [...output.names].some((name) => routeApprovals.keyOf(name)))
+        this.#approvals = undefined;
       if (output.kind === "publish") this.#publish("values", output.payload);
       else if (output.kind === "refused") reply = { ok: false, code: output.code, message: output.message };
       else outputs.push(output);

@@ -119,12 +119,13 @@ export const modules: Readonly<Record<string, Module>> = {
       "thread.ts": ["node:crypto", "node:net", "node:worker_threads"],
       "upstream.ts": ["node:crypto", "node:dgram", "node:fs", "node:net"],
     },
-    packages: ["dns-packet"],
+    packages: ["dns-packet", "valibot"],
   },
   "features/policy/objects": {
     job: "policies, pods and namespaces: checks what others wrote, and keeps it",
-    imports: ["base", "host", "api"],
+    imports: ["base", "host", "api", "features"],
     shells: {},
+    packages: ["valibot"],
   },
   "features/policy/compiler": {
     job: "compiles policies to nftables rules",

@@ -2,9 +2,10 @@
  * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, or an address outside
  * the mesh, needs an admin: the host is one, or an admin has written the shared value `name/KEY/NAME`.
  */
+import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
-import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
+import { SharedValue } from "../shared-value.ts";
 import { nameOf, type Registration } from "./registration.ts";
 
 /** What the mesh knows about the host that publishes a name. */
@@ -15,20 +16,13 @@ export interface Publisher {
   isApproved(name: string): boolean;
 }
 
-/** The content of an approval. Only its existence counts. */
-export const approval = utf8Encode("{}");
+/** Only its existence counts. */
+export const nameApprovals = new SharedValue({ name: "name/KEY/NAME", schema: v.object({}) });
 
 /** The name of a shared value cannot contain `*`, and a DNS name cannot contain `:`. */
-export function approvalName(host: PeerKey, name: string): string {
-  return `name/${host}/${name.replace("*", ":")}`;
-}
-
-/** Undefined: the shared value is not an approval. */
-export function readApprovalName(valueName: string): { readonly host: PeerKey; readonly name: string } | undefined {
-  const [, host, text = ""] = /^name\/([0-9a-f]{64})\/(.+)$/.exec(valueName) ?? [];
-  const name = nameOf(text.replace(":", "*"));
-  return name === undefined ? undefined : { host: host as PeerKey, name };
-}
+export const approvalKey = (host: PeerKey, name: string) => ({ host, id: name.replace("*", ":") });
+/** Undefined: not a valid name. */
+export const approvedName = (id: string): string | undefined => nameOf(id.replace(":", "*"));
 
 /**
  * The registrations that a DNS server uses, each with the addresses that count; the same array if all do. A wildcard for the whole domain

@@ -1,9 +1,12 @@
 /** The directory against a list of registrations that is searched from end to end, after any changes. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Directory, recordsMax } from "./directory.ts";
-import { nameOf, type Registration, readPage } from "./registration.ts";
+import { nameOf, type Registration } from "./registration.ts";
+import { namePages } from "./registration-pages.ts";
 
+const readPage = (value: Uint8Array | undefined) => namePages.read(value) ?? [];
 const names = ["a.w", "b.a.w", "*.a.w", "c.b.a.w", "*.w", "d.w"];
 const questions = [...names, "x.a.w", "x.b.a.w", "x.y.w", "x.d.w", "x.x.d.w", "w", "other"];
 const aRegistration = fc.record({

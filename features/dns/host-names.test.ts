@@ -1,10 +1,11 @@
 /** What a host tells of its containers' names, when the mesh remembers more than its disk. */
+
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { HostNames, type NamesPorts } from "./host-names.ts";
-import { writePage } from "./registration.ts";
+import { namePages } from "./registration-pages.ts";
 
 const self = "a".repeat(64) as PeerKey;
 
@@ -151,7 +152,7 @@ test("a member's wildcards and outside addresses count only while it is an admin
   );
   // As a hostile router would publish them.
   const page = [named("c", "*.com", 1), { ...named("c", "api", 1), addresses: ["10.32.0.1", "169.254.169.254"] }];
-  told.set(`${member}/names/0`, writePage(page));
+  told.set(`${member}/names/0`, namePages.write(page));
   names.update(told.keys());
   const shown = () =>
     names.status().names.map(({ name, addresses }) => [name.split(".weave")[0], ...addresses].join(" "));

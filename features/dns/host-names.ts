@@ -23,10 +23,10 @@ import { resolvConf } from "../../host/resolv-conf.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { approval, approvalName, countedNames, type Publisher, readApprovalName, refusalOf } from "./approval.ts";
+import { approvalKey, approvedName, countedNames, nameApprovals, type Publisher, refusalOf } from "./approval.ts";
 import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
-import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax } from "./registration.ts";
-import { RegistrationPages } from "./registration-pages.ts";
+import { addressesMax, nameFor, nameOf, type Registration, servicesMax } from "./registration.ts";
+import { namePages, RegistrationPages } from "./registration-pages.ts";
 import { NameService } from "./service.ts";
 import { checkedName, invalid } from "./user-input.ts";
 
@@ -65,7 +65,6 @@ const hostsOwn = "weave:";
 const port = 53;
 /** A container that ends has no name after as long. */
 const lookMs: Millis = 2_000;
-const pageName = /^([0-9a-f]{64})\/names\/\d+$/;
 
 export class HostNames {
   readonly name = "names";
@@ -79,8 +78,7 @@ export class HostNames {
   /** Addresses of each container when somebody last looked. */
   #here = new Map<string, ReadonlySet<string>>();
   readonly #hosts = new Map<PeerKey, HostPages>();
-  /** The shared values that approve a name. */
-  readonly #approvals = new Set<string>();
+  readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** As of the last `#review`. */
   #addressOwners: AddressOwners;
   /** Own pages as they were shared last, and those that changed since `recall` read them. */
@@ -93,6 +91,7 @@ export class HostNames {
   constructor(options: NamesOptions, ports: NamesPorts) {
     this.#options = options;
     this.#ports = ports;
+    this.#approvals = nameApprovals.on(ports);
     const zone = { domain: options.domain, ttl: options.ttl };
     this.#service = new NameService(
       { zone, port, resolvConf },
@@ -145,11 +144,11 @@ export class HostNames {
     for (const name of changed) {
       const value = this.#ports.values.get(name);
       if (isSame(value, this.#shared.get(name))) continue;
-      for (const one of readPage(value)) {
+      for (const one of namePages.read(value) ?? []) {
         const isHere = one.owner.startsWith(hostsOwn) || this.#here.has(one.owner);
         if (isHere && this.#own.get(one) === undefined) this.#own.set(one);
       }
-      this.#own.recall(Number(name.slice(this.#prefix.length)));
+      this.#own.recall(Number(namePages.keyOf(name)?.id));
     }
     await this.#share();
   }
@@ -197,14 +196,14 @@ export class HostNames {
 
   /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
   async approve(host: PeerKey, name: string): Promise<void> {
-    await this.#ports.share(approvalName(host, name), approval);
+    await this.#approvals.set(approvalKey(host, name), {});
   }
 
   /** @throws NOT_AN_ADMIN, NAME_UNKNOWN */
   async revoke(host: PeerKey, name: string): Promise<void> {
-    if (this.#ports.values.get(approvalName(host, name)) === undefined)
+    if (this.#approvals.get(approvalKey(host, name)) === undefined)
       throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave status dns`, { name });
-    await this.#ports.share(approvalName(host, name), undefined);
+    await this.#approvals.set(approvalKey(host, name), undefined);
   }
 
   /** A name more, or addresses and services more for one that its owner has. @throws NAME_INVALID */
@@ -262,20 +261,15 @@ export class HostNames {
   /** Reads these values, which changed. */
   update(names: Iterable<string>): void {
     const { addressOwners } = this.#ports.ipam();
-    const approved = new Set<PeerKey>();
-    for (const name of names) {
-      const approvedHost = readApprovalName(name)?.host;
-      if (approvedHost !== undefined) {
-        approved.add(approvedHost);
-        if (this.#ports.values.get(name) === undefined) this.#approvals.delete(name);
-        else this.#approvals.add(name);
-      }
-      const host = pageName.exec(name)?.[1] as PeerKey | undefined;
+    const changed = [...names];
+    const approved = new Set(this.#approvals.update(changed).map(({ host }) => host));
+    for (const name of changed) {
+      const host = namePages.keyOf(name)?.host;
       if (host === undefined) continue;
       if (host === this.#ports.self) this.#toRecall.add(name);
       const known = this.#hosts.get(host) ?? { pages: new Map(), isAway: undefined, isAdmin: false };
       this.#hosts.set(host, known);
-      known.pages.set(name, readPage(this.#ports.values.get(name)));
+      known.pages.set(name, namePages.read(this.#ports.values.get(name)) ?? []);
       this.#serve(host, known, [name], addressOwners);
     }
     for (const host of approved) {
@@ -323,7 +317,7 @@ export class HostNames {
   #publisher(host: PeerKey, owners: AddressOwners): Publisher {
     return {
       owns: (address) => owners?.isOwner(host, address),
-      isApproved: (name) => this.#ports.isAdmin(host) || this.#ports.values.get(approvalName(host, name)) !== undefined,
+      isApproved: (name) => this.#ports.isAdmin(host) || this.#approvals.get(approvalKey(host, name)) !== undefined,
     };
   }
 
@@ -365,9 +359,12 @@ export class HostNames {
         away: isAway,
       }));
     });
-    const approvals = [...this.#approvals].flatMap((value) => readApprovalName(value) ?? []);
+    const approvals = this.#approvals.all().flatMap(([{ host, id }]) => {
+      const name = approvedName(id);
+      return name === undefined ? [] : [{ name, host: this.#hostView(host) }];
+    });
     return {
-      approvals: approvals.map(({ name, host }) => ({ name, host: this.#hostView(host) })),
+      approvals,
       domain: this.#options.domain,
       ttl: this.#options.ttl,
       listening: addresses,
@@ -391,10 +388,6 @@ export class HostNames {
     this.#here.set(owner, new Set([...(this.#here.get(owner) ?? []), ...addresses]));
   }
 
-  get #prefix(): string {
-    return `${this.#ports.self}/names/`;
-  }
-
   /** That of its runtime, and its host name if that is in the mesh's domain. A process has no name. */
   #namesOf({ name, hostname = "", runtime }: Container): readonly string[] {
     const { domain } = this.#options;
@@ -411,11 +404,13 @@ export class HostNames {
     const sharing = this.#sharing.then(async () => {
       let failure: Error | undefined;
       for (const [page, value] of pages)
-        await this.#sharePage(`${this.#prefix}${page}`, value).catch((error: Error) => {
-          // The next call tries it again. The other pages may withdraw names, and must not wait for that.
-          this.#own.recall(page);
-          failure ??= error;
-        });
+        await this.#sharePage(namePages.nameOf({ host: this.#ports.self, id: String(page) }), value).catch(
+          (error: Error) => {
+            // The next call tries it again. The other pages may withdraw names, and must not wait for that.
+            this.#own.recall(page);
+            failure ??= error;
+          },
+        );
       if (failure) throw failure;
     });
     this.#sharing = sharing.catch(() => {});

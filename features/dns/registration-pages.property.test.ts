@@ -1,9 +1,11 @@
 /** A host that reads all changed pages has all registrations; and a small change shares little. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Registration, readPage } from "./registration.ts";
-import { RegistrationPages } from "./registration-pages.ts";
+import type { Registration } from "./registration.ts";
+import { namePages, RegistrationPages } from "./registration-pages.ts";
 
+const readPage = (value: Uint8Array | undefined) => namePages.read(value) ?? [];
 const registration = (owner: number, name = "n.w"): Registration => ({
   owner: `c${owner}`,
   name,

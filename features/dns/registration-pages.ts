@@ -2,13 +2,45 @@
  * This host's registrations, in the pages that it shares with the mesh: after one change among thousands it shares a few dozen of them
  * again, not all.
  */
+import * as v from "valibot";
+import { wholeNumber } from "../../api/schema.ts";
 import { hashOf } from "../../base/bytes.ts";
-import { type Registration, writePage } from "./registration.ts";
+import { parseIp } from "../../base/ip.ts";
+import { SharedValue, validItems } from "../shared-value.ts";
+import { addressesMax, isService, nameOf, ownerPattern, type Registration, servicesMax } from "./registration.ts";
 
 type Identity = Pick<Registration, "owner" | "name" | "network">;
 
 /** What a page is meant to hold: six kilobytes or so. */
 const pageSize = 64;
+
+const registrationsMax = 4 * pageSize;
+
+const Item = v.object({
+  owner: v.pipe(v.string(), v.regex(ownerPattern)),
+  name: v.pipe(
+    v.string(),
+    v.check((name) => nameOf(name) === name),
+  ),
+  network: wholeNumber(0, 0xffff),
+  addresses: v.pipe(
+    v.array(
+      v.pipe(
+        v.string(),
+        v.check((text) => parseIp(text) === text),
+      ),
+    ),
+    v.maxLength(addressesMax),
+  ),
+  services: v.pipe(v.record(v.pipe(v.string(), v.check(isService)), wholeNumber(1, 65_535)), v.maxEntries(servicesMax)),
+});
+
+export const namePages = new SharedValue({
+  name: "KEY/names/NUMBER",
+  schema: validItems<Registration>(Item, registrationsMax),
+  toJson: (page) => (page.length === 0 ? undefined : page),
+  isWithin: (page, networks) => page.every(({ network }) => networks.some(({ number }) => number === network)),
+});
 
 export class RegistrationPages {
   /** Always a power of two; each by owner, name and network. */
@@ -50,7 +82,7 @@ export class RegistrationPages {
   takeChanged(): ReadonlyMap<number, Uint8Array | undefined> {
     const changed = [...this.#changed].map((number): [number, Uint8Array | undefined] => {
       const page = [...(this.#pages[number]?.values() ?? [])];
-      return [number, page.length === 0 ? undefined : writePage(page)];
+      return [number, namePages.write(page)];
     });
     this.#changed.clear();
     return new Map(changed);

@@ -1,9 +1,12 @@
 /** Arbitrary pages from other hosts, and arbitrary names of containers. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Directory } from "./directory.ts";
-import { addressesMax, nameFor, nameOf, type Registration, readPage, servicesMax, writePage } from "./registration.ts";
+import { addressesMax, nameFor, nameOf, type Registration, servicesMax } from "./registration.ts";
+import { namePages } from "./registration-pages.ts";
 
+const readPage = (value: Uint8Array | undefined) => namePages.read(value) ?? [];
 const good: Registration = {
   owner: "c",
   name: "a.w",
@@ -31,7 +34,7 @@ test("whatever a page has, reading it gives registrations with known fields, and
     fc.property(aPage, (page) => {
       const read = readPage(page);
       for (const one of read) expect(Object.keys(one)).toEqual(["owner", "name", "network", "addresses", "services"]);
-      expect(readPage(writePage(read))).toEqual(read);
+      expect(readPage(namePages.write(read))).toEqual(read);
       // As on its way to the name server's thread.
       new Directory(() => true).set("p", structuredClone(read), false);
     }),
@@ -53,7 +56,7 @@ test("one registration that cannot be read costs itself alone, and surplus is no
 
 test("a name of a separate network needs a valid number", () => {
   const separate = { ...good, network: 7 };
-  const page = writePage([separate]);
+  const page = namePages.write([separate]);
   expect(readPage(page)).toEqual([separate]);
   const wrong = [undefined, -1, 1.5, 65_536, "7", null].map((network) => ({ ...good, network }));
   expect(readPage(bytesOf(wrong))).toEqual([]);

@@ -1,10 +1,6 @@
-/**
- * What a host reports about a name: which container has it, with which addresses. Pages of registrations are shared values of their
- * host, so all of this may be hostile: what is read becomes new objects with known fields and limits.
- */
+/** A name, the container that has it, and its addresses. */
 
 import { hashOf } from "../../base/bytes.ts";
-import { parseIp } from "../../base/ip.ts";
 
 export interface Registration {
   /** A container's id; or `weave:extern` and `weave:expose`, for what is not a container. */
@@ -21,8 +17,6 @@ export interface Registration {
 
 export const addressesMax = 256;
 export const servicesMax = 64;
-/** Of a page. A host puts about a quarter of that in one (`registration-pages.ts`). */
-const registrationsMax = 256;
 
 const labelLengthMax = 63;
 /** Limits the names that exist because there is a name below them. */
@@ -31,7 +25,7 @@ const label = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?";
 const hostName = new RegExp(`^(?:\\*\\.)?${label}(?:\\.${label}){0,${labelsMax - 1}}$`);
 const service = /^_[a-z0-9-]{1,62}\._(?:tcp|udp|sctp)$/;
 /** As `Attachment.containerId`. */
-const ownerPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
+export const ownerPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
 
 /** Of a whole name, which leaves the first label of a service room. */
 const nameLengthMax = 253;
@@ -62,41 +56,4 @@ export function nameFor(container: string, domain: string): string {
 
 export function isService(text: string): boolean {
   return service.test(text);
-}
-
-export function writePage(registrations: readonly Registration[]): Uint8Array {
-  return Buffer.from(JSON.stringify(registrations));
-}
-
-/** What cannot be read is left out: it may be of a later version. */
-export function readPage(value: Uint8Array | undefined): readonly Registration[] {
-  if (value === undefined) return [];
-  try {
-    const listed: unknown = JSON.parse(Buffer.from(value).toString());
-    return Array.isArray(listed) ? listed.slice(0, registrationsMax).flatMap((one) => readRegistration(one) ?? []) : [];
-  } catch {
-    return [];
-  }
-}
-
-function readRegistration(value: unknown): Registration | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  const { owner, name, network, addresses, services } = value as Partial<Record<keyof Registration, unknown>>;
-  if (typeof owner !== "string" || !ownerPattern.test(owner)) return undefined;
-  if (typeof name !== "string" || nameOf(name) !== name) return undefined;
-  if (typeof network !== "number" || !Number.isInteger(network) || network < 0 || network > 0xffff) return undefined;
-  if (!Array.isArray(addresses) || addresses.length > addressesMax || !addresses.every(isNormalAddress))
-    return undefined;
-  if (typeof services !== "object" || services === null) return undefined;
-  const ports = Object.entries(services);
-  if (ports.length > servicesMax || !ports.every(isServiceWithPort)) return undefined;
-  return { owner, name, network, addresses: [...addresses], services: Object.fromEntries(ports) };
-}
-
-function isNormalAddress(value: unknown): value is string {
-  return typeof value === "string" && parseIp(value) === value;
-}
-
-function isServiceWithPort([name, port]: readonly [string, unknown]): boolean {
-  return isService(name) && Number.isInteger(port) && (port as number) > 0 && (port as number) < 65_536;
 }

@@ -6,7 +6,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { decodeHello, encodeHello, macsPerHelloMax } from "./hello.ts";
 import { lanRoles } from "./lan-rules.ts";
-import { decodeSettings } from "./settings.ts";
+import { lanPorts } from "./settings.ts";
 
 const identity = identityOf(realCrypto, new Uint8Array(32).fill(7));
 const byte = fc.nat(255).map((value) => value.toString(16).padStart(2, "0"));
@@ -62,8 +62,8 @@ test("an invalid setting costs only itself", () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.uint8Array(), (other, bytes) => {
       const ports = [other, { ...valid, port: "eth1 up" }, { ...valid, later: true }];
-      expect(decodeSettings(utf8Encode(JSON.stringify({ ports })))).toEqual([valid]);
-      expect(decodeSettings(bytes)).toEqual([]);
+      expect(lanPorts.read(utf8Encode(JSON.stringify({ ports })))?.ports).toEqual([valid]);
+      expect(lanPorts.read(bytes)).toBeUndefined();
     }),
   );
 });

@@ -16,7 +16,7 @@ import { helloEveryMs, silenceMs } from "./election.ts";
 import { isLanPort, refusalOf, releaseInterface, releaseLanPorts, takeInterface } from "./lan-interface.ts";
 import { isOpen, LanPort, type LanPortParts } from "./lan-port.ts";
 import { type LanFilter, lanMtu, lanRuleCount, lanRules, lanTableOf } from "./lan-rules.ts";
-import { decodeSettings, encodeSettings, lanPortsMax, type PortSetting, settingsName } from "./settings.ts";
+import { lanPorts, lanPortsMax, type PortSetting } from "./settings.ts";
 
 interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "openSocket"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
@@ -36,6 +36,7 @@ export class HostLan {
   ];
   readonly #parts: HostLanParts;
   readonly #inTurn = oneAtATime();
+  readonly #shared: ReturnType<typeof lanPorts.on>;
   #settings: readonly PortSetting[];
   readonly #working = new Map<string, LanPort>();
   /** By port, why it does not work. */
@@ -46,7 +47,8 @@ export class HostLan {
 
   constructor(parts: HostLanParts) {
     this.#parts = parts;
-    this.#settings = decodeSettings(parts.values.get(settingsName(parts.identity.key)));
+    this.#shared = lanPorts.on(parts);
+    this.#settings = this.#shared.get({ host: parts.self })?.ports ?? [];
   }
 
   /** Announces the MTU, also after each change. Devices would remember the smaller MTU of an ICMP error for minutes. */
@@ -153,7 +155,7 @@ export class HostLan {
 
   async #store(settings: readonly PortSetting[]): Promise<void> {
     const sorted = settings.toSorted((a, b) => (a.port < b.port ? -1 : 1));
-    await this.#parts.share(settingsName(this.#parts.identity.key), encodeSettings(sorted));
+    await this.#shared.set({ host: this.#parts.self }, { ports: sorted });
     this.#settings = sorted;
     this.beforeConnect();
   }
@@ -234,12 +236,11 @@ export class HostLan {
   }
 
   #portParts(): LanPortParts {
-    const { values } = this.#parts;
     return {
       ...this.#parts,
       isKnown: (host, network) =>
         this.#parts.mayUseNetwork(host, network) &&
-        (this.#parts.host(host) !== undefined || values.get(settingsName(host)) !== undefined),
+        (this.#parts.host(host) !== undefined || this.#shared.get({ host }) !== undefined),
       isOwnSession: (session) => [...this.#working.values()].some((port) => port.session === session),
     };
   }

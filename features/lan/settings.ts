@@ -1,7 +1,8 @@
 /**
- * A host's LAN ports as the shared value `KEY/lan-ports`. The router stores them in this way. Other hosts only look whether the value
- * exists: then they accept the host's hellos, also while they cannot reach it. Pure.
+ * A host's LAN ports. The router stores them as a shared value. Other hosts only check whether it exists: then they accept the host's
+ * hellos, also while they cannot reach it. Pure.
  */
+import { SharedValue, validItems } from "../shared-value.ts";
 import * as v from "valibot";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
@@ -16,16 +17,9 @@ const PortSetting = v.object({
   shareDhcp: v.boolean(),
 });
 
-export const settingsName = (host: PeerKey): string => `${host}/lan-ports`;
-
-export function encodeSettings(settings: readonly PortSetting[]): Uint8Array | undefined {
-  return settings.length === 0 ? undefined : utf8Encode(JSON.stringify({ ports: settings }));
-}
-
-/** Leaves out what is not valid. */
-export function decodeSettings(value: Uint8Array | undefined): readonly PortSetting[] {
-  const Value = v.pipe(v.string(), v.parseJson(), v.object({ ports: v.array(v.unknown()) }));
-  const read = v.safeParse(Value, new TextDecoder().decode(value));
-  const ports = read.success ? read.output.ports.slice(0, lanPortsMax) : [];
-  return ports.map((one) => v.safeParse(PortSetting, one)).flatMap((one) => (one.success ? [one.output] : []));
-}
+export const lanPorts = new SharedValue({
+  name: "KEY/lan-ports",
+  schema: v.object({ ports: validItems(PortSetting, lanPortsMax) }),
+  toJson: (value) => (value.ports.length === 0 ? undefined : value),
+  isWithin: ({ ports }, networks) => ports.every(({ network }) => networks.some(({ name }) => name === network)),
+});

@@ -4,16 +4,14 @@
  */
 
 import type { MulticastView } from "../../api/multicast.ts";
-import { bytesEqual } from "../../base/bytes.ts";
 import { event } from "../../base/machine.ts";
 import { Pacing } from "../../base/pacing.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { listAttached } from "../../host/attachment.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import { listGroupPorts } from "./group-ports.ts";
-import { encodeMemberships, readMemberships, valueNameOf } from "./memberships.ts";
+import { memberships } from "./memberships.ts";
 import { type GroupRate, multicastView } from "./view.ts";
 
 /** A value of the largest size each second takes less than half of the rate that other hosts accept (gossip/record-rates.ts). */
@@ -24,17 +22,19 @@ const ratesFreshMs = 2_000;
 export class HostMulticast {
   readonly name = "multicast";
   readonly #ports: FeatureContext;
+  readonly #shared: ReturnType<typeof memberships.on>;
   readonly #pacing = new Pacing(sharePacing);
   #isOn = false;
   /** Undefined: unknown, so this host needs all groups. */
   #own: readonly NetworkGroups[] | undefined;
   #cancelShare: (() => void) | undefined;
-  /** By short id, the value from which the process has a peer's groups, and whether it was valid. */
-  #pushed = new Map<number, { readonly value: Uint8Array | undefined; readonly hasGroups: boolean }>();
+  /** By short id, the groups that the process has of a peer. */
+  readonly #pushed = new Map<number, readonly NetworkGroups[] | undefined>();
   #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
 
   constructor(ports: FeatureContext) {
     this.#ports = ports;
+    this.#shared = memberships.on(ports);
   }
 
   processMessage(message: FromProcess): void {
@@ -45,9 +45,9 @@ export class HostMulticast {
   }
 
   update(names: ReadonlySet<string>): void {
-    for (const name of names) {
-      const peer = this.#ports.peers()?.get(name.slice(0, name.indexOf("/")) as PeerKey);
-      if (peer === undefined || name !== valueNameOf(peer.key)) continue;
+    for (const { host } of this.#shared.update(names)) {
+      const peer = this.#ports.peers()?.get(host);
+      if (peer === undefined) continue;
       // An older value of ours may come back from other hosts.
       if (peer.key === this.#ports.self && this.#own !== undefined) this.#shareSoon();
       else if (this.#pushed.has(peer.shortId)) this.#push(peer);
@@ -65,7 +65,7 @@ export class HostMulticast {
       .map(({ key, name, nickname }) => ({
         name,
         nickname,
-        networks: readMemberships(this.#ports.values.get(valueNameOf(key))),
+        networks: this.#shared.get({ host: key }),
       }));
     const rates =
       this.#rates !== undefined && this.#ports.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
@@ -91,22 +91,21 @@ export class HostMulticast {
 
   #share(): void {
     this.#cancelShare = undefined;
-    const name = valueNameOf(this.#ports.self);
-    const shared = this.#ports.values.get(name);
+    const key = { host: this.#ports.self };
+    const shared = this.#shared.get(key);
     const allowed = this.#ports.confinement();
     // The process also reports the default network, whose bridge every host has.
     const own = this.#own?.filter(({ network }) => allowed?.some(({ number }) => number === network) ?? true);
-    const value = own && encodeMemberships(own);
     // A host without a value gets all groups anyway.
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
-    if (shared === undefined ? !isKnown : value !== undefined && bytesEqual(shared, value)) return;
+    if (shared === undefined ? !isKnown : own !== undefined && this.#shared.has(key, own)) return;
     this.#pacing.took(this.#ports.clock.now(), this.#ports.peers()?.size);
     const report = ({ message }: Error) =>
       this.#ports.event(event("warn", "multicast-groups-not-shared", { reason: message }));
-    this.#ports.share(name, value).catch((error: Error) => {
+    this.#shared.set(key, own).catch((error: Error) => {
       report(error);
       // An outdated list would keep new listeners from their groups. Without a list this host gets all groups.
-      if (shared !== undefined && value !== undefined) this.#ports.share(name, undefined).catch(report);
+      if (shared !== undefined && own !== undefined) this.#shared.set(key, undefined).catch(report);
     });
   }
 
@@ -121,15 +120,14 @@ export class HostMulticast {
     for (const peer of this.#ports.peers()?.values() ?? []) {
       if (!hasGroups.has(peer.shortId) || !(peer.reachable || peer.stale)) continue;
       const pushed = this.#pushed.get(peer.shortId);
-      const isCurrent = pushed?.value === this.#ports.values.get(valueNameOf(peer.key));
-      if (!isCurrent || pushed?.hasGroups !== hasGroups.get(peer.shortId)) this.#push(peer);
+      const isCurrent = this.#pushed.has(peer.shortId) && pushed === this.#shared.get({ host: peer.key });
+      if (!isCurrent || (pushed !== undefined) !== hasGroups.get(peer.shortId)) this.#push(peer);
     }
   }
 
   #push({ key, shortId }: PeerView): void {
-    const value = this.#ports.values.get(valueNameOf(key));
-    const networks = readMemberships(value);
-    this.#pushed.set(shortId, { value, hasGroups: networks !== undefined });
+    const networks = this.#shared.get({ host: key });
+    this.#pushed.set(shortId, networks);
     this.#ports.datapath.send({ kind: "groups", peer: shortId, networks });
   }
 }

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
-import { encodeMemberships, groupsMax, readMemberships } from "./memberships.ts";
+import { groupsMax, memberships } from "./memberships.ts";
 
 const networks = fc.uniqueArray(
   fc.record(
@@ -12,7 +12,7 @@ const networks = fc.uniqueArray(
   ),
   { selector: ({ network }) => network },
 );
-const read = (value: unknown) => readMemberships(utf8Encode(JSON.stringify(value)));
+const read = (value: unknown) => memberships.read(utf8Encode(JSON.stringify(value)));
 
 function isShort(address: string): boolean {
   return address.length <= 39;
@@ -21,14 +21,14 @@ function isShort(address: string): boolean {
 test("a host's groups are read as they were written, whatever the order of its networks", () => {
   fc.assert(
     fc.property(networks, (all) => {
-      expect(encodeMemberships(all.toReversed())).toEqual(encodeMemberships(all));
-      expect(readMemberships(encodeMemberships(all))).toEqual(all.toSorted((a, b) => a.network - b.network));
+      expect(memberships.write(all.toReversed())).toEqual(memberships.write(all));
+      expect(memberships.read(memberships.write(all))).toEqual(all.toSorted((a, b) => a.network - b.network));
     }),
   );
 });
 
 test("any other value means that the host gets all groups", () => {
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => readMemberships(bytes) === undefined));
+  fc.assert(fc.property(fc.uint8Array(), (bytes) => memberships.read(bytes) === undefined));
   fc.assert(
     fc.property(fc.jsonValue(), (groups) => Array.isArray(groups) || !read({ networks: [{ network: 0, groups }] })),
   );
@@ -42,8 +42,8 @@ test("fields of a later release are left out", () => {
 
 test("the networks share one limit, and the largest value can be shared", () => {
   const groups = Array.from({ length: groupsMax }, () => "ff05:1111:2222:3333:4444:5555:6666:7777");
-  const largest = encodeMemberships([{ network: 0, groups }]);
-  expect([isShareable("name", largest), readMemberships(largest)?.length]).toEqual([true, 1]);
+  const largest = memberships.write([{ network: 0, groups }]);
+  expect([isShareable("name", largest), memberships.read(largest)?.length]).toEqual([true, 1]);
   expect(
     read({
       networks: [

@@ -18,7 +18,7 @@ interface Host {
 }
 
 export interface MulticastFacts {
-  /** `networks`: as `readMemberships` returns them. */
+  /** `networks`: the host's value `memberships`. */
   readonly hosts: readonly (Host & { readonly networks: readonly NetworkGroups[] | undefined })[];
   readonly groupPorts: readonly GroupPort[];
   readonly attached: readonly Pick<Attachment, "hostInterface" | "containerId">[];

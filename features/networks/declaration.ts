@@ -1,67 +1,52 @@
-/**
- * The shared value `KEY/networks`: the networks that a host created or used, and the declarations of other hosts that it removed.
- * Any member writes one, so the reader makes new objects with known fields and limits. A bad entry costs only that entry.
- */
-import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
-import { isFields, jsonIn } from "../../base/fields.ts";
+/** The networks that a host created or used, and the declarations of other hosts that it removed. */
+import * as v from "valibot";
+import { type Parsed, subnet } from "../../api/schema.ts";
+import { formatCidr } from "../../base/address.ts";
+import { isSameNetwork } from "../../mesh/members/terms.ts";
+import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { defaultNetworkName, isNetworkName, prefixLengthMax } from "./network.ts";
-
-export interface Declaration {
-  /** Random, 8 hex digits. A removal names it, so a network that is created again is not removed again. */
-  readonly id: string;
-  readonly name: string;
-  readonly subnet: Cidr;
-  /** The host has containers or other ports on the network. */
-  readonly used: boolean;
-}
-
-export interface HostDeclarations {
-  readonly networks: readonly Declaration[];
-  /** Ids of declarations. */
-  readonly removed: readonly string[];
-}
 
 /** Of one host. With both at their limit, the value is still small enough to share. */
 export const declarationsMax = 256;
 export const removalsMax = 4_096;
 
+/** Random. A removal names it, so a network that is created again is not removed again. */
+const id = v.pipe(v.string(), v.regex(/^[0-9a-f]{8}$/));
+
+export type Declaration = Parsed<typeof Declaration>;
+const Declaration = v.object({
+  id,
+  name: v.pipe(v.string(), v.check(isNetworkName), v.notValue(defaultNetworkName)),
+  subnet: v.pipe(
+    subnet,
+    v.check(({ prefixLength }) => prefixLength <= prefixLengthMax),
+  ),
+  /** The host has containers or other ports on the network. */
+  used: flag,
+});
+
+export type HostDeclarations = Parsed<typeof HostDeclarations>;
+const HostDeclarations = v.object({
+  networks: v.optional(
+    validItems(Declaration, declarationsMax, ({ name }) => name),
+    [],
+  ),
+  removed: v.optional(validItems(id, removalsMax), []),
+});
+
 export const noDeclarations: HostDeclarations = { networks: [], removed: [] };
 
-/** Never throws. */
-export function readDeclarations(value: Uint8Array | undefined): HostDeclarations {
-  const { networks, removed } = fieldsOf(value);
-  const valid = firstOf(networks, declarationsMax).flatMap((one) => readDeclaration(one) ?? []);
-  return {
-    networks: [...new Map(valid.map((one) => [one.name, one])).values()],
-    removed: firstOf(removed, removalsMax).filter(isId),
-  };
-}
-
-/** Undefined if there is nothing to declare. */
-export function writeDeclarations({ networks, removed }: HostDeclarations): Uint8Array | undefined {
-  if (networks.length + removed.length === 0) return undefined;
-  const written = networks.map(({ id, name, subnet, used }) => ({ id, name, subnet: formatCidr(subnet), used }));
-  return Buffer.from(JSON.stringify({ networks: written, removed }));
-}
-
-function fieldsOf(value: Uint8Array | undefined): { readonly networks?: unknown; readonly removed?: unknown } {
-  const parsed = jsonIn(value);
-  return isFields(parsed) ? parsed : {};
-}
-
-function firstOf(list: unknown, count: number): readonly unknown[] {
-  return Array.isArray(list) ? list.slice(0, count) : [];
-}
-
-function readDeclaration(entry: unknown): Declaration | undefined {
-  if (!isFields(entry)) return undefined;
-  const { id, name, subnet: text, used } = entry;
-  if (!isId(id) || typeof name !== "string" || !isNetworkName(name) || name === defaultNetworkName) return undefined;
-  const subnet = typeof text === "string" ? parseCidr(text) : undefined;
-  if (subnet === undefined || subnet.prefixLength > prefixLengthMax) return undefined;
-  return { id, name, subnet, used: used === true };
-}
-
-function isId(value: unknown): value is string {
-  return typeof value === "string" && /^[0-9a-f]{8}$/.test(value);
-}
+export const declarations = new SharedValue({
+  name: "KEY/networks",
+  schema: HostDeclarations,
+  toJson: ({ networks, removed }) =>
+    networks.length + removed.length === 0
+      ? undefined
+      : {
+          networks: networks.map(({ id, name, subnet, used }) => ({ id, name, subnet: formatCidr(subnet), used })),
+          removed,
+        },
+  // It may only repeat what the admin signed. A removal names a declaration of any network.
+  isWithin: ({ networks, removed }, granted) =>
+    removed.length === 0 && networks.every((one) => granted.some((other) => isSameNetwork(one, other))),
+});

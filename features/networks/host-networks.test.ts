@@ -5,13 +5,13 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { writeDeclarations } from "./declaration.ts";
+import { declarations } from "./declaration.ts";
 import { HostNetworks } from "./host-networks.ts";
 
 test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also before it has the ring", async (text) => {
   const meshRange = parseCidr("10.32.0.0/12") as Cidr;
   const declared = { id: "00000000", name: "db", subnet: parseCidr(text) as Cidr, used: true };
-  const value = writeDeclarations({ networks: [declared], removed: [] }) as Uint8Array;
+  const value = declarations.write({ networks: [declared], removed: [] }) as Uint8Array;
   const values = new Map([[`${"b".repeat(64)}/networks`, value]]);
   let range: Cidr | undefined;
   const unexpected = () => expect.fail("the host began to use the network");

@@ -7,7 +7,7 @@
 import { apiError } from "../../api/error.ts";
 import type { NetworkView } from "../../api/networks.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { bytesEqual, toHex } from "../../base/bytes.ts";
+import { toHex } from "../../base/bytes.ts";
 import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -20,13 +20,7 @@ import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
 import type { Terms } from "../../mesh/members/terms.ts";
 import type { DatapathContext, FeatureContext } from "../feature.ts";
-import {
-  declarationsMax,
-  type HostDeclarations,
-  readDeclarations,
-  removalsMax,
-  writeDeclarations,
-} from "./declaration.ts";
+import { declarations, declarationsMax, type HostDeclarations, removalsMax } from "./declaration.ts";
 import { isSameSubnet, MeshNetworks } from "./mesh-networks.ts";
 import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
 import { isolateNetworks } from "./network-isolation.ts";
@@ -67,7 +61,6 @@ export type Networks = Pick<
   | "watch"
 >;
 
-const valueName = /^([0-9a-f]{64})\/networks$/;
 const sweepEveryMs: Millis = 20_000;
 /** Hosts that an error names, and conflicts in `weave status`. */
 const namedMax = 3;
@@ -76,7 +69,7 @@ export class HostNetworks {
   readonly name = "networks";
   readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
   readonly #ports: NetworksPorts;
-  readonly #declarations = new Map<PeerKey, HostDeclarations>();
+  readonly #declarations: ReturnType<typeof declarations.on>;
   /** By holder; a symbol stands for an attach that is under way. */
   readonly #holds = new Map<string | symbol, Network>();
   readonly #listeners: (() => void | Promise<void>)[] = [];
@@ -88,7 +81,7 @@ export class HostNetworks {
 
   constructor(ports: NetworksPorts) {
     this.#ports = ports;
-    this.#read(Array.from(ports.values.all(), ([name]) => name));
+    this.#declarations = declarations.on(ports);
   }
 
   /** Removes nothing, because holders begin later. */
@@ -105,7 +98,7 @@ export class HostNetworks {
   }
 
   update(names: ReadonlySet<string>): void {
-    if (this.#read(names) && this.#hasBegun && this.#declarations.has(this.#ports.self))
+    if (this.#read(names) && this.#hasBegun && this.#declarations.get({ host: this.#ports.self }) !== undefined)
       this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
@@ -286,23 +279,16 @@ export class HostNetworks {
 
   /** False if none of the names is about networks. */
   #read(names: Iterable<string>): boolean {
-    let isChanged = false;
-    for (const name of names) {
-      const host = valueName.exec(name)?.[1] as PeerKey | undefined;
-      if (host === undefined) continue;
-      const value = this.#ports.values.get(name);
-      if (value === undefined) this.#declarations.delete(host);
-      else this.#declarations.set(host, readDeclarations(value));
-      this.#view = undefined;
-      isChanged = true;
-    }
+    const isChanged = this.#declarations.update(names).length > 0;
+    if (isChanged) this.#view = undefined;
     return isChanged;
   }
 
   #mesh(): MeshNetworks {
     const present = this.#ports.present();
-    if (this.#view?.present !== present)
-      this.#view = { mesh: new MeshNetworks(this.#declarations, this.#ports.self, present), present };
+    if (this.#view?.present === present) return this.#view.mesh;
+    const byHost = new Map(this.#declarations.all().map(([{ host }, declared]) => [host, declared]));
+    this.#view = { mesh: new MeshNetworks(byHost, this.#ports.self, present), present };
     return this.#view.mesh;
   }
 
@@ -313,13 +299,11 @@ export class HostNetworks {
   readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
 
   async #share({ networks, removed }: HostDeclarations): Promise<void> {
-    const name = `${this.#ports.self}/networks`;
+    const key = { host: this.#ports.self };
     const kept = networks.slice(0, declarationsMax).toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    const value = writeDeclarations({ networks: kept, removed });
-    const none = new Uint8Array(0);
-    if (bytesEqual(value ?? none, this.#ports.values.get(name) ?? none)) return;
-    await this.#ports.share(name, value);
-    this.#read([name]);
+    if (this.#declarations.has(key, { networks: kept, removed })) return;
+    await this.#declarations.set(key, { networks: kept, removed });
+    this.#read([declarations.nameOf(key)]);
   }
 
   #newId(): string {

@@ -9,15 +9,16 @@ import {
   type Declaration,
   declarationsMax,
   type HostDeclarations,
-  readDeclarations,
+  declarations as kind,
+  noDeclarations,
   removalsMax,
-  writeDeclarations,
 } from "./declaration.ts";
 import { MeshNetworks } from "./mesh-networks.ts";
 import { chooseSubnet, numberOf } from "./network.ts";
 
 const cidr = (text: string) => parseCidr(text) as Cidr;
 const json = (value: unknown) => Buffer.from(JSON.stringify(value));
+const readDeclarations = (value: Uint8Array | undefined) => kind.read(value) ?? noDeclarations;
 const keys = ["a", "b", "c", "d"] as PeerKey[];
 const [self, other] = keys as [PeerKey, PeerKey];
 const everyHost = new Set(keys);
@@ -39,7 +40,7 @@ describe("the reader", () => {
   test("reads what was written", () => {
     fc.assert(
       fc.property(declarations, (one) => {
-        expect(readDeclarations(writeDeclarations(one))).toEqual(one);
+        expect(readDeclarations(kind.write(one))).toEqual(one);
       }),
     );
   });
@@ -73,9 +74,9 @@ describe("the reader", () => {
       subnet: cidr("100.100.100.100/30"),
       used: false,
     }));
-    const read = readDeclarations(writeDeclarations({ networks, removed: Array(removalsMax + 1).fill("00000001") }));
+    const read = readDeclarations(kind.write({ networks, removed: Array(removalsMax + 1).fill("00000001") }));
     expect([read.networks.length, read.removed.length]).toEqual([declarationsMax, removalsMax]);
-    expect(isShareable("networks", writeDeclarations(read))).toBe(true);
+    expect(isShareable("networks", kind.write(read))).toBe(true);
   });
 });
 

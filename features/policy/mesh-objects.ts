@@ -16,7 +16,6 @@ import {
   type RefusedObject,
 } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
-import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import type { AddressOwners } from "../../ipam-crdt/address-owners.ts";
@@ -25,7 +24,15 @@ import { refusalOf } from "./kubernetes-objects.ts";
 import { readManifest } from "./objects/manifest.ts";
 import type { Objects } from "./objects/objects.ts";
 import { nameIn, namespaceOf, readLabelled } from "./objects/read-objects.ts";
-import { type Container, containersIn, objectsIn, uidOf } from "./objects/shared-values.ts";
+import {
+  type Container,
+  clusterPolicySpecs,
+  hostContainers,
+  namespaceLabels,
+  objectsIn,
+  policySpecs,
+  uidOf,
+} from "./objects/shared-values.ts";
 import { PodNames } from "./pod-names.ts";
 
 export interface MeshPorts extends Pick<FeatureContext, "self" | "values" | "share" | "present" | "event"> {
@@ -46,7 +53,6 @@ interface HostReport {
   isPresent: boolean;
 }
 
-const isOfPolicy = /^(?:policy|cluster-policy|namespace)\/|^[0-9a-f]{64}\/containers$/;
 /** Lines in the log for the values of one reading. */
 const refusalsLoggedMax = 20;
 
@@ -86,7 +92,7 @@ export class MeshObjects {
     const value = this.#ports.values.get(this.#ownName);
     if (value === this.#heard) return;
     this.#heard = value;
-    const reported = containersIn(jsonIn(value), () => {});
+    const reported = hostContainers.read(value)?.containers ?? [];
     const text = JSON.stringify(reported);
     if (text === this.#shared) return;
     const here = new Set(containers);
@@ -106,25 +112,26 @@ export class MeshObjects {
     const refused: RefusedObject[] = [];
     let mesh: MeshNow | undefined;
     for (const name of names) {
-      if (!isOfPolicy.test(name)) continue;
+      const [policy, cluster, namespace] = [policySpecs, clusterPolicySpecs, namespaceLabels].map((kind) =>
+        kind.keyOf(name),
+      );
+      const host = hostContainers.keyOf(name)?.host;
+      if (!(policy || cluster || namespace || host)) continue;
       this.#isUsed = true;
-      const value = this.#ports.values.get(name);
-      const [about = "", first = "", ...rest] = name.split("/");
-      const read = objectsIn([name, value]);
+      const read = objectsIn(name, this.#ports.values.get(name));
       refused.push(...read.refused);
-      const id = [first, ...rest].join("/");
-      if (about === "policy") {
-        changes.policies.add(id);
-        setOrDelete(this.#policies, id, read.objects.policies[0]);
-      } else if (about === "cluster-policy") {
-        changes.clusterPolicies.add(id);
-        setOrDelete(this.#clusterPolicies, id, read.objects.clusterPolicies?.[0]);
-      } else if (about === "namespace") {
-        changes.namespaces.add(id);
-        setOrDelete(this.#namespaces, id, read.objects.namespaces[0]);
-      } else {
+      if (policy) {
+        changes.policies.add(policy.id);
+        setOrDelete(this.#policies, policy.id, read.objects.policies[0]);
+      } else if (cluster) {
+        changes.clusterPolicies.add(cluster.id);
+        setOrDelete(this.#clusterPolicies, cluster.id, read.objects.clusterPolicies?.[0]);
+      } else if (namespace) {
+        changes.namespaces.add(namespace.id);
+        setOrDelete(this.#namespaces, namespace.id, read.objects.namespaces[0]);
+      } else if (host) {
         mesh ??= this.#meshNow();
-        this.#setReport(about as PeerKey, read.objects.pods, mesh, changes);
+        this.#setReport(host, read.objects.pods, mesh, changes);
       }
     }
     if (changes.isEmpty) return false;
@@ -157,7 +164,7 @@ export class MeshObjects {
     });
     const values = read.map((one) =>
       one.kind === "Namespace"
-        ? sharedValueOf(`namespace/${one.namespace.name}`, one.namespace.labels)
+        ? sharedValueOf(namespaceLabels.nameOf({ id: one.namespace.name }), one.namespace.labels)
         : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
     );
     for (const [at, [name, value]] of values.entries())
@@ -205,7 +212,7 @@ export class MeshObjects {
   }
 
   get #ownName(): string {
-    return `${this.#ports.self}/containers`;
+    return hostContainers.nameOf({ host: this.#ports.self });
   }
 
   async #shareOwn(): Promise<void> {
@@ -297,7 +304,7 @@ function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined):
 }
 
 function valueNameOf(policy: PolicyName): string {
-  return `${policy.namespace === undefined ? "cluster-policy" : "policy"}/${policyIdOf(policy)}`;
+  return (policy.namespace === undefined ? clusterPolicySpecs : policySpecs).nameOf({ id: policyIdOf(policy) });
 }
 
 /** `what`: for people. @throws POLICY_INVALID: other hosts would refuse it */

@@ -1,64 +1,42 @@
-/**
- * The shared value `KEY/routes` lists the networks to which a host forwards. Another host wrote it, so it becomes new objects with
- * limits.
- */
-import { type Cidr, formatCidr, formatIpv4, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
-import { utf8Encode } from "../../base/bytes.ts";
-import { isFields, jsonIn } from "../../base/fields.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+/** The networks to which a host forwards. */
+import * as v from "valibot";
+import { ipv4, type Parsed, subnet, wholeNumber } from "../../api/schema.ts";
+import { formatCidr, formatIpv4 } from "../../base/address.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { whyNotRoutable } from "./destinations.ts";
-
-export interface AnnouncedRoute {
-  readonly network: Cidr;
-  /** The gateway does not masquerade, and machines of the network may connect to containers. */
-  readonly twoWay: boolean;
-  /** The gateway with the highest term is preferred. A gateway raises its term when it takes over (election.ts). */
-  readonly term: number;
-}
-
-export interface Announcement {
-  /** The host's address on the mesh: the next hop for other hosts. Undefined in a routed mesh. */
-  readonly address: Ipv4 | undefined;
-  readonly routes: readonly AnnouncedRoute[];
-}
 
 export const routesPerHostMax = 64;
 export const termMax = 2 ** 48;
 
-export const announcementName = (host: PeerKey): string => `${host}/routes`;
+export type AnnouncedRoute = Parsed<typeof AnnouncedRoute>;
+const AnnouncedRoute = v.object({
+  network: v.pipe(
+    subnet,
+    v.check((network) => whyNotRoutable(network) === undefined),
+  ),
+  /** The gateway does not masquerade, and machines of the network may connect to containers. */
+  twoWay: flag,
+  /** The gateway with the highest term is preferred. A gateway raises its term when it takes over (election.ts). */
+  term: wholeNumber(0, termMax),
+});
 
-/** Undefined: the name is not that of an announcement. */
-export function announcerOf(name: string): PeerKey | undefined {
-  return /^([0-9a-f]{64})\/routes$/.exec(name)?.[1] as PeerKey | undefined;
-}
+export type Announcement = Parsed<typeof Announcement>;
+const Announcement = v.object({
+  /** The host's address on the mesh: the next hop for other hosts. Undefined in a routed mesh. */
+  address: v.fallback(v.optional(ipv4), undefined),
+  routes: validItems(AnnouncedRoute, routesPerHostMax, ({ network }) => formatCidr(network)),
+});
 
-/** Undefined, which withdraws the value, if there is no route. */
-export function encodeAnnouncement({ address, routes }: Announcement): Uint8Array | undefined {
-  if (routes.length === 0) return undefined;
-  return utf8Encode(
-    JSON.stringify({
+export const announcements = new SharedValue({
+  name: "KEY/routes",
+  schema: Announcement,
+  toJson({ address, routes }) {
+    if (routes.length === 0) return undefined;
+    return {
       address: address === undefined ? undefined : formatIpv4(address),
       routes: routes.map(({ network, twoWay, term }) => ({ network: formatCidr(network), twoWay, term })),
-    }),
-  );
-}
-
-/** Never throws. Skips routes that are not valid, and repetitions of a network. */
-export function readAnnouncement(value: Uint8Array | undefined): Announcement {
-  const fields = jsonIn(value);
-  if (!isFields(fields) || !Array.isArray(fields["routes"])) return { address: undefined, routes: [] };
-  const routes = fields["routes"].slice(0, routesPerHostMax).flatMap((item: unknown) => readRoute(item) ?? []);
-  return {
-    address: typeof fields["address"] === "string" ? parseIpv4(fields["address"]) : undefined,
-    routes: [...new Map(routes.map((route) => [formatCidr(route.network), route])).values()],
-  };
-}
-
-function readRoute(item: unknown): AnnouncedRoute | undefined {
-  if (!isFields(item)) return undefined;
-  const { network: text, twoWay, term } = item;
-  const network = typeof text === "string" ? parseCidr(text) : undefined;
-  if (network === undefined || whyNotRoutable(network) !== undefined) return undefined;
-  if (typeof term !== "number" || !Number.isInteger(term) || term < 0 || term > termMax) return undefined;
-  return { network, twoWay: twoWay === true, term };
-}
+    };
+  },
+  isWithin: (_value, networks) => networks.some(({ number }) => number === defaultNetwork),
+});

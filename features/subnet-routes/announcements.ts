@@ -8,16 +8,8 @@ import { oneAtATime } from "../../host/turns.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
-import {
-  type AnnouncedRoute,
-  type Announcement,
-  announcementName,
-  announcerOf,
-  encodeAnnouncement,
-  readAnnouncement,
-  routesPerHostMax,
-} from "./announcement.ts";
-import { type Approval, approval, approvalName, approvalsIn, isApprovalName } from "./approval.ts";
+import { type AnnouncedRoute, type Announcement, announcements, routesPerHostMax } from "./announcement.ts";
+import { type Approval, approvalsIn, routeApprovals } from "./approval.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 
@@ -31,40 +23,35 @@ export interface HostRoute extends AnnouncedRoute {
 
 export class Announcements {
   readonly #ports: AnnouncementsPorts;
-  readonly #byHost = new Map<PeerKey, Announcement>();
+  readonly #announced: ReturnType<typeof announcements.on>;
+  readonly #approvals: ReturnType<typeof routeApprovals.on>;
   /** Each change reads this host's value and writes it again. */
   readonly #inTurn = oneAtATime();
 
   constructor(ports: AnnouncementsPorts) {
     this.#ports = ports;
-    this.update(Array.from(ports.values.all(), ([name]) => name));
+    this.#announced = announcements.on(ports);
+    this.#approvals = routeApprovals.on(ports);
   }
 
   /** Reads changed values. False: none of them is about routes. */
-  update(names: Iterable<string>): boolean {
-    let isRelevant = false;
-    for (const name of names) {
-      const host = announcerOf(name);
-      isRelevant ||= host !== undefined || isApprovalName(name);
-      if (host === undefined) continue;
-      const announcement = readAnnouncement(this.#ports.values.get(name));
-      if (announcement.routes.length > 0) this.#byHost.set(host, announcement);
-      else this.#byHost.delete(host);
-    }
-    return isRelevant;
+  update(names: ReadonlySet<string>): boolean {
+    return this.#announced.update(names).length + this.#approvals.update(names).length > 0;
   }
 
   own(): Announcement {
-    return readAnnouncement(this.#ports.values.get(announcementName(this.#ports.self)));
+    return this.#announced.get({ host: this.#ports.self }) ?? { address: undefined, routes: [] };
   }
 
   /** Without routes that overlap the mesh's range. */
   all(range: Cidr): readonly HostRoute[] {
-    return [...this.#byHost].flatMap(([host, { address, routes }]) =>
-      routes
-        .filter(({ network }) => isDefault(network) || !overlap(network, range))
-        .map((route) => ({ ...route, host, address, isApproved: this.#isApproved(host, route.network) })),
-    );
+    return this.#announced
+      .all()
+      .flatMap(([{ host }, { address, routes }]) =>
+        routes
+          .filter(({ network }) => isDefault(network) || !overlap(network, range))
+          .map((route) => ({ ...route, host, address, isApproved: this.#isApproved(host, route.network) })),
+      );
   }
 
   /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
@@ -83,7 +70,7 @@ export class Announcements {
 
   /** Announces a route of this host, and approves it if this host may. @throws ROUTE_REFUSED */
   async add(network: Cidr, twoWay: boolean): Promise<void> {
-    const isFirst = ![...this.#byHost.values()].some(({ routes }) => routes.some(isTo(network)));
+    const isFirst = !this.#announced.all().some(([, { routes }]) => routes.some(isTo(network)));
     await this.#change(({ address, routes }) => {
       const others = routes.filter((route) => !isTo(network)(route));
       if (others.length >= routesPerHostMax) {
@@ -108,7 +95,7 @@ export class Announcements {
 
   /** The host may announce the network later. @throws NOT_AN_ADMIN */
   async approve(host: PeerKey, network: Cidr): Promise<void> {
-    await this.#ports.share(approvalName(host, network), approval);
+    await this.#approvals.set({ host, id: formatCidr(network) }, {});
   }
 
   /** @throws NOT_AN_ADMIN, ROUTE_UNKNOWN */
@@ -117,7 +104,7 @@ export class Announcements {
       const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
       throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
     }
-    await this.#ports.share(approvalName(host, network), undefined);
+    await this.#approvals.set({ host, id: formatCidr(network) }, undefined);
   }
 
   /** Other hosts use this host's routes only with an address. */
@@ -133,12 +120,12 @@ export class Announcements {
   }
 
   #isApproved(host: PeerKey, network: Cidr): boolean {
-    return this.#ports.values.get(approvalName(host, network)) !== undefined;
+    return this.#approvals.get({ host, id: formatCidr(network) }) !== undefined;
   }
 
   #change(changed: (own: Announcement) => Announcement): Promise<void> {
     return this.#inTurn(async () => {
-      await this.#ports.share(announcementName(this.#ports.self), encodeAnnouncement(changed(this.own())));
+      await this.#announced.set({ host: this.#ports.self }, changed(this.own()));
     });
   }
 }

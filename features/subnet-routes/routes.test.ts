@@ -7,9 +7,9 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import { AddressOwners } from "../../ipam-crdt/address-owners.ts";
 import { rangeOf } from "../../ipam-crdt/range.ts";
-import { announcementName, encodeAnnouncement, readAnnouncement } from "./announcement.ts";
+import { announcements as kind } from "./announcement.ts";
 import { Announcements } from "./announcements.ts";
-import { approval, approvalName } from "./approval.ts";
+import { routeApprovals } from "./approval.ts";
 import { whyNotRoutable } from "./destinations.ts";
 import { type Candidate, type Election, elect, termToClaim } from "./election.ts";
 import { type PlanInput, planOf } from "./plan.ts";
@@ -46,9 +46,9 @@ test("an announcement yields only valid routes, whatever it contains, and reads 
   const bytes = json.map((value) => utf8Encode(JSON.stringify(value)));
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), bytes), (value) => {
-      const read = readAnnouncement(value);
+      const read = kind.read(value) ?? { routes: [] };
       expect(read.routes.filter(({ network, term }) => whyNotRoutable(network) !== undefined || term < 0)).toEqual([]);
-      expect(readAnnouncement(encodeAnnouncement(read)).routes).toEqual(read.routes);
+      expect(kind.read(kind.write(read))?.routes ?? []).toEqual(read.routes);
     }),
   );
 });
@@ -56,8 +56,8 @@ test("an announcement yields only valid routes, whatever it contains, and reads 
 test("a route counts only if it is approved, outside the range, and its next hop belongs to its host", () => {
   const values = new Map<string, Uint8Array | undefined>();
   const announce = (host: number, network: string, isApproved: boolean, address = range.address + host) => {
-    values.set(announcementName(keyOf(host)), encodeAnnouncement({ address, routes: [candidate(host, network)] }));
-    if (isApproved) values.set(approvalName(keyOf(host), cidr(network)), approval);
+    values.set(kind.nameOf({ host: keyOf(host) }), kind.write({ address, routes: [candidate(host, network)] }));
+    if (isApproved) values.set(routeApprovals.nameOf({ host: keyOf(host), id: network }), routeApprovals.write({}));
   };
   announce(1, office, true);
   announce(2, office, false);

@@ -11,7 +11,7 @@ import type { RouterConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore } from "../../router/core.ts";
 import { type Drive, drive, transportKinds } from "../../router/drive.ts";
-import { validateValue } from "../../router/shared-value-validation.ts";
+import { validateValue } from "../../router/shared-values.ts";
 import type { RouterStatus } from "../../router/status/router-status.ts";
 import type { Keys } from "./keys.ts";
 

@@ -27,7 +27,7 @@ import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
 import type { RouterInput, RouterOptions, RouterRequest } from "../../router/core-types.ts";
-import { validateValue } from "../../router/shared-value-validation.ts";
+import { validateValue } from "../../router/shared-values.ts";
 import { peerKeyOf } from "../../router/status/peer-lookup.ts";
 import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";

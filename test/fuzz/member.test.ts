@@ -10,7 +10,7 @@ import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore } from "../../router/core.ts";
 import type { RouterInput } from "../../router/core-types.ts";
-import { validateValue } from "../../router/shared-value-validation.ts";
+import { validateValue } from "../../router/shared-values.ts";
 import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";
 

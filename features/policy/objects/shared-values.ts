@@ -1,8 +1,8 @@
 /**
- * Reads policies and containers' labels from the values that hosts share. The name of a value selects the kind of object, and the
- * value is JSON: `policy/NAMESPACE/NAME` and `cluster-policy/NAME` a spec, `namespace/NAME` labels, `KEY/containers` the
- * containers of the host with this key.
+ * The shared values for policies and for the labels of containers. Their content is read by the readers of Kubernetes' objects, and not
+ * by a schema, because users must learn why an object was refused.
  */
+import * as v from "valibot";
 import type {
   ClusterPolicySpec,
   Labelled,
@@ -11,11 +11,10 @@ import type {
   PolicySpec,
   RefusedObject,
 } from "../../../api/policy-types.ts";
-import { jsonIn } from "../../../base/fields.ts";
+import { SharedValue } from "../../shared-value.ts";
 import { dnsLabelOf, fieldsOf, textOf } from "./fields.ts";
+import { Objects } from "./objects.ts";
 import { namespaceOf, type ObjectsRead, readAddresses, readEach, readLabelled } from "./read-objects.ts";
-
-export type SharedValue = readonly [name: string, value: Uint8Array | undefined];
 
 export interface Container extends Labelled {
   readonly id: string;
@@ -24,38 +23,57 @@ export interface Container extends Labelled {
 
 const none: PolicyObjects = { namespaces: [], pods: [], policies: [] };
 
-/** Never throws. */
-export function objectsIn([name, value]: SharedValue): ObjectsRead {
+const check = (name: string, value: Uint8Array) => void new Objects("mesh").replace(objectsIn(name, value).objects);
+const schema = v.unknown();
+
+/** The spec of a policy. The id is `NAMESPACE/NAME`. */
+export const policySpecs = new SharedValue({ name: "policy/NAME", schema, check });
+export const clusterPolicySpecs = new SharedValue({ name: "cluster-policy/NAME", schema, check });
+export const namespaceLabels = new SharedValue({ name: "namespace/NAME", schema, check });
+export const hostContainers = new SharedValue({
+  name: "KEY/containers",
+  schema: v.pipe(schema, v.transform(readContainers)),
+  // Labels count only for addresses that the host owns, and it gets none outside its subnets.
+  isWithin: () => true,
+  check,
+});
+export const policyValues = [policySpecs, clusterPolicySpecs, namespaceLabels, hostContainers];
+
+/** The objects in a value of one of these kinds. Never throws. */
+export function objectsIn(name: string, value: Uint8Array | undefined): ObjectsRead {
   const refused: RefusedObject[] = [];
   if (value === undefined) return { objects: none, refused };
-  const [about = "", first = "", ...rest] = name.split("/");
-  const refuse = (kind: keyof PolicyObjects) => (_: unknown, reason: string) => refused.push({ kind, name, reason });
-  // Null, because an absent value would get a default.
-  const json = jsonIn(value) ?? null;
-  switch (about) {
-    case "policy": {
-      const metadata = { namespace: first, name: rest.join("/") };
-      return { objects: { ...none, policies: [{ metadata, spec: json as PolicySpec }] }, refused };
-    }
-    case "cluster-policy": {
-      const metadata = { name: [first, ...rest].join("/") };
-      return { objects: { ...none, clusterPolicies: [{ metadata, spec: json as ClusterPolicySpec }] }, refused };
-    }
-    case "namespace": {
-      const read = (labels: unknown) => namespaceOf(dnsLabelOf([first, ...rest].join("/"), "name"), labels);
-      const namespaces = readEach([json], name, read, refuse("namespaces"));
-      return { objects: { ...none, namespaces }, refused };
-    }
-    default: {
-      const pods = containersIn(json, refuse("pods")).map((container) => podOf(container, about));
-      return { objects: { ...none, pods }, refused };
-    }
+  const host = hostContainers.keyOf(name)?.host;
+  const read = host && hostContainers.read(value);
+  if (host && read) {
+    const pods = read.containers.map((container) => podOf(container, host));
+    return { objects: { ...none, pods }, refused: read.refusals.map((reason) => ({ kind: "pods", name, reason })) };
   }
+  // Null, because an absent value would get a default.
+  const json = policySpecs.read(value) ?? null;
+  const policy = policySpecs.keyOf(name)?.id.split("/");
+  if (policy !== undefined) {
+    const metadata = { namespace: policy[0] as string, name: policy.slice(1).join("/") };
+    return { objects: { ...none, policies: [{ metadata, spec: json as PolicySpec }] }, refused };
+  }
+  const cluster = clusterPolicySpecs.keyOf(name);
+  if (cluster !== undefined) {
+    const clusterPolicies = [{ metadata: { name: cluster.id }, spec: json as ClusterPolicySpec }];
+    return { objects: { ...none, clusterPolicies }, refused };
+  }
+  const readLabels = (labels: unknown) => namespaceOf(dnsLabelOf(namespaceLabels.keyOf(name)?.id, "name"), labels);
+  const refuse = (_: unknown, reason: string) => refused.push({ kind: "namespaces", name, reason });
+  return { objects: { ...none, namespaces: readEach([json], name, readLabels, refuse) }, refused };
 }
 
-export function containersIn(json: unknown, refuse: (one: unknown, reason: string) => void): readonly Container[] {
+function readContainers(json: unknown): {
+  readonly containers: readonly Container[];
+  readonly refusals: readonly string[];
+} {
+  const refusals: string[] = [];
   // A value that is not a list is refused as a container.
-  return readEach([json].flat(), "containers", readContainer, refuse);
+  const containers = readEach([json ?? null].flat(), "containers", readContainer, (_, reason) => refusals.push(reason));
+  return { containers, refusals };
 }
 
 function readContainer(value: unknown): Container {

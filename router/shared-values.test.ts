@@ -1,18 +1,22 @@
 /** A confined host signs arbitrary values: which of them another router stores. */
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
+import { utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
+import { namePages } from "../features/dns/registration-pages.ts";
 import { numberOf } from "../features/networks/network.ts";
+import { objectsIn } from "../features/policy/objects/shared-values.ts";
 import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { encodeCredentials } from "../mesh/members/credentials.ts";
 import { invitationKeys, signInvitation } from "../mesh/members/invitation.ts";
 import { readConfig } from "./config/config.ts";
 import { coreOptions } from "./config/core-options.ts";
-import { isWithinNetworks } from "./confined-values.ts";
 import { machinesOf } from "./core-machines.ts";
+import { isWithinNetworks, validateValue } from "./shared-values.ts";
 
 const [robots, db] = [numberOf("robots"), numberOf("db")];
 const subnet = "10.40.0.0/20";
@@ -70,7 +74,28 @@ test.each([
   ["another name for its number", "networks", declaring({ name: twinOfRobots() })],
   ["a wider subnet", "networks", declaring({ subnet: "10.40.0.0/16" })],
   ["the removal of a network", "networks", { networks: [], removed: ["00000001"] }],
+  ["a value that does not fit its schema", "lan-ports", { ports: 1 }],
   ["a kind of value without a rule", "other", {}],
 ])("%s is not stored", (_, kind, content) => {
   expect(isStored(kind, content)).toBe(false);
+});
+
+// What a later release may add to shared values (docs/compatibility.md).
+const host = "a".repeat(64);
+const encoded = (value: unknown) => utf8Encode(JSON.stringify(value));
+
+test("a value of an unknown kind is stored, whatever it holds", () => {
+  const values = fc.oneof(fc.jsonValue().map(encoded), fc.uint8Array());
+  fc.assert(
+    fc.property(fc.constantFrom("network/db", `${host}/groups`), values, (name, value) => {
+      expect(() => validateValue(name, value)).not.toThrow();
+    }),
+  );
+});
+
+test("an unknown field costs a container neither its labels nor its name", () => {
+  const added = { addresses: ["10.32.0.1"], network: 7, unknown: true };
+  const container = { id: "c", namespace: "shop", name: "db", labels: { app: "db" }, ...added };
+  expect(objectsIn(`${host}/containers`, encoded([container])).objects.pods).toMatchObject([{ labels: { app: "db" } }]);
+  expect(namePages.read(encoded([{ owner: "c", name: "db.weave.local", services: {}, ...added }]))).toHaveLength(1);
 });

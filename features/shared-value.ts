@@ -1,0 +1,142 @@
+/**
+ * Declares a kind of shared value (`gossip/shared-values.ts`): its names, its schema, and what a confined host may write. Values are
+ * JSON. Any member may have written one, so the schema must set limits; its output has only known fields. Pure.
+ */
+import * as v from "valibot";
+import { bytesEqual, utf8Encode } from "../base/bytes.ts";
+import { jsonIn } from "../base/fields.ts";
+import type { PeerKey } from "../base/peer-name.ts";
+import type { SharedValuesView } from "../gossip/shared-values.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
+
+interface Declaration<Name, Value> {
+  /**
+   * The pattern of the names: `KEY` stands for a host's key, and a last part `NUMBER` or `NAME` for digits or any text. Only the host
+   * itself writes a name that begins with `KEY`. In a closed mesh only admins write the others.
+   */
+  readonly name: Name;
+  readonly schema: v.GenericSchema<unknown, Value>;
+  /** The inverse of the schema, if the value is not its own JSON. Undefined withdraws the value. */
+  toJson?(value: NoInfer<Value>): unknown;
+  /** Whether a host that is confined to `networks` may share the value (decision 0060). Absent: it may not. */
+  isWithin?(value: NoInfer<Value>, networks: readonly GrantedNetwork[]): boolean;
+  /** Does with a value what its readers will do later. If it throws, the value is not stored. */
+  check?(name: string, value: Uint8Array): void;
+}
+
+/** The variable parts of a name. */
+type KeyOf<Name> = (Name extends `${string}KEY${string}` ? { readonly host: PeerKey } : unknown) &
+  (Name extends `${string}/${"NUMBER" | "NAME"}` ? { readonly id: string } : unknown);
+
+export interface SharingPorts {
+  readonly values: SharedValuesView;
+  /** Shares a value with all hosts, or withdraws it. Resolves when it is durable. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
+  readonly share: (name: string, value: Uint8Array | undefined) => Promise<unknown>;
+}
+
+export class SharedValue<const Name extends string, Value> {
+  readonly declaration: Declaration<Name, Value>;
+  readonly #pattern: RegExp;
+  readonly #read = new WeakMap<Uint8Array, Value | undefined>();
+
+  constructor(declaration: Declaration<Name, Value>) {
+    this.declaration = declaration;
+    const pattern = declaration.name.replace("KEY", "(?<host>[0-9a-f]{64})").replace("NUMBER", "(?<id>\\d+)");
+    this.#pattern = new RegExp(`^${pattern.replace("NAME", "(?<id>.*)")}$`);
+  }
+
+  nameOf(key: KeyOf<Name>): string {
+    const { host = "", id = "" } = key as { readonly host?: string; readonly id?: string };
+    return this.declaration.name.replace(/KEY|NUMBER|NAME/g, (part) => (part === "KEY" ? host : id));
+  }
+
+  /** Undefined: the name is of another kind. */
+  keyOf(name: string): KeyOf<Name> | undefined {
+    return this.#pattern.exec(name)?.groups as KeyOf<Name> | undefined;
+  }
+
+  /** Undefined without bytes, and if they do not fit the schema. The same bytes are parsed once, and give the same object. */
+  read(bytes: Uint8Array | undefined): Value | undefined {
+    if (bytes === undefined || this.#read.has(bytes)) return bytes && this.#read.get(bytes);
+    const { success, output } = v.safeParse(this.declaration.schema, jsonIn(bytes), { abortEarly: true });
+    this.#read.set(bytes, success ? output : undefined);
+    return this.#read.get(bytes);
+  }
+
+  write(value: Value | undefined): Uint8Array | undefined {
+    const json = value !== undefined && this.declaration.toJson ? this.declaration.toJson(value) : value;
+    return json === undefined ? undefined : utf8Encode(JSON.stringify(json));
+  }
+
+  /** The values of this kind on one router. */
+  on(ports: SharingPorts): SharedValueMap<Name, Value> {
+    return new SharedValueMap(this, ports);
+  }
+}
+
+export class SharedValueMap<Name extends string, Value> {
+  readonly #kind: SharedValue<Name, Value>;
+  readonly #ports: SharingPorts;
+  /** By name. A mesh may have 65,536 values of other kinds. */
+  readonly #keys = new Map<string, KeyOf<Name>>();
+
+  constructor(kind: SharedValue<Name, Value>, ports: SharingPorts) {
+    this.#kind = kind;
+    this.#ports = ports;
+    this.update(Array.from(ports.values.all(), ([name]) => name));
+  }
+
+  /** Call it from `Feature.update`, so that `all` is complete. Returns the keys of the changed values of this kind. */
+  update(names: Iterable<string>): readonly KeyOf<Name>[] {
+    return [...names].flatMap((name) => {
+      const key = this.#kind.keyOf(name);
+      if (key === undefined) return [];
+      if (this.#ports.values.get(name) === undefined) this.#keys.delete(name);
+      else this.#keys.set(name, key);
+      return [key];
+    });
+  }
+
+  /** Undefined: absent, withdrawn or invalid. */
+  get(key: KeyOf<Name>): Value | undefined {
+    return this.#kind.read(this.#ports.values.get(this.#kind.nameOf(key)));
+  }
+
+  all(): readonly (readonly [KeyOf<Name>, Value])[] {
+    return [...this.#keys.values()].flatMap((key) => {
+      const value = this.get(key);
+      return value === undefined ? [] : [[key, value] as const];
+    });
+  }
+
+  /** Whether the stored value is this one. */
+  has(key: KeyOf<Name>, value: Value | undefined): boolean {
+    const [stored, bytes] = [this.#ports.values.get(this.#kind.nameOf(key)), this.#kind.write(value)];
+    return stored && bytes ? bytesEqual(stored, bytes) : stored === bytes;
+  }
+
+  /** Resolves when the value is durable; undefined withdraws it. @throws as `SharingPorts.share` */
+  set(key: KeyOf<Name>, value: Value | undefined): Promise<unknown> {
+    return this.#ports.share(this.#kind.nameOf(key), this.#kind.write(value));
+  }
+}
+
+/**
+ * A list of which the first `lengthMax` items count. An invalid item is left out, and costs no other. Of items with the same
+ * `identity` the last one counts.
+ */
+export function validItems<Item>(
+  item: v.GenericSchema<unknown, Item>,
+  lengthMax: number,
+  identity: (item: Item, at: number) => unknown = (_item, at) => at,
+): v.GenericSchema<unknown, readonly Item[]> {
+  const read = (items: unknown[]) => {
+    const results = items.slice(0, lengthMax).map((one) => v.safeParse(item, one, { abortEarly: true }));
+    const valid = results.flatMap((result) => (result.success ? [result.output] : []));
+    return [...new Map(valid.map((one, at) => [identity(one, at), one])).values()];
+  };
+  return v.pipe(v.array(v.unknown()), v.transform(read));
+}
+
+/** False unless it is `true`. */
+export const flag = v.fallback(v.boolean(), false);

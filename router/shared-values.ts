@@ -1,0 +1,40 @@
+/** The kinds of shared values that this router knows, and the checks before it stores a value. It stores other kinds unread. */
+import { nameApprovals } from "../features/dns/approval.ts";
+import { namePages } from "../features/dns/registration-pages.ts";
+import { lanPorts } from "../features/lan/settings.ts";
+import { memberships } from "../features/multicast/memberships.ts";
+import { declarations } from "../features/networks/declaration.ts";
+import { policyValues } from "../features/policy/objects/shared-values.ts";
+import type { SharedValue } from "../features/shared-value.ts";
+import { announcements } from "../features/subnet-routes/announcement.ts";
+import { routeApprovals } from "../features/subnet-routes/approval.ts";
+import type { GrantedNetwork } from "../mesh/members/terms.ts";
+
+type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
+
+const kinds: readonly Kind[] = [
+  namePages,
+  nameApprovals,
+  lanPorts,
+  memberships,
+  declarations,
+  ...policyValues,
+  announcements,
+  routeApprovals,
+];
+
+const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);
+
+/** Reads a value as its feature will. @throws anything: then the value must not be stored */
+export function validateValue(name: string, value: Uint8Array): void {
+  const kind = kindOf(name);
+  kind?.read(value);
+  kind?.declaration.check?.(name, value);
+}
+
+/** Whether a host that is confined to `networks` may share the value. Hosts store no other, so no reader needs to check (decision 0060). */
+export function isWithinNetworks(networks: readonly GrantedNetwork[], name: string, bytes: Uint8Array): boolean {
+  const kind = kindOf(name);
+  const value = kind?.read(bytes);
+  return value !== undefined && kind?.declaration.isWithin?.(value, networks) === true;
+}
