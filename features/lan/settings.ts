@@ -2,11 +2,10 @@
  * A host's LAN ports. The router stores them as a shared value. Other hosts only check whether it exists: then they accept the host's
  * hellos, also while they cannot reach it. Pure.
  */
-import { SharedValue, validItems } from "../shared-value.ts";
+
 import * as v from "valibot";
-import { utf8Encode } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
+import { SharedValue, validItems } from "../shared-value.ts";
 
 export const lanPortsMax = 16;
 
