@@ -4,13 +4,11 @@
  * enter only to published ports, or from where the user allows them. A routed mesh has its own guard (routed-rules.ts).
  */
 
-import { createHash } from "node:crypto";
 import { familyOf, parseNetwork } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge, sleeveMark } from "../../host/bridge.ts";
+import type { ChainSpec, TableSpec } from "../../host/kernel/state.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { anyBridge } from "../../host/network-devices.ts";
-import { commit } from "../../host/nftables/kernel.ts";
-import { listRules } from "../../host/nftables/listing.ts";
 import {
   accept,
   addToMark,
@@ -21,7 +19,7 @@ import {
   notrack,
   type Rule,
 } from "../../host/nftables/rules.ts";
-import { type Hook, type Table, Transaction } from "../../host/nftables/transaction.ts";
+import type { Hook, Table } from "../../host/nftables/transaction.ts";
 
 export const entrancesTable: Table = { family: "inet", name: "weave_entrances" };
 
@@ -143,13 +141,10 @@ function deliveredRules(guard: EntranceGuard): readonly Rule[] {
   ];
 }
 
-/** Writes the table unless it has these rules. False if it had them. @throws HOST_NFTABLES_REFUSED */
-export async function guardEntrances(guard: EntranceGuard, netns?: string): Promise<boolean> {
-  // The chains' names say which rules they have, so the number of the rules shows whether all are there.
-  const version = createHash("sha256").update(JSON.stringify(guard)).digest("hex").slice(0, 8);
-  const chain = (hook: Hook["hook"], priority: number, rules: readonly Rule[]) => ({
-    name: `${hook}_${version}`,
-    hook: { type: "filter", hook, priority } as const,
+export function entranceRules(guard: EntranceGuard): TableSpec {
+  const chain = (hook: Hook["hook"], priority: number, rules: readonly Rule[]): ChainSpec => ({
+    name: hook,
+    hook: { type: "filter", hook, priority },
     rules,
   });
   const chains = [
@@ -158,14 +153,5 @@ export async function guardEntrances(guard: EntranceGuard, netns?: string): Prom
     chain("forward", -30, forwardedRules(guard)),
     chain("input", -30, deliveredRules(guard)),
   ];
-  const present = Map.groupBy(await listRules(entrancesTable, netns), (rule) => rule.chain);
-  if (chains.every(({ name, rules }) => present.get(name)?.length === rules.length)) return false;
-  const to = new Transaction(entrancesTable.family, entrancesTable.name);
-  to.replaceTable();
-  for (const { name, hook, rules } of chains) {
-    to.addChain(name, hook);
-    to.replaceRules(name, rules);
-  }
-  await commit(to, netns);
-  return true;
+  return { ...entrancesTable, chains };
 }

@@ -9,14 +9,11 @@ import { overlayBridge } from "../../host/bridge.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { bridgeOf, networkOfBridge } from "../../host/network-devices.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
-import type { Task } from "../../host/periodic.ts";
-import { protecting, recordProtection } from "../../host/protections.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { type EntranceGuard, entrancesTable, guardEntrances, isOrigin } from "./entrance-rules.ts";
+import { type EntranceGuard, entranceRules, entrancesTable, isOrigin } from "./entrance-rules.ts";
 import { cniPrefix, gatewayOwner, hostsPrefix } from "./owners.ts";
 
 type EntrancesPorts = FeatureContext & { readonly networks: Pick<Networks, "here"> };
@@ -24,19 +21,14 @@ type EntrancesPorts = FeatureContext & { readonly networks: Pick<Networks, "here
 const keyPrefix = "expose/from/";
 const originsMax = 64;
 const protection = "the guard of its entrances to the mesh";
-const checkEveryMs = 2_000;
 
 export class Entrances {
   readonly name = "entrances";
-  readonly tasks: readonly Task[] = [
-    { everyMs: checkEveryMs, run: async ({ rules }) => (rules && this.#isNeeded ? this.apply() : undefined) },
-  ];
   readonly #ports: EntrancesPorts;
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
   /** The networks to which this host forwards. Subnet routes set it. */
   routes = async (): Promise<Pick<EntranceGuard, "announced" | "twoWay">> => ({ announced: [], twoWay: [] });
-  #isNeeded = true;
 
   constructor(ports: EntrancesPorts, origins: readonly string[]) {
     this.#ports = ports;
@@ -53,11 +45,7 @@ export class Entrances {
     const own = ipam.allocations.filter(
       ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
     );
-    this.#isNeeded = own.length > 0 && ipam.mode !== "routed";
-    if (!this.#isNeeded) {
-      recordProtection(protection, undefined);
-      return this.#removeUnlessAddressed();
-    }
+    if (own.length === 0 || ipam.mode === "routed") return this.#removeUnlessAddressed();
     const { range = this.#ports.settings().range, ipv6Prefix } = ipam;
     const delegated = ipam.allocations.flatMap((one) =>
       one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
@@ -72,7 +60,7 @@ export class Entrances {
       gateways: own.flatMap(({ owner }) => (owner.container === gatewayOwner ? owner.interface : [])),
       ...(await this.routes()),
     };
-    await protecting(protection, () => guardEntrances(guard));
+    await this.#ports.kernel.set(this.name, { protection, tables: [entranceRules(guard)] });
   });
 
   warnings(): readonly string[] {
@@ -95,9 +83,9 @@ export class Entrances {
 
   /** A router that lost its state does not know the addresses that the bridges still have. */
   async #removeUnlessAddressed(): Promise<void> {
-    if (!(await hasTable(entrancesTable))) return;
-    for (const network of this.#ports.networks.here()) if ((await listAddresses(bridgeOf(network))).length > 0) return;
-    await removeTable(entrancesTable);
+    const networks = (await hasTable(entrancesTable)) ? this.#ports.networks.here() : [];
+    for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
+    await this.#ports.kernel.set(this.name, { tables: [{ ...entrancesTable, chains: [] }] });
   }
 }
 

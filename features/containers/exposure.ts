@@ -34,11 +34,11 @@ import { addressRequestsOf, granted } from "./address-requests.ts";
 import { assertOrigins, type Entrances } from "./entrances.ts";
 import {
   addBridgeAddresses,
-  ensureTranslation,
   forwardsIpv6,
   removeBridgeAddresses,
   setForwarding,
   type TranslatedSubnet,
+  translationTable,
 } from "./gateway.ts";
 import { gatewayOwner } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
@@ -162,12 +162,13 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       ipv4: subnet,
       ipv6: (await ipv6For([subnet]))[0],
     });
-    const changed = await ensureTranslation(anyBridge, {
+    const table = translationTable(anyBridge, {
       range: await translated(ports.settings().range),
       leaving: await Promise.all(leaving.map(translated)),
       entering: await Promise.all(entering.map(translated)),
     });
-    return changed || isIncomplete;
+    await ports.kernel.set("address translation", { tables: [table] });
+    return isIncomplete;
   }
 
   /** There the guard keeps containers from the host, and from using it as a router (datapath/kernel/routed-rules.ts). */
@@ -244,8 +245,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     }
   }
 
-  async function sweep({ interfaces, rules }: KernelChanges): Promise<void> {
-    if (isRouted() || (!interfaces && !rules)) return;
+  async function sweep({ interfaces }: KernelChanges): Promise<void> {
+    if (isRouted() || !interfaces) return;
     ready.clear();
     if (await inTurn(apply)) ports.event(event("warn", "exposure-restored", {}));
   }

@@ -1,18 +1,11 @@
-/** The host's addresses among its containers, and the translations, in real namespaces. */
+/** The host's addresses among its containers, in real namespaces. */
 import { expect, test } from "vitest";
-import { parseAddressWithPrefix, parseCidr } from "../../base/address.ts";
+import { parseAddressWithPrefix } from "../../base/address.ts";
 import { ensureBridge } from "../../host/bridge.ts";
 import { ipv4Addresses } from "../../host/netlink/address.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
-import {
-  addBridgeAddresses,
-  ensureTranslation,
-  removeBridgeAddresses,
-  setForwarding,
-  type Translation,
-} from "./gateway.ts";
+import { addBridgeAddresses, removeBridgeAddresses, setForwarding } from "./gateway.ts";
 
-const subnet = (text: string) => ({ ipv4: parseCidr(text)!, ipv6: undefined });
 const address = parseAddressWithPrefix("10.32.0.1/12")!;
 
 test("addresses are added beside those that are there, and taken away alone", async () => {
@@ -33,21 +26,4 @@ test("the bridge gets IPv6 addresses also where the host has IPv6 switched off f
   await ensureBridge({ name: "weave", mac: "02:00:00:00:00:01", mtu: 1376, gsoMaxSize: 62_400 }, host.path);
   await addBridgeAddresses("weave", [], ["fd00::a20:1/108"], host.path);
   expect((await host.run("ip", "-6", "address", "show", "dev", "weave")).stdout).toContain("fd00::a20:1/108");
-});
-
-test("translations are written when they are missing, changed or flushed, and only then", async () => {
-  await using host = await scratchNamespace("host");
-  const wanted: Translation = { range: subnet("10.32.0.0/12"), leaving: [subnet("10.32.0.0/12")], entering: [] };
-  const ensure = (translation: Translation) => ensureTranslation("weave", translation, host.path);
-  expect([await ensure(wanted), await ensure(wanted)]).toEqual([true, false]);
-  const more = { ...wanted, entering: [subnet("10.33.0.0/16")] };
-  expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
-  const { stdout } = await host.run("nft", "list", "table", "inet", "weave_nat");
-  expect(stdout.match(/masquerade/g)).toHaveLength(3);
-  await host.run("nft", "flush", "table", "inet", "weave_nat");
-  expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
-  await host.run("nft", "flush", "ruleset");
-  expect([await ensure(more), await ensure(more)]).toEqual([true, false]);
-  const none = { ...wanted, leaving: [] };
-  expect([await ensure(none), await ensure(none)]).toEqual([true, false]);
 });

@@ -9,18 +9,16 @@
  *
  * Traffic within the mesh is never translated, also where it is routed and not switched.
  */
-import { createHash } from "node:crypto";
+
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { closeWithoutAddress } from "../../host/bridge.ts";
 import { sameAddress } from "../../host/inside.ts";
+import type { TableSpec } from "../../host/kernel/state.ts";
 import { addAddresses, listAddresses } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
-import { commit } from "../../host/nftables/kernel.ts";
-import { listRules } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
 import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
-import { type Table, Transaction } from "../../host/nftables/transaction.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
 import { carriesIpv6, readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
 
 /** A subnet in both families. */
@@ -89,25 +87,11 @@ export async function forwardsIpv6(mtu: number): Promise<boolean> {
   return carriesIpv6(mtu) && (await readSysctl("net/ipv6/conf/all/forwarding")) === "1";
 }
 
-/** Makes the table's rules these, if they are not; no rule, no table. False when they stood already. */
-export async function ensureTranslation(bridge: string, wanted: Translation, netns?: string): Promise<boolean> {
+/** Without a rule there is no table. */
+export function translationTable(bridge: string, wanted: Translation): TableSpec {
   const rules = rulesOf(bridge, wanted);
-  if (rules.length === 0) return removeTable(table, netns);
-  // The chain's name says which rules it has, so that their number is enough to see whether they are there.
-  const chain = `leaving_${createHash("sha256").update(JSON.stringify(rules)).digest("hex").slice(0, 12)}`;
-  const present = (await listRules(table, netns)).filter((rule) => rule.chain === chain);
-  if (present.length === rules.length) return false;
-  const changes = new Transaction(table.family, table.name);
-  changes.replaceTable();
-  changes.addChain(chain, { type: "nat", hook: "postrouting", priority: 100 });
-  changes.replaceRules(chain, rules);
-  await commit(changes, netns);
-  return true;
-}
-
-/** False when there was none. */
-export function removeTranslation(netns?: string): Promise<boolean> {
-  return removeTable(table, netns);
+  const hook = { type: "nat", hook: "postrouting", priority: 100 } as const;
+  return { ...table, chains: rules.length === 0 ? [] : [{ name: "leaving", hook, rules }] };
 }
 
 const noUser = 0xffff_ffff;

@@ -19,7 +19,14 @@ import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import { granted, heldBy } from "./address-requests.ts";
 import { type MachineClaim, type MachinePod, planMachines } from "./machine-plan.ts";
-import { listMigrationPorts, type MigrationState, setMigrationState } from "./migration-targets.ts";
+import {
+  listMigrationPorts,
+  type MigrationState,
+  migrationTable,
+  noMigrations,
+  setArrived,
+  trackLiberally,
+} from "./migration-targets.ts";
 import { isMachine, machineOwner } from "./owners.ts";
 
 interface MachinesPorts extends FeatureContext {
@@ -68,6 +75,7 @@ export class Machines {
     }
     for (const port of await listMigrationPorts("targets")) this.#targets.add(port);
     for (const port of await listMigrationPorts("arrived")) this.#arrived.add(port);
+    await this.#declare();
     await this.#forgetGonePorts();
   }
 
@@ -184,11 +192,24 @@ export class Machines {
 
   #setState(port: string, state: MigrationState): Promise<void> {
     return this.#inTurn(async () => {
-      if (state === "target") this.#targets.add(port);
-      await setMigrationState(port, state, { mac: this.#ports.mac, ranges: rangesOf(this.#ports.ipam()) });
+      if (state === "target") {
+        await trackLiberally();
+        this.#targets.add(port);
+        await this.#declare();
+      }
+      await setArrived(port, state === "arrived");
       if (state !== "target") this.#targets.delete(port);
       if (state === "arrived") this.#arrived.add(port);
       else this.#arrived.delete(port);
+      await this.#declare();
+    });
+  }
+
+  #declare(): Promise<void> {
+    const gateway = { mac: this.#ports.mac, ranges: rangesOf(this.#ports.ipam()) };
+    const isNeeded = this.#targets.size + this.#arrived.size > 0;
+    return this.#ports.kernel.set(this.name, {
+      tables: [isNeeded ? migrationTable(this.#targets, gateway) : noMigrations],
     });
   }
 }

@@ -8,10 +8,11 @@
  * - A guest that has *arrived* still knows its former node's MAC as that of its gateway. Other hosts accept the guest's address
  *   only from this host, so this host takes the guest's packets that leave the mesh.
  */
+
 import { familyOf } from "../../base/ip.ts";
+import { setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listElements } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
 import { deliverTo, drop, match, type NamedSet, type Rule, set, update } from "../../host/nftables/rules.ts";
 import { type Table, Transaction } from "../../host/nftables/transaction.ts";
 import { isRarp } from "../../host/spoof-rules.ts";
@@ -43,41 +44,34 @@ export async function listMigrationPorts(which: keyof typeof sets): Promise<Read
   return new Set((await listElements(table, sets[which]))?.map(({ key }) => String(key[0])));
 }
 
-/** Make a port a target before it exists. @throws HOST_NFTABLES_REFUSED */
-export async function setMigrationState(port: string, state: MigrationState, gateway: MigrationGateway): Promise<void> {
-  if (state === "target" && (await readSysctl(liberalTracking)) !== undefined)
-    await writeSysctls({ [liberalTracking]: "1" });
-  const to = ensuredTable(gateway);
-  const members = { targets: state === "target", arrived: state === "arrived" };
-  for (const one of Object.values(sets)) {
-    // The kernel refuses to delete an element that is not there.
-    to.addElements(one, [{ key: port }]);
-    if (!members[one.name]) to.deleteElements(one, [{ key: port }]);
-  }
-  await commit(to);
-  if (state !== "gone") return;
-  const left = await Promise.all([listMigrationPorts("targets"), listMigrationPorts("arrived")]);
-  if (left.every(({ size }) => size === 0)) await removeMigrationTargets();
-}
-
-export async function removeMigrationTargets(): Promise<void> {
-  await removeTable(table);
-}
-
-function ensuredTable({ mac, ranges }: MigrationGateway): Transaction {
+/** Sets whether the port's guest has arrived. The table exists. @throws HOST_NFTABLES_REFUSED */
+export async function setArrived(port: string, hasArrived: boolean): Promise<void> {
   const to = new Transaction(table.family, table.name);
+  // The kernel refuses to delete an element that is not there.
+  to.addElements(sets.arrived, [{ key: port }]);
+  if (!hasArrived) to.deleteElements(sets.arrived, [{ key: port }]);
+  await commit(to);
+}
+
+/** Call it before a guest arrives. */
+export async function trackLiberally(): Promise<void> {
+  if ((await readSysctl(liberalTracking)) !== undefined) await writeSysctls({ [liberalTracking]: "1" });
+}
+
+export const noMigrations: TableSpec = { ...table, chains: [] };
+
+/** Make a port a target before it exists. */
+export function migrationTable(targets: ReadonlySet<string>, { mac, ranges }: MigrationGateway): TableSpec {
   const isTarget = match("iifname", "==", set(sets.targets.name));
   const hasArrived = match("iifname", "==", set(sets.arrived.name));
   const leaves = (range: string): Rule =>
     familyOf(range) === "IPv4" ? [match("ip daddr", "!=", range)] : [match("ip6 daddr", "!=", [range, "fe80::/10"])];
-  to.addTable();
-  for (const one of Object.values(sets)) to.addSet(one);
-  // Before the anti-spoofing rules, and before the bridge learns the frame's source.
-  to.addChain("arriving", { type: "filter", hook: "prerouting", priority: -310 });
-  to.replaceRules("arriving", [
+  const rules = [
     [isTarget, isRarp, update(sets.arrived.name, "iifname")],
     [isTarget, match("iifname", "!=", set(sets.arrived.name)), drop],
     ...ranges.map((range) => [hasArrived, match("meta pkttype", "==", "other"), ...leaves(range), deliverTo(mac)]),
-  ]);
-  return to;
+  ];
+  // Before the anti-spoofing rules, and before the bridge learns the frame's source.
+  const hook = { type: "filter", hook: "prerouting", priority: -310 } as const;
+  return { ...table, sets: [setOf(sets.targets, targets), sets.arrived], chains: [{ name: "arriving", hook, rules }] };
 }

@@ -5,13 +5,14 @@
  * Docker's resolver answers what it knows, and forwards the rest by UDP to the host's name servers. It does that from the
  * container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.
  */
+
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { commit } from "../../host/nftables/kernel.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { chainsFrom } from "../../host/kernel/state.ts";
 import { fromCgroup, goto, match, type Rule, translateTo, transportHas } from "../../host/nftables/rules.ts";
-import { type Table, Transaction } from "../../host/nftables/transaction.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
 
 export interface DockerDns {
@@ -52,22 +53,24 @@ function ownCgroupOf(pid: number): number | undefined {
   return statSync(root + path, { throwIfNoEntry: false })?.ino;
 }
 
-/** Replaces the rules in one transaction. @throws HOST_NFTABLES_REFUSED */
-export async function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns): Promise<void> {
+/** @throws HOST_NFTABLES_REFUSED */
+export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDns): Promise<void> {
   const isDns = match("udp dport", "==", 53);
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
-  const to = new Transaction(table.family, table.name);
-  to.replaceTable();
-  to.addChain("names");
-  to.replaceRules("names", nameRules(domain));
-  to.addChain("containers", { type: "nat", hook: "prerouting", priority: -101 });
-  to.addRule("containers", [isDns, match("iifname", "==", bridges), ...toHostsServers, goto("names")]);
-  if (cgroup !== undefined) {
-    to.addChain("dockerd", { type: "nat", hook: "output", priority: -101 });
-    for (const level of cgroupLevels) to.addRule("dockerd", [isDns, fromCgroup(cgroup, level), goto("names")]);
-  }
-  await commit(to);
+  const ofDockerd = (id: number) => cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto("names")]);
+  const chains = chainsFrom(
+    {
+      names: nameRules(domain),
+      containers: [[isDns, match("iifname", "==", bridges), ...toHostsServers, goto("names")]],
+      ...(cgroup !== undefined && { dockerd: ofDockerd(cgroup) }),
+    },
+    {
+      containers: { type: "nat", hook: "prerouting", priority: -101 },
+      dockerd: { type: "nat", hook: "output", priority: -101 },
+    },
+  );
+  return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains }] });
 }
 
 /** nftables reads bytes at fixed offsets only, so there are rules for each length of what precedes the domain. */
@@ -80,6 +83,6 @@ function nameRules(domain: string): readonly Rule[] {
   ]);
 }
 
-export async function removeDockerDns(): Promise<void> {
-  await removeTable(table);
+export function removeDockerDns(): Promise<void> {
+  return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains: [] }] });
 }

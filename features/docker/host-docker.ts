@@ -183,11 +183,9 @@ export class HostDocker {
     });
   }
 
-  async #sweep({ interfaces, rules }: KernelChanges): Promise<void> {
+  async #sweep({ interfaces }: KernelChanges): Promise<void> {
     const usedAt = this.#usedAt;
     if (usedAt === undefined) return;
-    // Another program may have flushed the rules.
-    if (rules) this.#redirected = "";
     // A container that was prepared a moment ago may not have its interface yet.
     const isSettled = interfaces && performance.now() - usedAt > sweepMs;
     const isUnused = isSettled && !(await needsRedirection(await listAttached()));

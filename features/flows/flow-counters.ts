@@ -3,10 +3,9 @@
  * without it packets pass as before.
  */
 
-import { commit } from "../../host/nftables/kernel.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
-import { type FlowSet, flowRules, flowSets, flowTable, hookRules, timeoutMs } from "./flow-rules.ts";
+import { type FlowSet, flowRules, flowSets, flowTable, timeoutMs } from "./flow-rules.ts";
 
 export interface FlowKey {
   readonly client: string;
@@ -35,18 +34,19 @@ export interface FlowCounts {
   readonly missed: number;
 }
 
-/** From now on flows are counted, from nothing, and each packet of them. */
+/** Counts all packets of all flows from now on, beginning at 0. @throws HOST_NFTABLES_REFUSED */
 export async function beginCountingFlows(netns?: string): Promise<void> {
-  await commit(flowRules(), netns);
+  await endCountingFlows(netns);
+  await hookFlows(true, netns);
 }
 
-/** Stops counting for a while, or goes on; what was counted stays. @throws HOST_NFTABLES_REFUSED when the table is gone */
-export async function hookFlows(isCounting: boolean, netns?: string): Promise<void> {
-  await commit(hookRules(isCounting), netns);
+/** Pauses counting, or continues it. The counters stay. @throws HOST_NFTABLES_REFUSED */
+export function hookFlows(isCounting: boolean, netns?: string): Promise<void> {
+  return kernelOf(netns).set("flows", { tables: [flowRules(isCounting)] });
 }
 
-export async function endCountingFlows(netns?: string): Promise<void> {
-  await removeTable(flowTable, netns);
+export function endCountingFlows(netns?: string): Promise<void> {
+  return kernelOf(netns).set("flows", { tables: [{ ...flowTable, chains: [] }] });
 }
 
 /** Undefined: nothing counts; others flush a host's rules. */

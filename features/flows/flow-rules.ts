@@ -9,9 +9,9 @@
  *
  * Where many packets pass, the chains are taken off their hooks for most of the time (decision 0023).
  */
+import type { ChainSpec, TableSpec } from "../../host/kernel/state.ts";
 import { accept, counter, counterNamed, goto, match, type NamedSet, set, update } from "../../host/nftables/rules.ts";
 import type { Selector } from "../../host/nftables/selectors.ts";
-import { Transaction } from "../../host/nftables/transaction.ts";
 
 export const flowTable = { family: "bridge", name: "weave_flows" } as const;
 
@@ -62,39 +62,32 @@ function filledByPackets(name: string, key: NamedSet["key"]): NamedSet {
   return { name, key, size, flags: ["dynamic", "timeout"], timeoutMs };
 }
 
-/** Nothing stays of an earlier table. */
-export function flowRules(): Transaction {
-  const to = new Transaction(flowTable.family, flowTable.name);
-  to.replaceTable();
-  to.addCounter("missed");
-  for (const place of places) {
-    for (const version of versions) addCounting(to, place, version);
-    to.addChain(`${place}_counted`);
-    to.addRule(`${place}_counted`, [match("meta protocol", "==", "ip"), goto(`${place}_counted4`)]);
-    to.addRule(`${place}_counted`, [match("meta protocol", "==", "ip6"), goto(`${place}_counted6`)]);
-  }
-  hookChains(to, true);
-  return to;
+/** Without `isCounting` the table has no base chains, because even an empty one would cost each packet something. */
+export function flowRules(isCounting: boolean): TableSpec {
+  const services = places.flatMap((place) =>
+    versions.map((version) =>
+      filledByPackets(`${place}_services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
+    ),
+  );
+  const chains = places.flatMap((place): readonly ChainSpec[] => [
+    ...versions.flatMap((version) => countingChains(place, version)),
+    {
+      name: `${place}_counted`,
+      rules: [
+        [match("meta protocol", "==", "ip"), goto(`${place}_counted4`)],
+        [match("meta protocol", "==", "ip6"), goto(`${place}_counted6`)],
+      ],
+    },
+  ]);
+  const baseChains = places.map((place): ChainSpec => {
+    const hook = { type: "filter", hook: hooks[place], priority: -299 } as const;
+    return { name: place, hook, rules: [[goto(`${place}_counted`)]] };
+  });
+  const sets = [...flowSets, ...services];
+  return { ...flowTable, counters: ["missed"], sets, chains: isCounting ? [...chains, ...baseChains] : chains };
 }
 
-/** What leads packets to be counted, or no longer does. */
-export function hookRules(isCounting: boolean): Transaction {
-  const to = new Transaction(flowTable.family, flowTable.name);
-  hookChains(to, isCounting);
-  return to;
-}
-
-/** A chain without rules would still cost each packet something. */
-function hookChains(to: Transaction, isCounting: boolean): void {
-  for (const place of places) {
-    to.addChain(place, { type: "filter", hook: hooks[place], priority: -299 });
-    to.flushChain(place);
-    if (isCounting) to.addRule(place, [goto(`${place}_counted`)]);
-    else to.deleteChain(place);
-  }
-}
-
-function addCounting(to: Transaction, place: Place, version: Version): void {
+function countingChains(place: Place, version: Version): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
   const [source, destination] = [`${ip} saddr`, `${ip} daddr`] as const;
   const keys: Readonly<Record<Counted, readonly Selector[]>> = {
@@ -104,27 +97,24 @@ function addCounting(to: Transaction, place: Place, version: Version): void {
     answered: [destination, source, "meta l4proto"],
   };
   const name = (what: string) => `${place}_${what}${version}`;
-  to.addSet(
-    filledByPackets(name("services"), [version === 4 ? "ipv4_addr" : "ipv6_addr", "inet_proto", "inet_service"]),
-  );
-  for (const what of counted) {
-    to.addSet(flowSet(place, version, what));
-    to.addChain(name(what));
-    to.addRule(name(what), [update(name(what), keys[what], counter), accept]);
-    to.addRule(name(what), [counterNamed("missed")]);
-  }
-  to.addChain(name("ports"));
-  to.replaceRules(name("ports"), [
+  const ports = [
     [match("th sport", "<", clientPorts), match("th dport", ">=", clientPorts), goto(name("returned"))],
     [match("th sport", ">=", clientPorts), match("th dport", "<", clientPorts), goto(name("sent"))],
     [match([source, "meta l4proto", "th sport"], "==", set(name("services"))), goto(name("returned"))],
     [update(name("services"), [destination, "meta l4proto", "th dport"])],
     [goto(name("sent"))],
-  ]);
-  to.addChain(name("counted"));
-  to.replaceRules(name("counted"), [
+  ];
+  const all = [
     ...["tcp", "udp", "sctp"].map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
     [match(version === 4 ? "icmp type" : "icmpv6 type", "==", "echo-reply"), goto(name("answered"))],
     [goto(name("portless"))],
-  ]);
+  ];
+  return [
+    ...counted.map((what) => ({
+      name: name(what),
+      rules: [[update(name(what), keys[what], counter), accept], [counterNamed("missed")]],
+    })),
+    { name: name("ports"), rules: ports },
+    { name: name("counted"), rules: all },
+  ];
 }

@@ -69,7 +69,6 @@ export class HostFlows {
     // So that it does not change at each look.
     const isBusy = perSecond > (this.#isSampling ? allCountedMax / 2 : allCountedMax);
     if (!isBusy && !this.#isSampling) return;
-    // Others flush all rules of a host.
     await this.#inTurn(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
   }
 
@@ -96,6 +95,8 @@ export class HostFlows {
       const { message } = error as Error;
       if (message !== this.#trouble) this.#failed(message);
       this.#trouble = message;
+      // The kernel may lack an option for good, so the reconciler must not retry.
+      await endCountingFlows();
     }
   }
 

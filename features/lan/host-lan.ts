@@ -5,9 +5,6 @@ import type { LanPortView } from "../../api/lan.ts";
 import { event } from "../../base/machine.ts";
 import { getLink, interfaceNamePattern } from "../../host/netlink/link.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
-import { commit } from "../../host/nftables/kernel.ts";
-import { listRules } from "../../host/nftables/listing.ts";
-import type { Task } from "../../host/periodic.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -15,25 +12,19 @@ import { defaultNetworkName } from "../networks/network.ts";
 import { helloEveryMs, silenceMs } from "./election.ts";
 import { isLanPort, refusalOf, releaseInterface, releaseLanPorts, takeInterface } from "./lan-interface.ts";
 import { isOpen, LanPort, type LanPortParts } from "./lan-port.ts";
-import { type LanFilter, lanMtu, lanRuleCount, lanRules, lanTableOf } from "./lan-rules.ts";
+import { type LanFilter, lanMtu, lanRules } from "./lan-rules.ts";
 import { lanPorts, lanPortsMax, type PortSetting } from "./settings.ts";
 
 interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "openSocket"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
 }
 
-const lookEveryMs = 2_000;
+const pauseMs = 2_000;
 const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
 const holderOf = (port: string) => `LAN port ${port}`;
 
 export class HostLan {
   readonly name = "LAN ports";
-  readonly tasks: readonly Task[] = [
-    {
-      everyMs: lookEveryMs,
-      run: ({ interfaces, routes, rules }) => this.#inTurn(() => this.#look(interfaces || routes || rules)),
-    },
-  ];
   readonly #parts: HostLanParts;
   readonly #inTurn = oneAtATime();
   readonly #shared: ReturnType<typeof lanPorts.on>;
@@ -60,6 +51,14 @@ export class HostLan {
     // The router may have ended in the middle of `weave bridge` or `weave unbridge`.
     await releaseLanPorts(this.#settings.map(({ port }) => port));
     await this.#inTurn(() => this.#look(true));
+    this.#parts.kernel.watch(() => this.#inTurn(() => this.#look(true)), pauseMs);
+  }
+
+  /** The filter depends on the ring's range. */
+  ownersChanged(): void {
+    this.#inTurn(() => this.#look(false)).catch(({ message }: Error) =>
+      this.#parts.event(event("warn", "kernel-not-restored", { reason: message })),
+    );
   }
 
   /** The kernel goes on forwarding. */
@@ -182,8 +181,7 @@ export class HostLan {
       return error.message;
     });
     if (reason === undefined) this.#unusable.delete(port);
-    // An unusable port was released before.
-    else if (this.#written.has(port) || !this.#unusable.has(port)) await this.#release(port);
+    else await this.#release(port);
     return reason;
   }
 
@@ -197,7 +195,9 @@ export class HostLan {
     // An adapter that was plugged in again is a new interface with the old name.
     if (this.#written.has(port) && !isLanPort(link)) await this.#release(port);
     try {
-      await this.#writeRules(setting);
+      const filter = this.#filterOf(setting);
+      await this.#parts.kernel.set(holderOf(port), { tables: [lanRules(port, link.index, filter)] });
+      this.#written.set(port, JSON.stringify(filter));
     } catch (error) {
       // Also a port that worked until now: without its rules, devices could use containers' addresses.
       return `${(error as Error).message}. LAN ports need Linux 5.16`;
@@ -212,15 +212,6 @@ export class HostLan {
     const isForwarding = link.master === bridgeOf(number) && (await isOpen(port));
     if (!this.#isClosed) this.#working.set(port, new LanPort(this.#portParts(), link, number, isForwarding));
     return undefined;
-  }
-
-  async #writeRules(setting: PortSetting): Promise<void> {
-    const { port } = setting;
-    const filter = this.#filterOf(setting);
-    const isWritten = this.#written.get(port) === JSON.stringify(filter);
-    if (isWritten && (await listRules(lanTableOf(port))).length === lanRuleCount(filter)) return;
-    await commit(lanRules(port, filter));
-    this.#written.set(port, JSON.stringify(filter));
   }
 
   async #release(port: string): Promise<void> {

@@ -2,13 +2,14 @@
  * An Ethernet interface of the host as a LAN port: whether it may be one, and how it joins a bridge and is given back. The interface's
  * alias records its former settings, so that they can be restored without a router, and are forgotten when the interface is.
  */
+
 import { readFile } from "node:fs/promises";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import { listRoutes } from "../../host/netlink/route.ts";
 import { errnoOf } from "../../host/netlink/rtnetlink.ts";
 import { listChains } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
 import { readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
 import { lanMtu, lanTableOf, lanTablePrefix } from "./lan-rules.ts";
 
@@ -107,7 +108,7 @@ export async function releaseInterface(name: string): Promise<void> {
     releaseSysctls([ipv6Setting(name)]);
     await setLink(name, { alias, ...(isUnused && { isUp: false }) });
   }
-  await removeTable(lanTableOf(name));
+  await kernelOf().set(`LAN port ${name}`, { tables: [{ ...lanTableOf(name), chains: [] }] });
 }
 
 /** Releases all LAN ports but these. */

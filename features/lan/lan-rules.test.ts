@@ -1,7 +1,8 @@
 /** Which frames pass the rules of an open LAN port, and which reach its host. Real namespaces and frames, without a router. Needs root. */
+
 import { expect, test } from "vitest";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../../host/bridge.ts";
-import { commit } from "../../host/nftables/kernel.ts";
+import { writeTable } from "../../host/kernel/tables.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { frameMaker } from "../../host/testing/frame-maker.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
@@ -19,12 +20,13 @@ async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
   ];
   const asTap = "link set dev tap type bridge_slave mcast_router 2";
   await ipBatch([...cable("lan0", "ethwe"), ...cable("tap", "mesh"), asTap], host.path);
-  await commit(
-    lanRules("lan0", {
+  await writeTable(
+    lanRules("lan0", 0, {
       range: { address: 0x0a200000, prefixLength: 12 },
       ipv6Prefix: Buffer.from("fd0000770000000000000000", "hex"),
       sharesDhcp,
     }),
+    undefined,
     host.path,
   );
   await host.run("nft", "add element netdev weave_lan_lan0 open { lan0 }");

@@ -7,10 +7,12 @@
  * port goes on forwarding until it receives a hello that claims the LAN. With a lease the router decides, because only it can check
  * the hello's signature.
  */
+
 import { type Cidr, cidrSize, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { derivedMac } from "../../base/derived-mac.ts";
 import { formatIpv6Prefix, linkLocalOfMac } from "../../base/ipv6.ts";
 import { linkLocalAddress, sleeveMark } from "../../host/bridge.ts";
+import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
   assign,
@@ -26,7 +28,7 @@ import {
   update,
   type Value,
 } from "../../host/nftables/rules.ts";
-import { type Table, Transaction } from "../../host/nftables/transaction.ts";
+import type { Table } from "../../host/nftables/transaction.ts";
 
 /** Of Ethernet (RFC 894): what devices on a LAN expect. */
 export const lanMtu = 1_500;
@@ -194,20 +196,9 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
   };
 }
 
-/** A table with fewer rules was damaged. */
-export function lanRuleCount(filter: LanFilter): number {
-  return Object.values(chainsOf(filter)).flat().length;
-}
-
-/** Writes all rules and keeps the sets: a port that forwards is not interrupted, and a new one is blocked. */
-export function lanRules(port: string, filter: LanFilter): Transaction {
-  const { family, name } = lanTableOf(port);
-  const to = new Transaction(family, name);
-  to.addTable();
-  for (const one of Object.values(lanSets)) to.addSet(one);
-  for (const chain of ["hello_received", "hello_sent", "ipv6", "igmp", "admitted"]) to.addChain(chain);
-  to.addChain("arriving", { type: "filter", hook: "ingress", priority: 0, device: port });
-  to.addChain("leaving", { type: "filter", hook: "egress", priority: 0, device: port });
-  for (const [chain, rules] of Object.entries(chainsOf(filter))) to.replaceRules(chain, rules);
-  return to;
+/** `index`: of the port's interface. The sets stay as they are: a port that forwards is not interrupted, and a new one is blocked. */
+export function lanRules(port: string, index: number, filter: LanFilter): TableSpec {
+  const hook = (hook: "ingress" | "egress") => ({ type: "filter", hook, priority: 0, device: port }) as const;
+  const chains = chainsFrom(chainsOf(filter), { arriving: hook("ingress"), leaving: hook("egress") });
+  return { ...lanTableOf(port), sets: Object.values(lanSets), chains, revision: index };
 }

@@ -30,6 +30,7 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     random: seededRandom(1),
     settings: () => ({ range: meshRange, defaultSubnet: meshRange, isRouted: false }),
     devices: { ensure: unexpected, remove: unexpected, present: () => [] },
+    kernel: { set: async () => {}, watch: () => {} },
     event: unexpected,
   });
   await expect(networks.hold("db", "LAN port eth1")).rejects.toThrow("is not a part of the mesh's range");

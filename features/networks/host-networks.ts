@@ -15,7 +15,6 @@ import { type Attachment, listAttached } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { protecting } from "../../host/protections.ts";
 import { oneAtATime, sharedTurns } from "../../host/turns.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
 import type { Terms } from "../../mesh/members/terms.ts";
@@ -23,7 +22,7 @@ import type { DatapathContext, FeatureContext } from "../feature.ts";
 import { declarations, declarationsMax, type HostDeclarations, removalsMax } from "./declaration.ts";
 import { isSameSubnet, MeshNetworks } from "./mesh-networks.ts";
 import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
-import { isolateNetworks } from "./network-isolation.ts";
+import { isolationState } from "./network-isolation.ts";
 import { assertUsable, newNetwork, refused } from "./new-network.ts";
 
 type NetworksPorts = Pick<DatapathContext, "devices"> &
@@ -41,6 +40,7 @@ type NetworksPorts = Pick<DatapathContext, "devices"> &
     | "members"
     | "random"
     | "event"
+    | "kernel"
   >;
 
 /** What other modules use. All methods also take the default network. */
@@ -362,15 +362,14 @@ export class HostNetworks {
     await this.#notify();
   }
 
-  async #sweep({ interfaces, rules }: KernelChanges): Promise<void> {
+  async #sweep({ interfaces }: KernelChanges): Promise<void> {
     const hasBridges = this.here().length > 1;
     if (hasBridges && interfaces) await this.#inTurn(() => this.#removeUnused());
-    if (hasBridges && rules) await this.#inTurn(() => this.#isolate());
     await this.#redeclare();
   }
 
   #isolate(): Promise<void> {
-    return protecting("the rules that separate networks", () => isolateNetworks(this.here()));
+    return this.#ports.kernel.set("networks", isolationState(this.here()));
   }
 
   async #notify(): Promise<void> {

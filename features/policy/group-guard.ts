@@ -5,9 +5,8 @@
  * groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6 are dropped (a fragment may not contain its type).
  * ARP, neighbour discovery and groups such as those of mDNS pass.
  */
-import { commit } from "../../host/nftables/kernel.ts";
+import { setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import { Transaction } from "../../host/nftables/transaction.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
 const own: NamedSet = { name: "own", key: ["ifname", "ipv4_addr"] };
@@ -27,50 +26,14 @@ const rules: readonly Rule[] = [
   [match("ip6 daddr", "==", allNodes), drop],
 ];
 
-export class GroupGuard {
-  readonly #netns: string | undefined;
-  /** The rules as last written; undefined: the kernel's state is unknown. */
-  #written: Transaction | undefined;
-
-  constructor(netns?: string) {
-    this.#netns = netns;
-  }
-
-  /** These ports and no others, with their IPv4 addresses. @throws HOST_NFTABLES_REFUSED */
-  async guard(ports: ReadonlyMap<string, readonly string[]>): Promise<void> {
-    const update = updateFor(ports);
-    if (this.#written?.end().equals(update.end()) === true) return;
-    this.#written = undefined;
-    await commit(update, this.#netns);
-    this.#written = update;
-  }
-
-  /** Another program changed rules: the next call writes them again. */
-  forget(): void {
-    this.#written = undefined;
-  }
-}
-
-function updateFor(ports: ReadonlyMap<string, readonly string[]>): Transaction {
-  const to = new Transaction("bridge", "weave_policy");
-  if (ports.size === 0) {
-    to.deleteTable();
-    return to;
-  }
-  to.addTable();
-  for (const one of [closed, own]) {
-    to.addSet(one);
-    to.flushSet(one);
-  }
-  to.addChain("delivering", { type: "filter", hook: "forward", priority: -290 });
-  to.replaceRules("delivering", rules);
-  to.addElements(
-    closed,
-    Array.from(ports.keys(), (key) => ({ key })),
-  );
-  to.addElements(
-    own,
-    [...ports].flatMap(([port, addresses]) => addresses.map((address) => ({ key: [port, address] }))),
-  );
-  return to;
+/** `ports`: those to guard, each with its IPv4 addresses. */
+export function groupGuard(ports: ReadonlyMap<string, readonly string[]>): TableSpec {
+  const addresses = [...ports].flatMap(([port, own]) => own.map((address) => [port, address]));
+  const hook = { type: "filter", hook: "forward", priority: -290 } as const;
+  return {
+    family: "bridge",
+    name: "weave_policy",
+    sets: [setOf(closed, ports.keys()), setOf(own, addresses)],
+    chains: ports.size === 0 ? [] : [{ name: "delivering", hook, rules }],
+  };
 }

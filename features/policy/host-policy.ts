@@ -36,8 +36,9 @@ import { type Compiled, Compiler } from "./compiler/compile.ts";
 import { dropGroup, type Established } from "./compiler/frame.ts";
 import { type DropLog, openDropLog } from "./drop-log.ts";
 import { Enforcement } from "./enforcement.ts";
-import { GroupGuard } from "./group-guard.ts";
+import { groupGuard } from "./group-guard.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
+import { policyTable } from "./listing.ts";
 import { MeshObjects } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
@@ -68,13 +69,11 @@ const recallMs: Millis = 2_000;
 const alignAfterMs: Millis = 100;
 /** What changes leave on the heap takes as long to collect as a change to come into force, so it waits until there are no more. */
 const restAfterMs: Millis = 2_000;
-/** A look at all rules costs at most one part of so many of the time between two. */
-const looksShare = 100;
 
 export class HostPolicy {
   readonly name = "policy";
   readonly tasks: readonly Task[] = [
-    { everyMs: lookMs, run: (changed) => this.#look(changed) },
+    { everyMs: lookMs, run: () => this.#look() },
     { everyMs: recallMs, run: () => this.#recall() },
   ];
   readonly #options: PolicyOptions;
@@ -85,7 +84,6 @@ export class HostPolicy {
   readonly #kubernetes: KubernetesObjects;
   readonly #mesh: MeshObjects;
   readonly #enforcement = new Enforcement();
-  readonly #groups = new GroupGuard();
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
   readonly #here = new Map<string, PlacedInterface>();
@@ -94,8 +92,6 @@ export class HostPolicy {
   #isHandedIn = false;
   #compiled: Compiled | undefined;
   #trouble: string | undefined;
-  #isLookOwed = false;
-  #lookAfter: Millis = 0;
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
@@ -114,6 +110,7 @@ export class HostPolicy {
     for (const one of attached) this.#here.set(nameOf(one), placed(one));
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.#isOfKubernetes) this.#mesh.readAll();
+    this.#ports.kernel.watch((changed) => this.#restore(changed));
     await this.#settle().catch(() => {});
     await this.#recall();
   }
@@ -133,29 +130,24 @@ export class HostPolicy {
     if (!this.#isOfKubernetes && this.#mesh.review()) this.#settle().catch(() => {});
   }
 
-  /** Reports dropped packets, and restores rules that other programs changed. */
-  async #look(changed: KernelChanges): Promise<void> {
-    const policy = changed.table("weave_policy");
+  /** Reports dropped packets, and retries after a failure. */
+  async #look(): Promise<void> {
     for (const packet of this.#log?.take() ?? [])
       this.#ports.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
     this.ownersChanged();
-    this.#isLookOwed ||= policy;
     try {
       if (this.#trouble !== undefined) await this.#settle();
       await this.#filterBridgedFrames();
     } catch (error) {
       this.#fails(error as Error);
-      return;
     }
-    if (!this.#isFiltering) {
-      // There is nothing that others could have changed.
-      this.#isLookOwed = false;
-      return;
-    }
-    if ((!policy || (await this.#enforcement.holds("entry"))) && (await this.#isAsLeft())) return;
-    this.#ports.event(event("warn", "policy-rules-restored", { reason: "others had changed them" }));
-    this.#groups.forget();
+  }
+
+  async #restore(changed: KernelChanges): Promise<void> {
+    if (!changed.table(policyTable.name)) return;
+    await this.#enforcement.doubt();
     await this.#settle();
+    if (this.#isFiltering) this.#ports.event(event("warn", "kernel-restored", { owner: this.name }));
   }
 
   /** In force when it returns. @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING */
@@ -325,7 +317,7 @@ export class HostPolicy {
   async #writeRules(): Promise<void> {
     const compiled = this.#compiler.compile(this.#objects);
     await this.#enforcement.enforce(compiled.rules);
-    await this.#groups.guard(this.#closedPorts(compiled));
+    await this.#ports.kernel.set(this.name, { tables: [groupGuard(this.#closedPorts(compiled))] });
     if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
       this.#ports.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
     this.#compiled = compiled;
@@ -373,8 +365,6 @@ export class HostPolicy {
   #fails({ message }: Error): void {
     if (message !== this.#trouble) this.#ports.event(event("error", "policy-not-enforced", { reason: message }));
     this.#trouble = message;
-    // Nobody knows what else is gone.
-    this.#groups.forget();
   }
 
   async #objectOf(pod: PodTag, signal: AbortSignal | undefined): Promise<void> {
@@ -391,17 +381,6 @@ export class HostPolicy {
     Promise.all(addresses.map(forgetConnections)).catch((error: Error) =>
       this.#ports.event(event("warn", "connections-not-forgotten", { reason: error.message })),
     );
-  }
-
-  /** Of a large cluster the listing takes a while, so it waits for its turn. */
-  async #isAsLeft(): Promise<boolean> {
-    const began = this.#ports.clock.now();
-    if (!this.#isLookOwed || began < this.#lookAfter) return true;
-    this.#isLookOwed = false;
-    const holds = await this.#enforcement.holds();
-    const now = this.#ports.clock.now();
-    this.#lookAfter = now + looksShare * (now - began);
-    return holds;
   }
 }
 

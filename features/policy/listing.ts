@@ -17,10 +17,9 @@ import type { Copy, RuleSet, Table, Whole } from "./compiler/rule-set.ts";
 export const policyTable = { family: "inet", name: "weave_policy" } as const;
 
 /** Of the base chains. */
-export interface EntryState {
+interface EntryState {
   /** The copy that packets enter. */
   readonly entered: Copy;
-  readonly entryRules: number;
   readonly hostEntryRules: number;
 }
 
@@ -30,12 +29,6 @@ export interface TableState extends EntryState {
 
 /** Rules are counted, not compared. No rule of ours is empty, so a chain with such rules is written again before it is used. */
 const unread: Rule = [];
-
-/** Also when there is no such chain. @throws HOST_NFTABLES_REFUSED */
-export async function readEntry(netns?: string): Promise<EntryState> {
-  const rulesOf = (chain: string) => listRules({ ...policyTable, chain }, netns);
-  return entryStateOf(await rulesOf(entry), await rulesOf(hostEntry));
-}
 
 /** Null: there is no table. @throws HOST_NFTABLES_REFUSED */
 export async function readTable(netns?: string): Promise<TableState | null> {
@@ -79,7 +72,7 @@ function entryStateOf(rules: readonly ListedRule[], hostRules: readonly ListedRu
       one.data.chain?.startsWith("a_") === true,
   );
   // Of a base chain that was emptied: no packet is in either.
-  return { entered: leadsToA === true ? "a" : "b", entryRules: rules.length, hostEntryRules: hostRules.length };
+  return { entered: leadsToA === true ? "a" : "b", hostEntryRules: hostRules.length };
 }
 
 /** Without the letter of its copy. */

@@ -3,11 +3,12 @@
  * the reverse-path filter no longer keeps containers from the host and its networks (bridge.ts). These rules do that
  * instead, and forward only between the mesh and the networks that the host announces.
  */
+
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { type ChainSpec, setOf } from "../../host/kernel/state.ts";
 import { anyBridge } from "../../host/network-devices.ts";
-import { commit } from "../../host/nftables/kernel.ts";
 import { hasTable, listElements } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
 import {
   accept,
   drop,
@@ -15,12 +16,10 @@ import {
   masquerade,
   match,
   type NamedSet,
-  type Rule,
   resetTcp,
   set,
 } from "../../host/nftables/rules.ts";
-import { type Hook, type Table, Transaction } from "../../host/nftables/transaction.ts";
-import { protecting } from "../../host/protections.ts";
+import type { Hook, Table } from "../../host/nftables/transaction.ts";
 
 /** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
 export const probePort = 9;
@@ -43,7 +42,7 @@ export interface RouteGuard {
   readonly sets: Partial<RouteGuardSets>;
   /** forwarding-interfaces.ts */
   readonly opened: readonly string[];
-  readonly chains: readonly { readonly name: string; readonly hook: Hook; readonly rules: readonly Rule[] }[];
+  readonly chains: readonly ChainSpec[];
 }
 
 const table: Table = { family: "inet", name: "weave_routes" };
@@ -67,7 +66,7 @@ interface OutsideInterfaces {
  * Keeps machines in the host's other networks from forging an address of a two-way network (RFC 3704). Before Linux 5.19
  * only this hook can check the reverse path.
  */
-function forgeryChain(twoWay: keyof RouteGuardSets, range: string): RouteGuard["chains"][number] {
+function forgeryChain(twoWay: keyof RouteGuardSets, range: string): ChainSpec {
   const entering = [match("iifname", "!=", anyBridge), isIn("ip saddr", twoWay), match("ip daddr", "==", range)];
   const rules = [[...entering, match("fib saddr . iif oif", "==", 0), drop]];
   return { name: "entering", hook: filter("prerouting"), rules };
@@ -151,28 +150,13 @@ export function routedRouteGuard(forwarded: readonly Interval[], range: string, 
 
 const protection = "the guard of weave route";
 
-/** Replaces the table in one transaction. @throws HOST_NFTABLES_REFUSED */
-export async function setRouteGuard({ sets, opened, chains }: RouteGuard): Promise<void> {
-  const to = new Transaction(table.family, table.name);
-  to.replaceTable();
-  for (const [name, intervals] of Object.entries(sets)) {
-    const named = { name, key: "ipv4_addr", flags: ["interval"] } as const;
-    to.addSet(named);
-    to.addElements(
-      named,
-      intervals.map((key) => ({ key })),
-    );
-  }
-  to.addSet(openedSet);
-  to.addElements(
-    openedSet,
-    opened.map((name) => ({ key: name })),
+/** @throws HOST_NFTABLES_REFUSED */
+export function setRouteGuard({ sets, opened, chains }: RouteGuard): Promise<void> {
+  const intervals = Object.entries(sets).map(([name, keys]) =>
+    setOf({ name, key: "ipv4_addr", flags: ["interval"] }, keys),
   );
-  for (const { name, hook, rules } of chains) {
-    to.addChain(name, hook);
-    to.replaceRules(name, rules);
-  }
-  await protecting(protection, () => commit(to));
+  const tables = [{ ...table, sets: [...intervals, setOf(openedSet, opened)], chains }];
+  return kernelOf().set("route guard", { protection, tables });
 }
 
 /** `opened` of the guard that the kernel has. */
@@ -185,5 +169,5 @@ export function hasRouteGuard(): Promise<boolean> {
 }
 
 export async function removeRouteGuard(): Promise<void> {
-  await protecting(protection, () => removeTable(table));
+  await kernelOf().set("route guard", { tables: [{ ...table, chains: [] }] });
 }

@@ -26,7 +26,7 @@ const table: TableSpec = {
 /** Sorted, because the order of chains and sets depends on the history. */
 async function listing(host: ScratchNamespace): Promise<string> {
   const { stdout } = await host.run("nft", "-s", "list", "ruleset");
-  return (stdout.match(/^\t\w[^]*?^\t}$|^\tflags.*|^table.*/gm) ?? []).toSorted().join("\n");
+  return (stdout.match(/^(\tflags|table)[^\n]*|^\t\w.*?^\t}$/gms) ?? []).toSorted().join("\n");
 }
 
 const started = `

@@ -160,7 +160,7 @@ test("flushed rules, and a host whose nftables ignores bridged frames, are repai
     timeoutMs: 5_000,
   });
   const logs = () => lab.ok("h1", "weave", "logs");
-  expect(await logs()).toContain("policy-rules-restored");
+  expect(await logs()).toMatch(/kernel-restored.*owner=policy/);
   await until(async () => (await logs()).includes(`setting=${setting}`), { what: "a word of it in the log" });
 });
 

@@ -1,11 +1,13 @@
 /** The rules in a real kernel: from each cluster to the next, after a restart, and whatever others do to them. */
+
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
 import { Compiler } from "../../features/policy/compiler/compile.ts";
-import { wholeOf } from "../../features/policy/compiler/rule-set.ts";
+import { type Elements, type RuleSet, type Whole, wholeOf } from "../../features/policy/compiler/rule-set.ts";
 import { Enforcement } from "../../features/policy/enforcement.ts";
+import { readTable } from "../../features/policy/listing.ts";
 import { goto } from "../../host/nftables/rules.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { drawObjects } from "./draw.ts";
@@ -24,11 +26,12 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
     let objects = drawObjects(random, size);
     for (let round = 0; round < 3; round++) {
       if (seed % 2 === 1) objects = withTiers(random, objects);
-      await enforcement.enforce(compiler.compile(clusterOnHost(objects, round % 2)).rules);
-      expect(await enforcement.holds(), `seed ${seed}, round ${round}`).toBe(true);
+      const { rules } = compiler.compile(clusterOnHost(objects, round % 2));
+      await enforcement.enforce(rules);
+      expect(await holds(rules, host.path), `seed ${seed}, round ${round}`).toBe(true);
       if ((seed + round) % 2 === 0) {
         await enforcement.align();
-        expect(await enforcement.holds(), `aligned: seed ${seed}, round ${round}`).toBe(true);
+        expect(await holds(rules, host.path), `aligned: seed ${seed}, round ${round}`).toBe(true);
       }
       objects = drawChange(random, objects);
     }
@@ -38,7 +41,7 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
   expect((await host.run("nft", "list", "ruleset")).stdout).toBe("");
 });
 
-test("what others did to the rules is seen and mended", async () => {
+test("after a foreign change all rules are written again", async () => {
   await using host = await scratchNamespace("policy");
   const { rules } = new Compiler("keep").compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
   const enforcement = new Enforcement(host.path);
@@ -46,56 +49,24 @@ test("what others did to the rules is seen and mended", async () => {
   const [table, element] = [...wholeOf(rules.values()).tables].flatMap(([name, { elements }]) =>
     elements.flatMap((part) => [...part.keys()]).map((key) => [name, key]),
   )[0]!;
+  const listed = async () => (await host.run("nft", "list", "table", "inet", "weave_policy")).stdout;
   const harms = [
-    ["flush", "ruleset"],
-    ["flush", "chain", "inet", "weave_policy", "forward"],
-    ["insert", "rule", "inet", "weave_policy", "forward", "accept"],
-    ["delete", "element", "inet", "weave_policy", `a_${table}`, `{ ${element!.split(" ").join(" . ")} }`],
+    "flush ruleset",
+    "flush chain inet weave_policy forward",
+    "insert rule inet weave_policy forward accept",
+    "add chain inet weave_policy forward { policy drop; }",
+    "add table inet weave_policy { flags dormant; }",
+    `delete element inet weave_policy COPY_${table} { ${element!.split(" ").join(" . ")} }`,
   ];
-  for (const [at, harm] of harms.entries()) {
-    expect((await host.run("nft", ...harm)).stderr).toBe("");
-    // A quick look sees the harms that open the host.
-    if (at < 3) {
-      expect(await enforcement.holds("entry"), harm.join(" ")).toBe(false);
-      await enforcement.enforce(rules);
-      expect(await enforcement.holds("entry"), `after ${harm.join(" ")}`).toBe(true);
-      await host.run("nft", ...harm);
-    }
-    expect(await enforcement.holds(), harm.join(" ")).toBe(false);
+  for (const harm of harms) {
+    const { entered } = (await readTable(host.path))!;
+    expect((await host.run("nft", harm.replace("COPY", entered))).stderr).toBe("");
+    await enforcement.doubt();
     await enforcement.enforce(rules);
-    expect(await enforcement.holds(), `after ${harm.join(" ")}`).toBe(true);
+    expect(await holds(rules, host.path), harm).toBe(true);
+    expect(await listed(), harm).toMatch(/chain forward \{\n.*policy accept;\n\s*goto [ab]_start\n\s*\}/);
+    expect(await listed(), harm).not.toContain("dormant");
   }
-});
-
-test("what others did while we changed something is seen all the same", async () => {
-  await using host = await scratchNamespace("policy");
-  const objects = drawObjects(seededRandom(3), size);
-  const [rules, others] = [0, 1].map((at) => new Compiler("keep").compile(clusterOnHost(objects, at)).rules);
-  const enforcement = new Enforcement(host.path);
-  await enforcement.enforce(others!);
-  await enforcement.enforce(rules!);
-  for (const change of [() => enforcement.align(), () => enforcement.enforce(others!)]) {
-    const base = (await host.run("nft", "list", "chain", "inet", "weave_policy", "forward")).stdout;
-    const entered = /goto ([ab])_start/.exec(base)?.[1];
-    await host.run("nft", "flush", "chain", "inet", "weave_policy", `${entered}_denied_ingress`);
-    const look = enforcement.holds();
-    await Promise.all([change(), look]);
-    expect(await look).toBe(false);
-    await enforcement.enforce(rules!);
-    expect(await enforcement.holds()).toBe(true);
-  }
-});
-
-test("an update under way is no harm that others did", async () => {
-  await using host = await scratchNamespace("policy");
-  const [first, second] = [0, 1].map(
-    (at) => new Compiler("keep").compile(clusterOnHost(drawObjects(seededRandom(at), size), at)).rules,
-  );
-  const enforcement = new Enforcement(host.path);
-  await enforcement.enforce(first!);
-  const update = enforcement.enforce(second!);
-  expect(await enforcement.holds()).toBe(true);
-  await update;
 });
 
 test("a failure changes nothing, and the next attempt begins with what the kernel has", async () => {
@@ -110,9 +81,8 @@ test("a failure changes nothing, and the next attempt begins with what the kerne
   const wrong = new Map([...second!, ["wrong", { chains: [["wrong", [[goto("missing")]]] as const] }]]);
   await expect(enforcement.enforce(wrong)).rejects.toThrow("rules of chain a_wrong: no such file");
   expect(await listed()).toBe(before);
-  expect(await enforcement.holds()).toBe(false);
   await enforcement.enforce(second!);
-  expect(await enforcement.holds()).toBe(true);
+  expect(await holds(second!, host.path)).toBe(true);
 });
 
 test("while rules cannot be read nothing is taken to be in force", async () => {
@@ -125,13 +95,42 @@ test("while rules cannot be read nothing is taken to be in force", async () => {
     const enforcement = new Enforcement(path);
     await enforcement.enforce(rules);
     rmSync(path);
-    expect(await enforcement.holds()).toBe(false);
+    await enforcement.doubt();
     await expect(enforcement.enforce(new Map())).rejects.toThrow("no such file");
     await expect(enforcement.counts()).rejects.toThrow("no such file");
     symlinkSync(host.path, path);
     await enforcement.enforce(rules);
-    expect(await enforcement.holds()).toBe(true);
+    expect(await holds(rules, host.path)).toBe(true);
   } finally {
     rmSync(folder, { recursive: true });
   }
 });
+
+/** Whether packets enter a copy with these chains, sets and counters. */
+async function holds(rules: RuleSet, netns: string): Promise<boolean> {
+  const found = await readTable(netns);
+  if (found === null) return rules.size === 0;
+  return haveSameShape(wholeOf(found.copies[found.entered].values()), wholeOf(rules.values()));
+}
+
+/** Of rules the number. */
+function haveSameShape(found: Whole, wanted: Whole): boolean {
+  const sameNames = (a: { keys(): Iterable<string>; size: number }, b: { has(name: string): boolean; size: number }) =>
+    a.size === b.size && [...a.keys()].every((name) => b.has(name));
+  return (
+    sameNames(wanted.counters, found.counters) &&
+    sameNames(wanted.chains, found.chains) &&
+    sameNames(wanted.tables, found.tables) &&
+    [...wanted.chains].every(([name, rules]) => found.chains.get(name)?.length === rules.length) &&
+    [...wanted.tables].every(([name, { elements }]) => {
+      // What was read has one part.
+      const present = found.tables.get(name)?.elements[0];
+      return present !== undefined && holdsJust(present, elements);
+    })
+  );
+}
+
+function holdsJust(present: ReadonlyMap<string, string>, due: Elements): boolean {
+  for (const part of due) for (const [key, chain] of part) if (present.get(key) !== chain) return false;
+  return present.size === due.reduce((sum, { size }) => sum + size, 0);
+}
