@@ -1453,6 +1453,9 @@ components:
         translated: {type: boolean, description: "The host that dialled is behind a NAT, which explains `oneWay`."}
         clockAheadMs: {anyOf: [{type: integer}, {type: "null"}], description: The peer's clock minus this host's.}
         reason: {type: string, description: "Why the connection failed or was refused; empty: no reason known."}
+        reasonCode:
+          anyOf: [{type: string}, {type: "null"}]
+          description: The code of `reason`, such as `self` or `unreachable`; null without a reason.
         reasonAgeMs:
           anyOf: [{type: integer}, {type: "null"}]
           description: Time since that failure; null without a reason.
@@ -1488,6 +1491,7 @@ components:
           translated,
           clockAheadMs,
           reason,
+          reasonCode,
           reasonAgeMs,
           retryInMs,
           path,

@@ -116,6 +116,10 @@ export const ConnectionView = v.object({
   translated: about(v.boolean(), "The host that dialled is behind a NAT, which explains `oneWay`."),
   clockAheadMs: about(v.nullable(integer), "The peer's clock minus this host's."),
   reason: about(v.string(), "Why the connection failed or was refused; empty: no reason known."),
+  reasonCode: about(
+    v.nullable(v.string()),
+    "The code of `reason`, such as `self` or `unreachable`; null without a reason.",
+  ),
   reasonAgeMs: about(v.nullable(integer), "Time since that failure; null without a reason."),
   retryInMs: v.nullable(v.number()),
   path: about(v.nullable(v.string()), "As in `DatapathPeerView`; null: the datapath does not know the peer yet."),

@@ -14,7 +14,7 @@ import { expected } from "./check.ts";
 import type { CniAnswer } from "./delegate.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { exactRequests, type Network, networkOf, previousResultOf } from "./network.ts";
+import { type CniNetwork, exactRequests, networkOf, previousResultOf } from "./network.ts";
 import { renderResult } from "./result.ts";
 import { validAttachmentsOf } from "./valid-attachments.ts";
 
@@ -85,7 +85,7 @@ async function add(
  */
 async function gatewayOf(
   { network: name }: Invocation,
-  { gateway, isGateway }: Network,
+  { gateway, isGateway }: CniNetwork,
   [first]: readonly DualAddress[],
   overlay: Overlay,
   signal: AbortSignal,

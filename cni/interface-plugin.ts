@@ -21,7 +21,7 @@ import { cniError, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";
 import {
-  type Network as Configured,
+  type CniNetwork,
   delegateOf,
   exactRequests,
   meshNetworkOf,
@@ -59,7 +59,7 @@ function ownerOf({ containerId, interface: name }: Invocation): AddressOwner {
   return { container: containerId, interface: name };
 }
 
-interface Network extends Configured {
+interface InterfaceConfig extends CniNetwork {
   /** The name of the mesh's network; undefined: the default one. */
   readonly name: string | undefined;
 }
@@ -120,7 +120,7 @@ async function add(
 const asksThroughInterface = "dhcp";
 const nothing: Source = { addressRequests: [], ipv6: [], gateways: [], routes: [], dns: undefined };
 
-function ownSource(network: Network, overlay: CniOverlay): Source {
+function ownSource(network: InterfaceConfig, overlay: CniOverlay): Source {
   const { subnet } = network;
   const addressRequests = exactRequests(network, subnet ?? overlay.subnet());
   const any: AddressRequest = subnet === undefined ? { kind: "default" } : { kind: "subnet", subnet };
@@ -148,7 +148,7 @@ function delegatedSource({ ips, routes, dns }: CniResult): Source {
 
 async function attach(
   invocation: Invocation,
-  { network, netns, source }: { readonly network: Network; readonly netns: string; readonly source: Source },
+  { network, netns, source }: { readonly network: InterfaceConfig; readonly netns: string; readonly source: Source },
   overlay: CniOverlay,
   signal: AbortSignal,
 ): Promise<CniResult> {
@@ -172,7 +172,7 @@ async function attach(
 /** Only on the cluster's own network, and only if weave chooses the pod's address, MAC and gateway. */
 async function machineOf(
   invocation: Invocation,
-  { network, source }: { readonly network: Network; readonly source: Source },
+  { network, source }: { readonly network: InterfaceConfig; readonly source: Source },
   overlay: CniOverlay,
   signal: AbortSignal,
 ): Promise<Joining["machine"]> {
@@ -185,7 +185,7 @@ async function machineOf(
 
 function joiningOf(
   { containerId, interface: name, network: networkName, arguments: given }: Invocation,
-  network: Network,
+  network: InterfaceConfig,
   netns: string,
   { addressRequests, ipv6 }: Source,
   routes: readonly CniRoute[],
@@ -239,7 +239,7 @@ interface Gateways {
 }
 
 /** The container's gateways; the host takes the address where it is to be one. */
-async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay): Promise<Gateways> {
+async function gatewaysFor(network: InterfaceConfig, source: Source, overlay: CniOverlay): Promise<Gateways> {
   const given = (isMeant: (text: string) => boolean) => source.gateways.map(ipOf).find(isMeant);
   const known = {
     ipv4: network.gateway ?? given((text) => familyOf(text) === "IPv4"),
@@ -264,7 +264,7 @@ async function gatewaysFor(network: Network, source: Source, overlay: CniOverlay
 }
 
 /** @throws CNI_CONFIG_INVALID when containers with only IPv6 need a gateway, and the host cannot be one */
-function inFamily({ ipv4, ipv6 }: Gateways, { ipFamily }: Network): Gateways {
+function inFamily({ ipv4, ipv6 }: Gateways, { ipFamily }: InterfaceConfig): Gateways {
   if (ipFamily !== "IPv6") return { ipv4, ipv6: ipFamily === "IPv4" ? undefined : ipv6 };
   if (ipv6 !== undefined || ipv4 === undefined) return { ipv4: undefined, ipv6 };
   const text =
@@ -272,7 +272,7 @@ function inFamily({ ipv4, ipv6 }: Gateways, { ipFamily }: Network): Gateways {
   throw cniError("CNI_CONFIG_INVALID", text, { key: "ipFamily" });
 }
 
-function gatewaySubnet({ addressRequests }: Source, { subnet }: Network, overlay: CniOverlay): Cidr {
+function gatewaySubnet({ addressRequests }: Source, { subnet }: InterfaceConfig, overlay: CniOverlay): Cidr {
   const [first] = addressRequests;
   return first?.kind === "exact" ? subnetOf(first.address) : (subnet ?? overlay.subnet());
 }
@@ -282,7 +282,7 @@ function textsOf({ ipv4, ipv6 }: DualAddress): Gateways {
 }
 
 /** @throws CNI_CONFIG_INVALID for a route that has no gateway */
-function routesBy(gateways: Gateways, network: Network, source: Source): readonly CniRoute[] {
+function routesBy(gateways: Gateways, network: InterfaceConfig, source: Source): readonly CniRoute[] {
   const everywhere = [
     ...(gateways.ipv4 === undefined ? [] : [{ dst: "0.0.0.0/0", gw: gateways.ipv4 }]),
     ...(gateways.ipv6 === undefined ? [] : [{ dst: "::/0", gw: gateways.ipv6 }]),

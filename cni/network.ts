@@ -19,7 +19,7 @@ import type { CniAddress, CniInterface, CniResult, CniRoute } from "./result.ts"
 const ownPlugin = "weave-ipam";
 const interfacePlugin = "weave-net";
 
-export interface Network {
+export interface CniNetwork {
   readonly mtu: number | undefined;
   readonly hairpinMode: boolean;
   /** The host has an address in the container's subnet. */
@@ -68,7 +68,7 @@ export function meshNetworkOf({ config }: Invocation): string | undefined {
 }
 
 /** @throws CNI_CONFIG_INVALID, CNI_FIELD_UNSUPPORTED, CNI_ENVIRONMENT_INVALID */
-export function networkOf(invocation: Invocation): Network {
+export function networkOf(invocation: Invocation): CniNetwork {
   const { config } = invocation;
   const ipam = fieldsAt(config, "ipam");
   const gateway = textAt(ipam, "gateway");
@@ -140,7 +140,7 @@ export function resultOf(fields: Fields): CniResult {
 }
 
 /** An address for each that the runtime names; none: it leaves the choice to us. `subnet`: of those without prefix length. */
-export function exactRequests({ wanted }: Network, subnet: Cidr): readonly AddressRequest[] {
+export function exactRequests({ wanted }: CniNetwork, subnet: Cidr): readonly AddressRequest[] {
   return wanted.addresses.map(({ address, prefixLength = subnet.prefixLength }) => {
     return { kind: "exact", address: { address, prefixLength } };
   });

@@ -46,7 +46,7 @@ export type DatapathInput =
   | { readonly kind: "process"; readonly message: FromProcess }
   /** First boot (or the ring that we adopted) fixed the mesh id, 16 bytes: part of every transcript from then on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array }
-  /** The MTU of this host's LAN ports; undefined: it has none. Peers then send packets of this size to it. */
+  /** Peers may send packets of this size to this host; undefined: only of the overlay's MTU. */
   | { readonly kind: "accept-mtu"; readonly mtu: number | undefined }
   /** Checks whether the peer answers: agrees on a session if there is none, and its heartbeats show the result. */
   | { readonly kind: "probe"; readonly peer: PeerKey }

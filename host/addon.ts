@@ -23,7 +23,7 @@ interface Addon {
   /** 0, or an errno. */
   packetsGone(): Promise<number>;
   /** A descriptor, or a negative errno. It receives frames of this EtherType, and sends with this mark. */
-  openLanSocket(device: number, etherType: number, mark: number): number;
+  openPacketSocket(device: number, etherType: number, mark: number): number;
   takeFrames(socket: number, count: number): readonly Uint8Array[];
   /** 0, or an errno. */
   sendFrame(socket: number, device: number, frame: Uint8Array): number;

@@ -17,7 +17,7 @@ export type DockerNetwork =
   | { readonly state: "refused"; readonly why: string };
 
 /** What we read of one of Docker's networks. */
-interface Network {
+interface InspectedNetwork {
   readonly Driver: string;
   readonly IPAM: { readonly Config: readonly { readonly Subnet: string }[] | null };
 }
@@ -69,7 +69,7 @@ function deleteNetwork(): Promise<DockerAnswer | undefined> {
 }
 
 function subnetOf({ text }: DockerAnswer): string | undefined {
-  const { Driver: driver, IPAM } = JSON.parse(text) as Network;
+  const { Driver: driver, IPAM } = JSON.parse(text) as InspectedNetwork;
   return driver === weave ? IPAM.Config?.[0]?.Subnet : undefined;
 }
 

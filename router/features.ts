@@ -7,7 +7,7 @@ import { Entrances } from "../features/containers/entrances.ts";
 import { exposureOf } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
-import { Machines } from "../features/containers/machines.ts";
+import { VirtualMachines } from "../features/containers/machines.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
@@ -34,7 +34,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
   // Features that others use. Each gets only those above it.
   const networks = networksFeature(context);
   const policy = policyFeature(context, config, restAfterWork);
-  const machines = new Machines({ ...context, policy });
+  const machines = new VirtualMachines({ ...context, policy });
   const containers = besideDocker(containersOf({ ...context, networks, machines }, context));
   const dnsAddress = dnsAddressFeature(context, config.dns, { networks, machines });
   const names = namesFeature(context, config.dns, { networks, containers });

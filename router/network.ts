@@ -53,7 +53,7 @@ import type { RouterLog } from "./log.ts";
 /** The same for the bridges of all networks. */
 export type BridgeSettings = Omit<BridgeOptions, "name">;
 
-export interface Network {
+export interface HostDevices {
   readonly bridge: BridgeSettings;
   /** Containers that hang on the bridge already. */
   readonly attached: readonly Attachment[];
@@ -72,7 +72,7 @@ export async function bringUpNetwork(options: {
   readonly fastPath: FastPathSettings;
   /** Where the mesh is known to route. */
   readonly routed: RoutedSettings | undefined;
-}): Promise<Network> {
+}): Promise<HostDevices> {
   const { routed } = options;
   if (routed) await guardRouted(routed);
   if (routed) await removeFastPath();

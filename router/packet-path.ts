@@ -19,7 +19,7 @@ import { superviseProcess } from "./datapath-process.ts";
 import type { Drive } from "./drive.ts";
 import type { FeatureList } from "./feature-list.ts";
 import type { RouterLog } from "./log.ts";
-import { HostNetwork, type Network } from "./network.ts";
+import { type HostDevices, HostNetwork } from "./network.ts";
 import { NetworkPorts } from "./network-ports.ts";
 import { probeCeilingFor } from "./underlay.ts";
 
@@ -37,7 +37,7 @@ interface PacketPathParts {
   readonly mtu: number;
   readonly fastPath: ReturnType<typeof fastPathOf>;
   readonly routed: RoutedSettings;
-  readonly network: Network;
+  readonly network: HostDevices;
   /** The underlay's interfaces at launch. */
   readonly devices: readonly UnderlayDevice[];
 }

@@ -22,6 +22,7 @@ const connection = (rest: object) => ({
   remote: "10.0.0.4",
   outbound: true,
   reason: "",
+  reasonCode: null,
   reasonAgeMs: null,
   name: "02:h4",
   nickname: "h4",
@@ -122,7 +123,7 @@ test.each<[string, MeshFacts, RegExp[]]>([
   ],
   [
     "a clone that knocks",
-    facts({}, { connections: [connection({ state: "failed", reason: "twin (cloned-identity)" })] }),
+    facts({}, { connections: [connection({ state: "failed", reason: "twin", reasonCode: "cloned-identity" })] }),
     [/^fail identity: on the copy/],
   ],
   [

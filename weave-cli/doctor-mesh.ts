@@ -137,9 +137,9 @@ function readiness({ ready, status }: MeshFacts): readonly Finding[] {
 }
 
 function connectionFinding(connection: ConnectionView, status: StatusView): Finding {
-  const { state, outbound, reason, nickname } = connection;
+  const { state, outbound, reasonCode, nickname } = connection;
   const what = failureText(connection);
-  if (reason.endsWith("(cloned-identity)") || reason.endsWith("(duplicate-name)"))
+  if (reasonCode === "cloned-identity" || reasonCode === "duplicate-name")
     return fail("identity", what, "two hosts have the same identity, and only one can connect", identityNext);
   if (!outbound)
     return warn(

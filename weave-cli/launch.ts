@@ -53,7 +53,7 @@ export async function launch(peers: readonly string[], options: Readonly<Record<
   for (const warning of status.router.warnings) if (!warning.includes(phraseFile)) note(`weave: warning: ${warning}`);
   // The router is ready although other hosts refuse it. All hosts may have one list of targets, with this host in it.
   for (const refused of failingConnections(status))
-    if (refused.state === "failed" && refused.outbound && !refused.reason.endsWith("(self)"))
+    if (refused.state === "failed" && refused.outbound && refused.reasonCode !== "self")
       note(`weave: warning: ${failureText(refused)}`);
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);

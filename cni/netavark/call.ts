@@ -9,7 +9,7 @@ import { defaultNetworkName } from "../../features/networks/network.ts";
 import { unicastMac } from "../../host/allowed-address.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 
-export interface Network {
+export interface PodmanNetwork {
   /** The name of the mesh's network; undefined until podman has stored the network. */
   readonly name: string | undefined;
   /** Undefined: the subnet of the mesh's network. */
@@ -23,7 +23,7 @@ export interface Network {
 /** A container that joins a network. */
 export interface Setup {
   readonly owner: AddressOwner;
-  readonly network: Network;
+  readonly network: PodmanNetwork;
   /** Its name and its aliases, which need not be valid DNS names. */
   readonly names: readonly string[];
   readonly ipv4: readonly Ipv4[];
@@ -52,7 +52,7 @@ export function inputOf(text: string): Fields {
 }
 
 /** As the user asks for it, or as podman stored it. @throws FIELD_INVALID, PODMAN_UNSUPPORTED */
-export function networkOf(network: Fields): Network {
+export function networkOf(network: Fields): PodmanNetwork {
   const options = fieldsAt(network, "options");
   const [first = {}, ...more] = listAt(network, "subnets");
   if (!isFields(first)) throw wrong("subnets", first, "a list of objects");
@@ -84,7 +84,7 @@ export function networkOf(network: Fields): Network {
  * The network as podman shall store it. The subnet becomes an option, because podman assigns the addresses of `subnets`
  * itself, and would assign the same ones on each host.
  */
-export function storedNetwork(input: Fields, { name, subnet }: Network): Fields {
+export function storedNetwork(input: Fields, { name, subnet }: PodmanNetwork): Fields {
   const options = { network: name, ...(subnet && { subnet: formatCidr(subnet) }) };
   return { ...input, subnets: [], ipam_options: {}, options };
 }

@@ -39,13 +39,13 @@ import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { routingWarnings } from "./floating.ts";
 import type { MachinePod } from "./machine-plan.ts";
-import type { Machines } from "./machines.ts";
+import type { VirtualMachines } from "./machines.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 
 export interface AttachPorts extends FeatureContext {
   readonly networks: Networks;
-  readonly machines: Pick<Machines, "admit" | "interfaces">;
+  readonly machines: Pick<VirtualMachines, "admit" | "interfaces">;
 }
 
 /** A container to be attached, whose id and network namespace are known. */

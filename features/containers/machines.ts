@@ -29,7 +29,7 @@ import {
 } from "./migration-targets.ts";
 import { isMachine, machineOwner } from "./owners.ts";
 
-interface MachinesPorts extends FeatureContext {
+interface VirtualMachinesPorts extends FeatureContext {
   readonly policy: {
     /** Waits for the pod's object; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
     podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined>;
@@ -46,10 +46,10 @@ const arrivalEveryMs: Millis = 100;
 /** Much less than the minute for which a released address rests. */
 const expectEveryMs: Millis = 10_000;
 
-export class Machines {
+export class VirtualMachines {
   readonly name = "virtual machines";
   readonly tasks: readonly Task[] = [{ everyMs: lookEveryMs, run: () => this.#follow() }];
-  readonly #ports: MachinesPorts;
+  readonly #ports: VirtualMachinesPorts;
   readonly #inTurn = oneAtATime();
   /** By the name of the port. */
   readonly #here = new Map<string, Interface & Pick<Attachment, "pod"> & { readonly address: Cidr }>();
@@ -64,7 +64,7 @@ export class Machines {
   #offered = "";
   #refusal = "";
 
-  constructor(ports: MachinesPorts) {
+  constructor(ports: VirtualMachinesPorts) {
     this.#ports = ports;
   }
 

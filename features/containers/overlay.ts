@@ -15,7 +15,7 @@ import { granted } from "./address-requests.ts";
 import type { Containers, Joining } from "./attach.ts";
 import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
-import type { Machines } from "./machines.ts";
+import type { VirtualMachines } from "./machines.ts";
 
 /** An address in both families; `ipv6` has its prefix length and is undefined where there is none. */
 export interface DualAddress {
@@ -24,7 +24,7 @@ export interface DualAddress {
 }
 
 export interface Overlay {
-  readonly machines: Pick<Machines, "podOf">;
+  readonly machines: Pick<VirtualMachines, "podOf">;
   readonly networks: Networks;
   /** Of containers' interfaces when the network names none. */
   readonly mtu: number;
@@ -68,7 +68,7 @@ export interface Overlay {
 
 interface OverlayParts extends FeatureContext {
   readonly containers: Containers;
-  readonly machines: Machines;
+  readonly machines: VirtualMachines;
   readonly exposure: Exposure;
   readonly networks: Networks;
   readonly names: HostNames;

@@ -16,7 +16,7 @@ export class LanSocket {
   /** `port`: the interface's index. @throws HOST_REQUIREMENT_MISSING */
   constructor(port: number) {
     this.#port = port;
-    this.#descriptor = loadAddon().openLanSocket(port, helloEtherType, sleeveMark);
+    this.#descriptor = loadAddon().openPacketSocket(port, helloEtherType, sleeveMark);
     if (this.#descriptor >= 0) return;
     const text = `cannot open a packet socket (${getSystemErrorName(this.#descriptor)}). The router needs CAP_NET_RAW`;
     throw hostError("HOST_REQUIREMENT_MISSING", text, { missing: "packet socket" });

@@ -32,9 +32,9 @@ int32_t argument(napi_env env, napi_callback_info info) {
 // The netlink port from which this process changes nftables in its own namespace; 0 before the first time.
 extern uint32_t transactionsPort;  // nftables.cc
 
-void defineKernelWatch(napi_env env, napi_value exports);  // kernel_watch.cc
-void defineDropLog(napi_env env, napi_value exports);      // drop_log.cc
-void defineNftables(napi_env env, napi_value exports);     // nftables.cc
-void defineLanSocket(napi_env env, napi_value exports);    // lan_socket.cc
+void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
+void defineDropLog(napi_env env, napi_value exports);       // drop_log.cc
+void defineNftables(napi_env env, napi_value exports);      // nftables.cc
+void definePacketSocket(napi_env env, napi_value exports);  // packet_socket.cc
 
 }  // namespace weave

@@ -5,6 +5,6 @@ NAPI_MODULE_INIT() {
   weave::defineKernelWatch(env, exports);
   weave::defineDropLog(env, exports);
   weave::defineNftables(env, exports);
-  weave::defineLanSocket(env, exports);
+  weave::definePacketSocket(env, exports);
   return exports;
 }

@@ -216,6 +216,7 @@ function connectionView(
     translated: connection.translated ?? false,
     clockAheadMs: connection.clockAheadMs === undefined ? null : Math.round(connection.clockAheadMs),
     reason: reasonOf(connection),
+    reasonCode: reason?.code ?? null,
     reasonAgeMs: reason && failedAt !== undefined ? Math.max(0, Math.round(facts.now - failedAt)) : null,
     retryInMs: connection.retryInMs ?? null,
     path: overlay ? pathOf(overlay) : null,

@@ -41,7 +41,6 @@ interface PodNetwork {
 }
 
 /** Undefined: without Kubernetes. */
-type Network = PodNetwork | undefined;
 
 /**
  * Every pod and node also has a link-local address, which does not identify it. So a rule that denies pods or nodes denies all
@@ -52,7 +51,7 @@ const linkLocal = blockPeerOf(linkLocalBlock);
 /** Some peers become addresses of the network, so read the policy again when it changes. @throws FieldError */
 export function readClusterPolicy(
   { metadata, spec }: ClusterPolicyObject,
-  network: Network,
+  network: PodNetwork | undefined,
   tolerate?: Tolerate,
 ): Policy {
   const id = dnsSubdomainOf(metadata.name, "metadata.name");
@@ -95,7 +94,12 @@ function rulesIn(value: unknown, where: string, forgive: Forgive): readonly unkn
   }
 }
 
-function readRule(value: unknown, where: string, direction: Direction, network: Network): Omit<Rule, "id" | "tier"> {
+function readRule(
+  value: unknown,
+  where: string,
+  direction: Direction,
+  network: PodNetwork | undefined,
+): Omit<Rule, "id" | "tier"> {
   const end = direction === "ingress" ? "from" : "to";
   const rule = fieldsOf(value, where, ["name", "action", end, "protocols"]);
   const { name = "" } = rule;

@@ -1,5 +1,5 @@
-// The packet socket of a LAN port (features/lan/lan-socket.ts): it receives the hellos of other ports, also while the port is in a bridge, and
-// sends frames on any interface.
+// A packet socket that receives the untagged frames of one EtherType on one interface, also while that is in a bridge. It sends frames
+// on any interface.
 #include <arpa/inet.h>
 #include <linux/filter.h>
 #include <linux/if_ether.h>
@@ -22,14 +22,14 @@ bool setOption(int descriptor, int level, int name, const Value &value) {
   return setsockopt(descriptor, level, name, &value, sizeof value) == 0;
 }
 
-// openLanSocket(interface index, EtherType, mark): a descriptor, or a negative errno.
-napi_value openLanSocket(napi_env env, napi_callback_info info) {
+// openPacketSocket(interface index, EtherType, mark): a descriptor, or a negative errno.
+napi_value openPacketSocket(napi_env env, napi_callback_info info) {
   const int index = argument<0>(env, info);
   // A socket for one EtherType would get nothing from a port of a bridge, so it takes all types and filters them.
   sock_filter code[] = {
       BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 12),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<uint32_t>(argument<1>(env, info)), 0, 5),
-      // Another VLAN is another LAN.
+      // A tagged frame belongs to another network.
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, static_cast<uint32_t>(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT)),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 3),
       BPF_STMT(BPF_LD | BPF_W | BPF_LEN, 0),
@@ -100,8 +100,8 @@ napi_value hasCarrier(napi_env env, napi_callback_info info) {
 
 }  // namespace
 
-void defineLanSocket(napi_env env, napi_value exports) {
-  define(env, exports, "openLanSocket", openLanSocket);
+void definePacketSocket(napi_env env, napi_value exports) {
+  define(env, exports, "openPacketSocket", openPacketSocket);
   define(env, exports, "takeFrames", takeFrames);
   define(env, exports, "sendFrame", sendFrame);
   define(env, exports, "hasCarrier", hasCarrier);
