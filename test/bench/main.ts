@@ -1,10 +1,6 @@
 /**
- * `./test/bench/run`: sets two hosts up for each row, measures, and prints medians and ratios; with `--idle`, what a host takes
- * at rest and under traffic instead; with `--ring`, what address management costs; with `--cni`, an ADD; with `--policy`,
- * NetworkPolicy; with `--names`, questions for names; with `--kubernetes`, many pods beside Flannel.
- * Progress goes to standard error, the table to standard output. Exit
- * statuses: 0 measured, 1 a row that is there failed in a round, 64 a flag, 69 no iperf3 or ping, 130 ended by a signal, after
- * the row at hand.
+ * `./test/bench/run`: sets up two hosts for each row, measures, and prints medians and ratios. Options choose other benchmarks.
+ * Progress goes to standard error, and the table to standard output. The help lists the exit statuses.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
@@ -12,23 +8,17 @@ import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { badLinkText, compareOverBadLink } from "./bad-link.ts";
 import { type CniWay, cniText, cniWays, measureCni } from "./cni.ts";
-import { measureFlood } from "./flood.ts";
 import { footprint } from "./footprint.ts";
 import { footprintText } from "./footprint-report.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
-import { beforeMlKem, handshakesText, measureHandshakes } from "./handshakes.ts";
 import { installCommit } from "./install-commit.ts";
-import { kernelPathRows } from "./kernel-path.ts";
 import { measureKubernetes } from "./kubernetes.ts";
 import { kubernetesText } from "./kubernetes-report.ts";
 import { type Figure, figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
-import { beforeNetworks, compareNetworks } from "./networks.ts";
-import { comparePacketCosts } from "./packet-cost.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
 import { rowReports, tableText } from "./report.ts";
-import { ringFigures, ringText } from "./ring.ts";
 import { playRounds } from "./rounds.ts";
 import { rows } from "./rows.ts";
 
@@ -41,15 +31,10 @@ interface Options {
   readonly condition: Condition;
   readonly json?: string;
   readonly idle?: true;
-  readonly packetCost?: true;
-  readonly ring?: true;
   readonly badLink?: true;
-  readonly flood?: true;
   readonly cni?: CniWay;
   readonly policy?: true;
   readonly names?: true;
-  readonly handshakes?: string;
-  readonly networks?: string;
   readonly kubernetes?: true;
   readonly pods: number;
   readonly services: number;
@@ -76,13 +61,10 @@ const someOf =
     if (unknown !== undefined) throw new InvalidArgumentError(`there is no ${kind} ${unknown}`);
     return wanted;
   };
-const allRows = [...rows, ...kernelPathRows];
 const names = someOf(
   "row",
-  allRows.map(({ name }) => name),
+  rows.map(({ name }) => name),
 );
-/** Of `--packet-cost` by default. */
-const kernelPathNames = ["vxlan", "fast-path", ...kernelPathRows.map(({ name }) => name)];
 
 const list = (entries: Readonly<Record<string, string>>) =>
   Object.entries(entries)
@@ -99,29 +81,15 @@ const program = new Command("test/bench/run")
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .addOption(new Option("--condition <name>", "of the underlay").choices(Object.keys(conditions)).default("veth"))
   .option("--json <file>", "write everything there too")
-  .option("--packet-cost", "instead: the time of one packet on the kernel path, with and without each of its parts")
   .option("--idle", "instead: processor time and memory of router and datapath process, in a lab")
-  .option("--ring", "instead: what allocation and merges cost in a ring of 1,000 hosts, in this process")
-  .option("--flood", "instead: what a stranger's flood to each port costs, with each --flood-filter")
   .option("--bad-link", "instead: a TCP stream over 1 % loss and 50 ms, bare and by the sleeve; and beside a flood")
   .addOption(
     new Option("--cni [way]", "instead: an ADD of our CNI plugin beside Debian's bridge with host-local, so called")
       .choices(cniWays)
       .preset(cniWays[0]),
   )
-  .option("--policy", "instead: what NetworkPolicy costs with 1,000 policies, and as Weave Net enforced it")
+  .option("--policy", "instead: what NetworkPolicy costs with 1,000 policies")
   .option("--names", "instead: questions for 10,000 names, from a container")
-  .addOption(
-    new Option("--handshakes [commit]", "instead: handshakes a second on one core, now and at this commit").preset(
-      beforeMlKem,
-    ),
-  )
-  .addOption(
-    new Option(
-      "--networks [commit]",
-      "instead: throughput in a separate network, the default one, and at this commit",
-    ).preset(beforeNetworks),
-  )
   .option("--kubernetes", "instead: many pods and Services on three nodes, with Flannel and then with weave")
   // A bridge has at most 1,023 ports.
   .option("--pods <n>", "with --kubernetes: pods in all", upTo(3_000), 1_000)
@@ -134,14 +102,14 @@ const program = new Command("test/bench/run")
     2,
   )
   .option("--soak <minutes>", "with --idle: then under traffic, for so long", count, 0)
-  .addHelpText("after", `\nRows:\n${listRows(rows)}\n\nRows for --only and --packet-cost:\n${listRows(kernelPathRows)}`)
+  .addHelpText("after", `\nRows:\n${listRows(rows)}`)
   .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
     `
 WIREGUARD_GO, NEBULA and NEBULA_CERT name binaries; else Go installs them by version, where Go is at hand. WEAVER names
-Weave Net's router; else its rows are computed from vxlan and marked so. FLANNELD names flannel's daemon. tinc, fastd and what takes the figures come
-from Debian's packages. A row that cannot be had is named below the table with the reason.
+Weave Net's router, and FLANNELD Flannel's daemon. tinc, fastd and the measuring tools come from Debian's packages.
+A row whose program is missing is named below the table, with the reason.
 
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick
 look: test/bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds 3
@@ -168,43 +136,27 @@ async function main(): Promise<number> {
     rounds,
     condition,
     json,
-    packetCost,
     idle,
-    ring,
     badLink,
-    flood,
     cni,
     policy,
     names: ask,
-    handshakes,
-    networks,
     peers,
     minutes,
     soak,
   } = program.opts<Options>();
   if (idle === true) return measureFootprint({ peers, minutes, soak, ...(json === undefined ? {} : { json }) });
   if (program.opts<Options>().kubernetes === true) return measureCluster(program.opts<Options>());
-  if (ring === true) return measureRing(json);
-  if (flood === true) return compareFilters({ condition, seconds, rounds });
   if (badLink === true) return measureBadLink({ rounds, seconds }, json);
   if (cni !== undefined) return measurePlugins(cni, rounds, json);
   if (policy === true) return measurePolicies(rounds, json);
   if (ask === true) return measureQuestions(seconds, json);
-  if (handshakes !== undefined) return compareHandshakes(handshakes, rounds, json);
-  if (networks !== undefined) return measureNetworks(networks, { condition, seconds, rounds });
   const before = against === undefined ? undefined : await programOf(against);
-  const chosenNames = only ?? (packetCost === true ? kernelPathNames : rows.map(({ name }) => name));
-  const chosen = allRows
-    .filter(({ name }) => chosenNames.includes(name))
+  const chosen = rows
+    .filter(({ name }) => only?.includes(name) ?? true)
     .flatMap((row) => (before === undefined || row.withProgram === undefined ? [row] : [row, row.withProgram(before)]));
   if (lacks(await missingInstruments())) return 69;
   const interrupt = interruption();
-  if (packetCost === true) {
-    const text = await comparePacketCosts(chosen, { condition, say, signal: interrupt.signal });
-    if (text === undefined) return 130;
-    process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n\n${text}\n`);
-    return 0;
-  }
   const results = await playRounds({
     rows: chosen,
     figures: wanted,
@@ -235,36 +187,6 @@ async function programOf(version: string): Promise<string> {
   return existsSync(program) ? program : await installCommit(version);
 }
 
-async function compareHandshakes(commit: string, rounds: number, json: string | undefined): Promise<number> {
-  const handshakes = await measureHandshakes(commit, rounds);
-  process.stdout.write(`${machine.processor}\n${handshakesText(commit, handshakes)}\n`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, commit, handshakes }, null, 2)}\n`);
-  return 0;
-}
-
-/** Exit statuses as above. */
-async function measureNetworks(
-  commit: string,
-  options: Pick<Options, "condition" | "seconds" | "rounds">,
-): Promise<number> {
-  if (lacks(await missingInstruments())) return 69;
-  const { signal } = interruption();
-  const { text, hasFailed } = await compareNetworks(commit, { ...options, say, signal });
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
-  process.stdout.write(`${options.rounds} rounds, ${options.seconds} s a figure\n\n${text}\n`);
-  return signal.aborted ? 130 : Number(hasFailed);
-}
-
-/** Exit statuses as above. */
-async function compareFilters(options: Pick<Options, "condition" | "seconds" | "rounds">): Promise<number> {
-  if (lacks(await missingInstruments())) return 69;
-  const { signal } = interruption();
-  const text = await measureFlood({ ...options, say, signal });
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
-  process.stdout.write(`${options.condition}, ${options.rounds} rounds, ${options.seconds} s a figure\n\n${text}\n`);
-  return signal.aborted ? 130 : 0;
-}
-
 async function measurePlugins(way: CniWay, rounds: number, json: string | undefined): Promise<number> {
   const report = await measureCni(way, rounds, say, interruption().signal);
   process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n${cniText(report)}\n`);
@@ -272,7 +194,6 @@ async function measurePlugins(way: CniWay, rounds: number, json: string | undefi
   return 0;
 }
 
-/** Exit statuses as above. */
 async function measurePolicies(rounds: number, json: string | undefined): Promise<number> {
   if (lacks(await missingForPolicy())) return 69;
   const report = await measurePolicy(rounds, say, interruption().signal);
@@ -283,7 +204,6 @@ async function measurePolicies(rounds: number, json: string | undefined): Promis
   return 0;
 }
 
-/** Exit statuses as above. */
 async function measureQuestions(seconds: number, json: string | undefined): Promise<number> {
   if (lacks(await missingForNames())) return 69;
   const report = await measureNames(seconds, say, interruption().signal);
@@ -292,7 +212,6 @@ async function measureQuestions(seconds: number, json: string | undefined): Prom
   return 0;
 }
 
-/** Exit statuses as above. */
 async function measureCluster({ pods, services, minutes, json }: Options): Promise<number> {
   const { signal } = interruption();
   const report = await measureKubernetes({ pods, services, minutes, say, signal });
@@ -302,16 +221,6 @@ async function measureCluster({ pods, services, minutes, json }: Options): Promi
   return signal.aborted ? 130 : Number(report.networks["weave"]?.errors.length !== 0);
 }
 
-/** Exit status 1 when a figure is above its bound. */
-function measureRing(json: string | undefined): number {
-  const reached = ringFigures(say);
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
-  process.stdout.write(`${ringText(reached)}\n`);
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, figures: reached }, null, 2)}\n`);
-  return reached.some(({ value, bound }) => bound !== undefined && value > bound) ? 1 : 0;
-}
-
-/** Exit statuses as above. */
 async function measureBadLink(
   options: { readonly rounds: number; readonly seconds: number },
   json: string | undefined,
@@ -325,7 +234,7 @@ async function measureBadLink(
   return 0;
 }
 
-/** Exit statuses as above; 1 too when memory grows. */
+/** Also returns 1 when memory grows. */
 async function measureFootprint(
   options: Pick<Options, "peers" | "minutes" | "soak"> & { readonly json?: string },
 ): Promise<number> {

@@ -17,7 +17,7 @@ const replicas = 5;
 const applications = ["web", "shop", "search", "cart", "orders", "payments", "mail", "users", "stock", "files"];
 const frontends = 3;
 const environments = ["production", "staging", "test", "review"];
-/** Weave Net walks through its rules in order, so the connection that is measured is one of the middle. */
+/** The measured connection belongs to a policy in the middle, so that the order of rules cannot favour it. */
 const [middleNamespace, middleApplication] = [namespacesMax / 2, applications.length / 2];
 
 /** A thousand policies, five thousand pods. */

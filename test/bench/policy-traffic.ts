@@ -1,10 +1,8 @@
 /**
- * What policies cost an allowed connection between pods of two hosts, in interleaved rounds: without any, with ours, and with
- * the same ones as Weave Net's controller laid them out. Connections are tracked in all of these, as kube-proxy has it on every
- * node; what that costs by itself is seen beside hosts without.
+ * The cost of policies for an allowed connection between pods of two hosts, in interleaved rounds. Connections are tracked, as on
+ * every node with kube-proxy; one condition shows the cost of that alone.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { PolicyObjects } from "../../api/policy-types.ts";
 import { run, runInBackground } from "../../host/run.ts";
 import { atOnce } from "../../weave-cli/lab/at-once.ts";
 import { acceptConnections, type ConnectionReading, connectionReading, isLetThrough } from "./connections.ts";
@@ -12,7 +10,6 @@ import { forbiddenPort, policyCounts, servicePort, someOf } from "./policy-clust
 import type { PolicyGround } from "./policy-ground.ts";
 import { tcpReading } from "./readings.ts";
 import { shuffled } from "./rounds.ts";
-import { enforceAsWeaveNet } from "./weave-npc.ts";
 
 export interface TrafficReading extends ConnectionReading {
   /** Of one stream. */
@@ -24,7 +21,6 @@ export type TrafficReport = Readonly<Record<string, readonly TrafficReading[]>>;
 
 interface Condition {
   readonly name: string;
-  readonly by: "us" | "Weave Net" | "none";
   readonly policies: number;
   readonly isTracked: boolean;
 }
@@ -32,12 +28,9 @@ interface Condition {
 /** What the others are compared with. */
 export const reference = "no policies";
 const conditions: readonly Condition[] = [
-  { name: "no policies, no tracking", by: "none", policies: 0, isTracked: false },
-  { name: reference, by: "none", policies: 0, isTracked: true },
-  ...policyCounts.map((policies) => ({ name: `${policies} policies`, by: "us", policies, isTracked: true }) as const),
-  ...policyCounts.map(
-    (policies) => ({ name: `${policies}, as Weave Net`, by: "Weave Net", policies, isTracked: true }) as const,
-  ),
+  { name: "no policies, no tracking", policies: 0, isTracked: false },
+  { name: reference, policies: 0, isTracked: true },
+  ...policyCounts.map((policies) => ({ name: `${policies} policies`, policies, isTracked: true })),
 ];
 
 const connectingSeconds = 0.5;
@@ -81,18 +74,13 @@ export async function measureTraffic(
 }
 
 /** @throws Error when a forbidden packet passes, or an allowed one is dropped */
-async function enter({ name, by, policies, isTracked }: Condition, ground: PolicyGround): Promise<void> {
+async function enter({ name, policies, isTracked }: Condition, ground: PolicyGround): Promise<void> {
   const { hosts, objects, caller, called } = ground;
-  const of = (who: Condition["by"]): PolicyObjects => ({
-    ...objects,
-    policies: by === who ? someOf(objects.policies, policies) : [],
-  });
   await atOnce(hosts, async (host) => {
     const { netns } = host;
     const input = `add table ${tracker}\ndelete table ${tracker}\n${isTracked ? tracking : ""}`;
     await run("nft", ["-f", "-"], { netns, input });
-    await enforceAsWeaveNet(netns, of("Weave Net"));
-    await host.keepPolicies(of("us").policies);
+    await host.keepPolicies(someOf(objects.policies, policies));
   });
   const isOpen = await isLetThrough(caller.netns, called[0].addresses[0], forbiddenPort);
   if (isOpen !== (policies === 0))

@@ -1,6 +1,6 @@
 /**
  * `./test/bench/run --policy`: what NetworkPolicy costs with 1,000 policies and 5,000 pods, 100 of them here: until it is in force, in
- * memory, and of connections, beside Weave Net's way.
+ * memory, and of connections.
  */
 import { policyGround } from "./policy-ground.ts";
 import { measureTraffic, reference, type TrafficReading, type TrafficReport } from "./policy-traffic.ts";
@@ -15,11 +15,7 @@ export interface PolicyReport {
 
 /** Undefined when all is there. */
 export async function missingForPolicy(): Promise<string | undefined> {
-  const own = reasonOf([
-    await debianProgram("ipset", "ipset", ["--version"]),
-    await debianProgram("iptables", "iptables-legacy", ["--version"]),
-    await debianProgram("python3", "python3", ["--version"]),
-  ]);
+  const own = reasonOf([await debianProgram("python3", "python3", ["--version"])]);
   return own ?? (await missingInstruments());
 }
 

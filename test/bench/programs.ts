@@ -71,25 +71,6 @@ async function installPackages(names: readonly string[]): Promise<void> {
   await install().catch(() => run("apt-get", ["update"], options).then(install));
 }
 
-/** Compiles a C file of this folder into `build/bench/`. If that fails, installs Debian's `packages` and tries again. */
-export async function compiled(
-  source: string,
-  packages: readonly string[],
-  compiler: string,
-  flags: readonly string[] = [],
-): Promise<Program> {
-  const path = `${folder}/${source.replace(/\.c$/, "")}`;
-  const words = ["-O2", "-Wall", fileURLToPath(new URL(source, import.meta.url)), "-o", path, ...flags];
-  const compile = () => run(compiler, words, { timeoutMs: installMsMax });
-  mkdirSync(folder, { recursive: true });
-  try {
-    await compile().catch(() => installPackages(packages).then(compile));
-    return { path };
-  } catch (error) {
-    return { missing: `cannot compile ${source}: ${(error as Error).message.slice(0, 300)}` };
-  }
-}
-
 /** What takes the figures. Answers with the first reason when something of it cannot be had. */
 export async function missingInstruments(): Promise<string | undefined> {
   return reasonOf([

@@ -14,33 +14,20 @@ export interface FigureReport extends Summary {
 export interface RowReport {
   readonly name: string;
   readonly what: string;
-  /** Not measured here but derived from another row. */
-  readonly computed: boolean;
   readonly trouble: string | null;
   readonly figures: Partial<Record<Figure, FigureReport>>;
 }
 
 export function rowReports(
-  rows: readonly Pick<Row, "name" | "what" | "substitute">[],
+  rows: readonly Pick<Row, "name" | "what">[],
   { readings, troubles }: Results,
 ): readonly RowReport[] {
-  return rows.map(({ name, what, substitute }) => {
-    const own = readings.get(name);
-    const computed = own === undefined ? computedOf(substitute, readings) : undefined;
-    return {
-      name,
-      what,
-      computed: computed !== undefined,
-      trouble: troubles.get(name) ?? null,
-      figures: figuresOf(name, own ?? computed ?? [], readings),
-    };
-  });
-}
-
-function computedOf(substitute: Row["substitute"], readings: Results["readings"]): readonly Reading[] | undefined {
-  if (substitute === undefined) return undefined;
-  const { of, share } = substitute;
-  return readings.get(of)?.map(({ tcp1 }): Reading => (tcp1 === undefined ? {} : { tcp1: tcp1 * share }));
+  return rows.map(({ name, what }) => ({
+    name,
+    what,
+    trouble: troubles.get(name) ?? null,
+    figures: figuresOf(name, readings.get(name) ?? [], readings),
+  }));
 }
 
 function figuresOf(
@@ -67,14 +54,10 @@ export function tableText(reports: readonly RowReport[]): string {
     reports.some((report) => report.figures[figure] !== undefined),
   );
   const lines = shown.map((figure) => {
-    const body = reports.flatMap(({ name, figures: own, computed }) => {
+    const body = reports.flatMap(({ name, figures: own }) => {
       const one = own[figure];
       if (one === undefined) return [];
-      const cells = [
-        `${name}${computed ? " (computed)" : ""}`,
-        three(one.median),
-        `${three(one.min)}–${three(one.max)}`,
-      ];
+      const cells = [name, three(one.median), `${three(one.min)}–${three(one.max)}`];
       return [`| ${[...cells, ratio(one.toVxlan), ratio(one.toWireguard), ratio(one.toBefore)].join(" | ")} |`];
     });
     const head = [

@@ -15,8 +15,6 @@ export interface Way {
 export interface Row {
   readonly name: string;
   readonly what: string;
-  /** What stands for its TCP figure where it is missing: a fixed share of another row of the same run, known from elsewhere. */
-  readonly substitute?: { readonly of: string; readonly share: number };
   /** Why the row cannot be measured on this machine; undefined when it can. May install what it needs. */
   missing(): Promise<string | undefined>;
   start(ground: Ground): Promise<Way>;

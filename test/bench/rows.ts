@@ -42,6 +42,6 @@ export const rows: readonly Row[] = [
   tinc,
   fastd,
   flannel,
-  weaveNet({ name: "weave-net-plain", what: "Weave Net's sleeve (WEAVER)", encrypted: false, share: 0.034 }),
-  weaveNet({ name: "weave-net-nacl", what: "Weave Net's sleeve, NaCl (WEAVER)", encrypted: true, share: 0.028 }),
+  weaveNet({ name: "weave-net-plain", what: "Weave Net's sleeve (WEAVER)", encrypted: false }),
+  weaveNet({ name: "weave-net-nacl", what: "Weave Net's sleeve, NaCl (WEAVER)", encrypted: true }),
 ];

@@ -27,12 +27,10 @@ export interface OurRow {
   readonly prepare?: (ground: Ground) => Promise<void>;
   /** The `weave` that launches the routers and attaches; this tree's by default. */
   readonly program?: string;
-  /** A separate network to create for the containers. */
-  readonly network?: string;
 }
 
 export function ours(row: OurRow): Row {
-  const { name, what, words, path, cipher, carrier, prepare, program = weave, network } = row;
+  const { name, what, words, path, cipher, carrier, prepare, program = weave } = row;
   return {
     name,
     what,
@@ -54,10 +52,8 @@ export function ours(row: OurRow): Row {
       ];
       await launch(ground, 0, program, common);
       await launch(ground, 1, program, [...common, one.address]);
-      if (network !== undefined) await createNetwork(ground, network);
-      const joining = network === undefined ? [] : [`--network=${network}`];
-      await attach(ground, 0, program, joining);
-      const address = await attach(ground, 1, program, joining);
+      await attach(ground, 0, program);
+      const address = await attach(ground, 1, program);
       // A path is made when traffic comes.
       await run("ping", ["-c", "1", "-W", "1", address], { netns: one.container, acceptStatus: [0, 1] });
       if (carrier !== undefined) {
@@ -91,18 +87,9 @@ async function launch(ground: Ground, index: number, program: string, words: rea
   if (datapath.pid !== null) ground.adopt(datapath.pid);
 }
 
-/** Returns when both hosts know it. */
-async function createNetwork(ground: Ground, name: string): Promise<void> {
-  const on = (index: 0 | 1, ...words: string[]) =>
-    run(weave, ["network", ...words], { netns: ground.places[index].host, environment: environmentOf(ground, index) });
-  await on(0, "create", name);
-  for (const deadline = performance.now() + readyMsMax; !(await on(1, "ls")).stdout.includes(name); await sleep(200))
-    if (performance.now() > deadline) throw new Error(`host 2 does not learn of the network ${name}`);
-}
-
-async function attach(ground: Ground, index: number, program: string, words: readonly string[]): Promise<string> {
+async function attach(ground: Ground, index: number, program: string): Promise<string> {
   const { host, container } = ground.places[index] as (typeof ground.places)[number];
-  const { stdout } = await run(program, ["attach", container, "--json", ...words], {
+  const { stdout } = await run(program, ["attach", container, "--json"], {
     netns: host,
     environment: environmentOf(ground, index),
     timeoutMs: readyMsMax,

@@ -1,10 +1,6 @@
-/**
- * Weave Net's user-space path, where `WEAVER` names its router (2.1 or later, which sets its bridge up by itself). Without
- * one its TCP figure is computed from the kernel's VXLAN: both were measured beside each other on such a machine.
- */
+/** Weave Net's user-space path. `WEAVER` names its router: 2.1 or later, which sets up its own bridge. */
 import { existsSync } from "node:fs";
 import { awaitLink, bridge, containerMtu, type Ground } from "./ground.ts";
-import { kernelVxlan } from "./kernel.ts";
 import type { Row } from "./row.ts";
 
 /** The router's capture end, which it makes last. */
@@ -14,15 +10,12 @@ export interface WeaveNetRow {
   readonly name: string;
   readonly what: string;
   readonly encrypted: boolean;
-  /** Of the kernel's VXLAN. */
-  readonly share: number;
 }
 
-export function weaveNet({ name, what, encrypted, share }: WeaveNetRow): Row {
+export function weaveNet({ name, what, encrypted }: WeaveNetRow): Row {
   return {
     name,
     what,
-    substitute: { of: kernelVxlan.name, share },
     async missing() {
       const given = process.env["WEAVER"] ?? "";
       if (given === "") return "WEAVER names no router of Weave Net";
