@@ -1,8 +1,9 @@
 #!/bin/sh
-# prepare-clone.sh NODE FLAGS [dev|map|boringssl]: brings what weave needs and this machine lacks: Debian packages (as root, through
+# prepare-clone.sh NODE FLAGS [dev|npm|map|boringssl]: brings what weave needs and this machine lacks: Debian packages (as root, through
 # apt-get), npm packages by lock file with the pinned Node among them, the native parts, and what Node (run with FLAGS) keeps
 # of our sources. Idempotent; `dev` adds what tests need, `map` builds the page that `weave launch --map` serves, and nothing else.
 # `boringssl` adds the faster encryption that packages have; the clone keeps it until you remove build/boringssl.
+# `npm` installs only the npm packages of `dev`, which needs no root.
 set -eu
 
 cd "$(dirname "$0")"
@@ -180,8 +181,8 @@ prepare_router() {
 }
 
 case $kind in
-  '' | dev | map | boringssl) ;;
-  *) stop "cannot install '$kind'" "use ./weave --install alone, or with dev, map or boringssl" ;;
+  '' | dev | npm | map | boringssl) ;;
+  *) stop "cannot install '$kind'" "use ./weave --install alone, or with dev, npm, map or boringssl" ;;
 esac
 # A user without write access can still use a map that is built.
 if [ "$kind" = map ] && is_map_built; then
@@ -196,6 +197,11 @@ flock 9
 touch build/ready.started
 if [ "$kind" = map ]; then
   build_map >&2
+  exit
+fi
+if [ "$kind" = npm ]; then
+  kind=dev
+  install_npm
   exit
 fi
 install_debian

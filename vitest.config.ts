@@ -1,5 +1,7 @@
+import { globSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { LongestFirst } from "./test/longest-first.ts";
+import { modules } from "./test/modules.ts";
 
 const exclude = ["**/node_modules/**", "build/**"];
 const cluster = "test/cluster/**/*.test.ts";
@@ -13,29 +15,49 @@ const labFiles = (names: string) =>
     .map((name) => `test/lab/${name}.test.ts`);
 /** The lab tests of `./test/run`: every module with real packets, and every real client. */
 const labs = labFiles(`
-  clients cni cni-plugins commands datapath dns docker entrances fast-path-bulk hosts ipam kubernetes lan map-page members multicast
-  nat-mesh netavark networks ownership policy-mesh routes runtimes services tutorial
+  clients cni cni-plugins commands datapath dns docker fast-path-bulk ipam kubernetes-sites lan map-page members
+  multicast-stream netavark networks policy-mesh routes runtimes services
 `);
 /** These count every packet or byte of memory, or keep all processors busy. */
 const labsAlone = labFiles("faults join map-large reach restart strangers");
+/** Only `./test/run --full`: soaks, and labs of protocols that the simulator or another lab also tests. */
+const labsNightly = labFiles(`
+  addresses datapath-nat dialled faults kill-under-load line members-away members-replacement sparse
+`);
+const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
+/** Only `./test/run --slow`. Each takes 10 to 60 seconds of a processor. */
+const unitSlow = [
+  "mesh/connections/mixed-limits.test.ts",
+  "mesh/connections/sparse.test.ts",
+  "test/kube/controller.test.ts",
+  "test/map/page.test.ts",
+  "test/scale/new-space.test.ts",
+];
+/** `./test/run --quick`: the tests of pure modules. They need neither root nor the native parts. */
+const pure = globSync("**/*.test.ts", { exclude: [...exclude, "datapath/native/**"] }).filter((file) => {
+  const names = Object.keys(modules).filter((name) => file.startsWith(`${name}/`));
+  const innermost = names.toSorted().at(-1) ?? "";
+  return modules[innermost]?.shells !== undefined;
+});
+// The limits end a test that hangs. A busy machine may take ten times as long as an idle one.
+const unit = { setupFiles: ["test/fast-check.ts"], testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: 2 };
 const labTimes = { testTimeout: 300_000, hookTimeout: 300_000 };
 
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
+      // A process for each file would cost more than most of these tests.
+      { test: { ...unit, name: "pure", include: pure, exclude: unitSlow, isolate: false } },
       {
         test: {
+          ...unit,
           name: "unit",
           include: ["**/*.test.ts"],
-          exclude: [...exclude, allLabs, cluster, conformance, packages],
-          setupFiles: ["test/fast-check.ts"],
-          // Only stops tests that hang: a busy machine may be ten times slower than an idle one.
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-          maxWorkers: 2,
+          exclude: [...exclude, ...pure, ...unitSlow, allLabs, cluster, conformance, packages],
         },
       },
+      { test: { ...unit, name: "unit-slow", include: unitSlow } },
       // Real namespaces and processes, which mostly wait for each other: three files at a time.
       { test: { ...labTimes, name: "lab", include: labs, exclude, maxWorkers: 3 } },
       {
@@ -43,11 +65,11 @@ export default defineConfig({
           ...labTimes,
           name: "lab-slow",
           include: [allLabs],
-          exclude: [...exclude, ...labs, ...labsAlone],
+          exclude: [...exclude, ...labs, ...labsAlone, ...skipped],
           maxWorkers: 3,
         },
       },
-      { test: { ...labTimes, name: "lab-alone", include: labsAlone, exclude, fileParallelism: false } },
+      { test: { ...labTimes, name: "lab-alone", include: labsAlone, exclude: skipped, fileParallelism: false } },
       // The installed package: `./test/run --package`.
       { test: { ...labTimes, name: "package", include: [packages], exclude, fileParallelism: false } },
       // A whole Kubernetes: `./test/run --kubernetes`.

@@ -1,4 +1,4 @@
-/** Property tests draw the same cases each time, so that a change alone decides whether they pass; new ones in `--full`. */
+/** Property tests draw the same cases in each run, so that only a change can fail them. `./test/run --full` sets a new seed. */
 import fc from "fast-check";
 
-if (process.env["WEAVE_TEST_FULL"] === undefined) fc.configureGlobal({ seed: 1 });
+fc.configureGlobal({ seed: Number(process.env["WEAVE_TEST_SEED"] ?? 1) });

@@ -17,7 +17,7 @@ const full = process.env["WEAVE_TEST_FULL"] !== undefined;
 const drawn = full ? 2_000 : 400;
 /** Each kind of fault is drawn so often at least, and each two kinds meet in so many scenarios. */
 const [kindMin, pairMin] = full ? [200, 20] : [40, 4];
-/** Those that are played. CI plays the others by `./test/simulate`. */
+/** The number of drawn scenarios that are played. */
 const seeds = full ? drawn : 60;
 /** Seeds for a small mesh in which two kinds of fault strike repeatedly. They reach corners that mixed scenarios seldom do. */
 const seedsOfPair = 10;

@@ -1,0 +1,26 @@
+# The tests that take too long for each change: fuzzers, sanitizers, mutants, soaks, and new seeds.
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    container:
+      # Debian 12 with git and npm.
+      image: node:24-bookworm
+      # The tests make network namespaces and run container runtimes, whose overlays in /tmp cannot lie on the container's overlay.
+      options: --privileged --init --volume /tmp
+    env:
+      # The runner's user owns the clone, and the steps run as root.
+      GIT_CONFIG_PARAMETERS: "'safe.directory=*'"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: ./weave --install boringssl
+      - run: ./test/run --full --fuzz-seconds 300
