@@ -71,8 +71,6 @@ export type DatapathOutput =
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly records: RecordBatch }
   /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
-  /** A fast path stopped working. Another program may have changed the kernel's state. */
-  | { readonly kind: "fast-path-left" }
   /** The peer's datapath answers ours directly, or no longer does. */
   | { readonly kind: "alive"; readonly peer: PeerKey; readonly alive: boolean }
   | EventOutput;

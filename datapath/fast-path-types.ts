@@ -112,5 +112,4 @@ export type FastPathInput =
 export type FastPathOutput =
   | { readonly kind: "process"; readonly message: Extract<ToProcess, { readonly kind: "fast-paths" }> }
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
-  | { readonly kind: "fast-path-left" }
   | EventOutput;

@@ -254,7 +254,6 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     if (!peer) return;
     if (peer.counters) peer.counters = { ...peer.counters, live };
     this.#outputs.push(event("info", live ? "fast-path-taken" : "fast-path-left", { peer: peer.peer.name }));
-    if (!live) this.#outputs.push({ kind: "fast-path-left" });
   }
 
   #settle(): void {

@@ -99,7 +99,7 @@ export type RouterInput =
 export type RouterOutput =
   | TransportOutput
   | { readonly kind: "process"; readonly message: ToProcess }
-  | Extract<DatapathOutput, { readonly kind: "fast-path" | "fast-path-left" }>
+  | Extract<DatapathOutput, { readonly kind: "fast-path" }>
   | Extract<MeshOutput, { readonly kind: "neighbour-up" | "neighbour-down" | "fenced" }>
   /** The router knows the mesh's range and mode. Once for each launch. */
   | { readonly kind: "ring-known" }

@@ -424,7 +424,6 @@ class Core implements RouterCore {
         return;
       case "process":
       case "fast-path":
-      case "fast-path-left":
       case "event":
         outputs.push(output);
     }

@@ -6,10 +6,11 @@
  */
 
 import type { Endpoint } from "../base/address.ts";
+import { parseIp } from "../base/ip.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
 import {
-  closeControlPorts,
+  closeHostPorts,
   ensureFastPathDevices,
   type FastPathDevices,
   type FastPathSettings,
@@ -17,6 +18,7 @@ import {
   guardFastPath,
   removeFastPath,
 } from "../datapath/kernel/fast-path.ts";
+import { otherControlPortsMax } from "../datapath/kernel/fast-path-rules.ts";
 import {
   ensureRouted,
   guardRouted,
@@ -40,6 +42,7 @@ import {
 } from "../host/bridge.ts";
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
+import { kernelOf } from "../host/kernel/reconciler.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
 import { getLink, setLink } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
@@ -124,6 +127,7 @@ export async function removeSeparateDevices(network: number): Promise<void> {
 interface HostNetworkParts {
   /** The bridge's; peers address their fast path to it. */
   readonly mac: PeerName;
+  readonly fastPath: FastPathSettings;
   /** Those of `bringUpNetwork`. */
   readonly warnings: readonly string[];
   readonly log: RouterLog;
@@ -145,7 +149,6 @@ export class HostNetwork {
     {
       everyMs: sweepEveryMs,
       run: async ({ interfaces, rules }) => {
-        if (interfaces) await this.restoreBridge();
         if (interfaces || rules) await this.allowForwarding();
       },
     },
@@ -156,12 +159,18 @@ export class HostNetwork {
   #warnings: readonly string[];
   /** Kernel settings that could not be written at the last try: reported once. */
   #refusedSettings: ReadonlySet<string> = new Set();
+  /** They stay closed while their hosts are away. */
+  readonly #closedPorts = new Map<string, Endpoint>();
   /** Two changes at once would each add the missing rules. */
   readonly #inTurn = oneAtATime();
 
   constructor(parts: HostNetworkParts) {
     this.#parts = parts;
     this.#warnings = parts.warnings;
+  }
+
+  begin(): void {
+    kernelOf().watch(({ interfaces }) => (interfaces ? this.#restoreBridge() : undefined));
   }
 
   warnings(): readonly string[] {
@@ -172,7 +181,7 @@ export class HostNetwork {
    * Network managers remove unknown interfaces from bridges, take them down, or change their MAC. Without this, containers would
    * be cut off from other hosts until the next launch.
    */
-  async restoreBridge(): Promise<void> {
+  async #restoreBridge(): Promise<void> {
     const { mac, log } = this.#parts;
     const [bridge, tap] = await Promise.all([getLink(overlayBridge), getLink(overlayTap)]);
     if (bridge === undefined || tap === undefined) return;
@@ -210,7 +219,13 @@ export class HostNetwork {
   async #closeControlPorts(): Promise<void> {
     // A mesh that routes lets containers out to containers only.
     const ports = this.#parts.isRouted() ? [] : this.#parts.foreignControlPorts();
-    if (ports.length > 0) await closeControlPorts(ports);
+    const isNew = ({ host, port }: Endpoint) =>
+      parseIp(host) !== undefined && !this.#closedPorts.has(`${host} ${port}`);
+    if (!ports.some(isNew)) return;
+    for (const one of ports.filter(isNew)) this.#closedPorts.set(`${one.host} ${one.port}`, one);
+    for (const oldest of this.#closedPorts.keys())
+      if (this.#closedPorts.size > otherControlPortsMax) this.#closedPorts.delete(oldest);
+    await closeHostPorts(this.#parts.fastPath, [...this.#closedPorts.values()]);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the flood filter. */
 import type { RunPaths } from "../api/paths.ts";
 import type { Cidr } from "../base/address.ts";
-import { type EventOutput, event } from "../base/machine.ts";
+import type { EventOutput } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
 import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { KernelPath } from "../datapath/kernel/kernel-path.ts";
@@ -10,7 +10,6 @@ import type { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
 import { handOverTap } from "../datapath/process-client.ts";
 import { addressOwner } from "../features/containers/owners.ts";
 import type { DatapathContext, RequestIpam } from "../features/feature.ts";
-import { sharedTurns } from "../host/turns.ts";
 import { addressesOf, possibleUnderlayAddresses, type UnderlayDevice } from "../host/underlay-devices.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
@@ -76,6 +75,7 @@ export function packetPathOf(parts: PacketPathParts) {
   });
   const hostNetwork = new HostNetwork({
     mac: name,
+    fastPath: fastPath.settings,
     warnings: network.warnings,
     log,
     isRouted: () => kernelPath.isRouted,
@@ -85,15 +85,6 @@ export function packetPathOf(parts: PacketPathParts) {
       // The rules close this host's own port at every address.
       return topology ? controlEndpoints(topology).filter(({ port }) => port !== config.port) : [];
     },
-  });
-  /** Another program may have flushed the rules or changed the bridge's MAC; the next sweep would be late. */
-  const mendFastPath = sharedTurns(async () => {
-    try {
-      await hostNetwork.restoreBridge();
-      await kernelPath.mend();
-    } catch (error) {
-      report(event("warn", "fast-path-not-mended", { reason: (error as Error).message }));
-    }
   });
 
   driver.on("process", ({ message }) => {
@@ -107,7 +98,6 @@ export function packetPathOf(parts: PacketPathParts) {
   driver.on("neighbour-up", ({ peer, endpoint }) => floodFilter.neighbourUp(peer, endpoint.host));
   driver.on("neighbour-down", ({ peer }) => floodFilter.neighbourDown(peer));
   driver.on("ring-known", () => kernelPath.ringKnown());
-  driver.on("fast-path-left", () => void mendFastPath());
 
   let addresses: readonly string[] = [];
   const useUnderlay = (found: readonly UnderlayDevice[]) => {

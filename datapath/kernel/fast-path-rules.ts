@@ -5,8 +5,10 @@
  * Each expression costs every frame that passes it. So the steering's rules that change the set `live` come after those
  * for data. The guard counts in the elements of its sets.
  */
+
 import type { Endpoint } from "../../base/address.ts";
 import { overlayBridge, sleeveMark } from "../../host/bridge.ts";
+import { type ChainSpec, chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { defaultNetwork, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
 import {
   accept,
@@ -23,7 +25,7 @@ import {
   set,
   update,
 } from "../../host/nftables/rules.ts";
-import { type Hook, type Table, Transaction } from "../../host/nftables/transaction.ts";
+import type { Hook, Table } from "../../host/nftables/transaction.ts";
 
 export const guardTable: Table = { family: "inet", name: "weave_fast_path" };
 export const steeringTable: Table = { family: "netdev", name: "weave_fast_path" };
@@ -54,11 +56,6 @@ export function macsOf(network: number, family: UnderlayFamily): NamedSet {
   return { name, key: "ether_addr", data: "mark", size: 65_536 };
 }
 
-/** The chain at the egress of a network's TAP device. */
-export function steeringChainOf(network: number): string {
-  return `leaving${suffixOf(network)}`;
-}
-
 /** Marks of the peers whose fast path works. */
 export const live: NamedSet = {
   name: "live",
@@ -86,60 +83,59 @@ const steeredPriority = 0x6783_0000;
 
 const filter = (hook: Hook["hook"], priority: number): Hook => ({ type: "filter", hook, priority });
 
+export const otherControlPortsMax = 16_384;
+
 /** Control ports of other hosts that have another number than this host's, by address. */
 const otherControlPorts = {
-  ip: { name: "control_ports", key: ["ipv4_addr", "inet_service"], size: 16_384 },
-  ip6: { name: "control_ports6", key: ["ipv6_addr", "inet_service"], size: 16_384 },
+  ip: { name: "control_ports", key: ["ipv4_addr", "inet_service"], size: otherControlPortsMax },
+  ip6: { name: "control_ports6", key: ["ipv6_addr", "inet_service"], size: otherControlPortsMax },
 } as const satisfies Record<string, NamedSet>;
 
 /**
  * Containers cannot reach the control and VXLAN ports of hosts: not this host's, and not those of other hosts, where their packets
  * may arrive with this host's address. Ports are dropped by number, and those with another number by address and port
- * (`otherControlPortsRules`). Other networks of this host may be translated as well (Docker's), so no VXLAN datagram that is forwarded
+ * (`others`; absent: as they are). Other networks of this host may be translated as well (Docker's), so no VXLAN datagram that is forwarded
  * leaves with an address of the host; those of our own devices seem to arrive by them. Between containers these ports are open.
  */
-export function hostPortsRules(controlPort: number, vxlanPort: number): Transaction {
-  const rules = new Transaction(hostPortsTable.family, hostPortsTable.name);
-  const toHosts = [
-    match("meta l4proto", "==", ["tcp", "udp"]),
-    match("th dport", "==", [controlPort, vxlanPort]),
-    drop,
+export function hostPortsRules(controlPort: number, vxlanPort: number, others?: readonly Endpoint[]): TableSpec {
+  const isTcpOrUdp = match("meta l4proto", "==", ["tcp", "udp"]);
+  const toHosts = [isTcpOrUdp, match("th dport", "==", [controlPort, vxlanPort]), drop];
+  const toOtherHost = (ip: "ip" | "ip6") => match([`${ip} daddr`, "th dport"], "==", set(otherControlPorts[ip].name));
+  const bridges = [overlayBridge, `${separateBridgePrefix}*`];
+  const rules = {
+    arriving: bridges.map((name) => [match("iifname", "==", name), ...toHosts]),
+    forwarded: bridges.flatMap((name) =>
+      [
+        [match("oifname", "==", name), accept],
+        toHosts,
+        [isTcpOrUdp, toOtherHost("ip"), drop],
+        [isTcpOrUdp, toOtherHost("ip6"), drop],
+      ].map((rest) => [match("iifname", "==", name), ...rest]),
+    ),
+    translated: [
+      [
+        // Every packet of the host comes here, and the port is cheaper to test than the protocol.
+        match("th dport", "==", vxlanPort),
+        match("meta l4proto", "==", "udp"),
+        match("meta iif", "!=", 0),
+        match("iifname", "!=", "weave-*"),
+        match("fib saddr type", "==", "local"),
+        drop,
+      ],
+    ],
+  };
+  const hooks = {
+    arriving: filter("input", -300),
+    forwarded: filter("forward", -300),
+    translated: filter("postrouting", 200),
+  };
+  const elementsOf = (family: UnderlayFamily) =>
+    others?.filter(({ host }) => familyOf(host) === family).map(({ host, port }) => ({ key: [host, port] }));
+  const sets = [
+    { ...otherControlPorts.ip, elements: elementsOf("ipv4") },
+    { ...otherControlPorts.ip6, elements: elementsOf("ipv6") },
   ];
-  rules.replaceTable();
-  for (const one of Object.values(otherControlPorts)) rules.addSet(one);
-  rules.addChain("arriving", filter("input", -300));
-  rules.addChain("forwarded", filter("forward", -300));
-  rules.addChain("translated", filter("postrouting", 200));
-  for (const bridges of [overlayBridge, `${separateBridgePrefix}*`]) {
-    const fromContainers = match("iifname", "==", bridges);
-    rules.addRule("arriving", [fromContainers, ...toHosts]);
-    rules.addRule("forwarded", [fromContainers, match("oifname", "==", bridges), accept]);
-    rules.addRule("forwarded", [fromContainers, ...toHosts]);
-    for (const family of ["ip", "ip6"] as const) {
-      const isOtherHost = match([`${family} daddr`, "th dport"], "==", set(otherControlPorts[family].name));
-      rules.addRule("forwarded", [fromContainers, match("meta l4proto", "==", ["tcp", "udp"]), isOtherHost, drop]);
-    }
-  }
-  rules.addRule("translated", [
-    // Every packet of the host comes here, and the port is cheaper to test than the protocol.
-    match("th dport", "==", vxlanPort),
-    match("meta l4proto", "==", "udp"),
-    match("meta iif", "!=", 0),
-    match("iifname", "!=", "weave-*"),
-    match("fib saddr type", "==", "local"),
-    drop,
-  ]);
-  return rules;
-}
-
-/** Adds to what `hostPortsRules` drops; nothing is taken away. */
-export function otherControlPortsRules(endpoints: readonly Endpoint[]): Transaction {
-  const rules = new Transaction(hostPortsTable.family, hostPortsTable.name);
-  const elements = (family: UnderlayFamily) =>
-    endpoints.filter(({ host }) => familyOf(host) === family).map(({ host, port }) => ({ key: [host, port] }));
-  rules.addElements(otherControlPorts.ip, elements("ipv4"));
-  rules.addElements(otherControlPorts.ip6, elements("ipv6"));
-  return rules;
+  return { ...hostPortsTable, sets, chains: chainsFrom(rules, hooks) };
 }
 
 /**
@@ -148,68 +144,72 @@ export function otherControlPortsRules(endpoints: readonly Endpoint[]): Transact
  * A container in another network of this host, such as Docker's, can forge a peer's address. So a datagram must arrive on the interface
  * that leads back to its sender. This needs a kernel that has VXLAN devices here (`hasDevices`).
  */
-export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): Transaction {
-  const rules = new Transaction(guardTable.family, guardTable.name);
+export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): TableSpec {
   const isVxlan = match("udp dport", "==", port);
   const { ipv4, ipv6 } = setsOf;
-  rules.addTable();
-  for (const one of [ipv4.senders, ipv4.receivers, ipv6.senders, ipv6.receivers]) {
-    rules.addSet(one);
-    if (forgetPeers) rules.flushSet(one);
-  }
-  for (const name of Object.values(droppedCounters)) rules.addCounter(name);
   const hasNoWayBack = match("fib saddr . iif oif", "==", 0);
-  rules.addChain("arriving", filter("input", -300));
-  rules.replaceRules("arriving", [
-    ...(hasDevices ? [[isVxlan, hasNoWayBack, counterNamed(droppedCounters.arriving), drop]] : []),
-    [isVxlan, match("ip saddr", "==", set(ipv4.senders.name)), accept],
-    [isVxlan, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
-    [isVxlan, counterNamed(droppedCounters.arriving), drop],
-  ]);
-  rules.addChain("leaving", filter("output", -300));
   const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
-  rules.replaceRules("leaving", [
-    [isVxlan, ...isOfUser, counterNamed(droppedCounters.leaving), drop],
-    [isVxlan, match("ip daddr", "==", set(ipv4.receivers.name)), accept],
-    [isVxlan, match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
-    [isVxlan, counterNamed(droppedCounters.leaving), drop],
-  ]);
-  return rules;
+  const rules = {
+    arriving: [
+      ...(hasDevices ? [[isVxlan, hasNoWayBack, counterNamed(droppedCounters.arriving), drop]] : []),
+      [isVxlan, match("ip saddr", "==", set(ipv4.senders.name)), accept],
+      [isVxlan, match("ip6 saddr", "==", set(ipv6.senders.name)), accept],
+      [isVxlan, counterNamed(droppedCounters.arriving), drop],
+    ],
+    leaving: [
+      [isVxlan, ...isOfUser, counterNamed(droppedCounters.leaving), drop],
+      [isVxlan, match("ip daddr", "==", set(ipv4.receivers.name)), accept],
+      [isVxlan, match("ip6 daddr", "==", set(ipv6.receivers.name)), accept],
+      [isVxlan, counterNamed(droppedCounters.leaving), drop],
+    ],
+  };
+  const sets = [ipv4.senders, ipv4.receivers, ipv6.senders, ipv6.receivers];
+  return {
+    ...guardTable,
+    counters: Object.values(droppedCounters),
+    sets: forgetPeers ? sets.map((one) => setOf(one, [])) : sets,
+    chains: chainsFrom(rules, { arriving: filter("input", -300), leaving: filter("output", -300) }),
+  };
 }
+
+/** A network's interface indexes; 0: there is no VXLAN device for this family. */
+export type SteeredNetwork = Readonly<Record<"network" | "tap" | UnderlayFamily, number>>;
 
 /**
  * The datapath process changes the set `live` with special frames ("flips"). Source 02:…:01 adds or renews a peer's mark, 02:…:02 removes
  * it; the mark follows in host byte order. The destination is a group address, which no host's MAC is. Only frames from a socket that
  * root opened on this host count (`skuid`), so containers cannot send them. The rules drop the frame; its sender sees ENOBUFS, which
  * proves that the rules exist. It uses the default network's TAP device; all networks share the set.
- *
- * `devices`: interface indexes; 0 if there is no device for this family.
  */
-export function steeringRules(network: number, devices: Readonly<Record<UnderlayFamily, number>>): Transaction {
-  const rules = new Transaction(steeringTable.family, steeringTable.name);
+export function steeringRules(networks: readonly SteeredNetwork[]): TableSpec {
   const flipFrom = (source: string): Rule => [
     match("ether saddr", "==", source),
     match("meta skuid", "==", 0),
     assign("meta mark", { select: "@ll,112,32" }),
   ];
-  const families = underlayFamilies.filter((family) => devices[family] !== 0);
-  const chain = steeringChainOf(network);
-  rules.addTable();
-  for (const family of families) rules.addSet(macsOf(network, family));
-  rules.addSet(live);
-  rules.addChain(chain, { ...filter("egress", 0), device: tapOf(network) });
-  rules.addChain("flips");
-  rules.replaceRules("flips", [
+  const flips = [
     [...flipFrom("02:00:00:00:00:01"), update(live.name, "meta mark", counter), drop],
     [...flipFrom("02:00:00:00:00:02"), remove(live.name, "meta mark"), drop],
     [drop],
-  ]);
-  rules.replaceRules(chain, [
+  ];
+  return {
+    ...steeringTable,
+    sets: [live, ...networks.flatMap((one) => familiesOf(one).map((family) => macsOf(one.network, family)))],
+    chains: networks.length === 0 ? [] : [{ name: "flips", rules: flips }, ...networks.map(steeringChain)],
+    revision: networks.map(({ tap }) => tap).join(),
+  };
+}
+
+const familiesOf = (devices: SteeredNetwork) => underlayFamilies.filter((family) => devices[family] !== 0);
+
+function steeringChain(devices: SteeredNetwork): ChainSpec {
+  const { network } = devices;
+  const rules = [
     // Only the sleeve teaches a host where a MAC is. A host that missed a container's first broadcast would flood its frames for ever.
     [match("meta protocol", "==", "arp"), accept],
     [match("icmpv6 type", "==", "nd-neighbor-advert"), accept],
     [match("meta mark &", "==", sleeveMark), accept],
-    ...families.map((family) => [
+    ...familiesOf(devices).map((family) => [
       assign("meta mark", { select: "ether daddr", map: set(macsOf(network, family).name) }),
       match("meta mark", "==", set(live.name)),
       assign("meta mark", 0),
@@ -217,21 +217,6 @@ export function steeringRules(network: number, devices: Readonly<Record<Underlay
       forwardTo(devices[family]),
     ]),
     ...(network === defaultNetwork ? [[match("ether type", "==", flipEtherType), goto("flips")]] : []),
-  ]);
-  return rules;
-}
-
-/** Removes the maps of a separate network, and its chain if the kernel did not remove that with the TAP device. */
-export function steeringRemoval(network: number, hasChain: boolean): Transaction {
-  const rules = new Transaction(steeringTable.family, steeringTable.name);
-  if (hasChain) {
-    rules.flushChain(steeringChainOf(network));
-    rules.deleteChain(steeringChainOf(network));
-  }
-  for (const family of underlayFamilies) {
-    // The kernel refuses to delete a map that is not there.
-    rules.addSet(macsOf(network, family));
-    rules.deleteSet(macsOf(network, family));
-  }
-  return rules;
+  ];
+  return { name: `leaving${suffixOf(network)}`, hook: { ...filter("egress", 0), device: tapOf(network) }, rules };
 }

@@ -12,8 +12,8 @@ import {
   ensureFastPath,
   ensureFastPathDevices,
   type FastPathDevices,
-  fastPathHolds,
   guardFastPath,
+  hasDevices,
   removeFastPath,
 } from "./fast-path.ts";
 import {
@@ -77,23 +77,12 @@ test("the device is a port that learns nothing and is flooded with nothing, and 
   const { stdout } = await host.run("ip", "-details", "link", "show", "weave-vxlan");
   for (const setting of ["isolated on", "learning off", "flood off", "mcast_flood off", "bcast_flood off", "df set"])
     expect(stdout).toContain(` ${setting} `);
-  expect(await fastPathHolds("plain", first, host.path)).toBe(true);
-  await host.run("nft", "flush", "ruleset");
-  expect(await fastPathHolds("plain", first, host.path)).toBe(false);
-  await ensureFastPath(settings, host.path);
-  expect(await fastPathHolds("plain", first, host.path)).toBe(true);
-  // The chains stay, without their rules.
-  for (const table of ["inet weave_host_ports", "inet weave_fast_path", "netdev weave_fast_path"]) {
-    await host.run("nft", "flush", "table", ...table.split(" "));
-    expect(await fastPathHolds("plain", first, host.path)).toBe(false);
-    await ensureFastPath(settings, host.path);
-    expect(await fastPathHolds("plain", first, host.path)).toBe(true);
-  }
+  expect(await hasDevices(first, host.path)).toBe(true);
   await host.run("ip", "link", "del", "weave-vxlan6");
-  expect(await fastPathHolds("plain", first, host.path)).toBe(false);
+  expect(await hasDevices(first, host.path)).toBe(false);
   const again = (await ensureFastPath(settings, host.path)) as FastPathDevices;
-  expect(await fastPathHolds("plain", again, host.path)).toBe(true);
-  expect(await fastPathHolds("plain", first, host.path)).toBe(false);
+  expect(await hasDevices(again, host.path)).toBe(true);
+  expect(await hasDevices(first, host.path)).toBe(false);
   await removeFastPath(host.path);
   await removeFastPath(host.path);
   expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
@@ -201,7 +190,6 @@ test("a guard alone has no device and lets no VXLAN in or out", async () => {
   await using host = await ground("h");
   expect(await ensureFastPath({ ...settings, mode: "guarded" }, host.path)).toBeUndefined();
   expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
-  expect(await fastPathHolds("guarded", undefined, host.path)).toBe(true);
   const program = "import socket; socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b'x', ('127.0.0.1', 6784))";
   expect((await host.run("python3", "-c", program)).status).not.toBe(0);
   // Everything else passes.
@@ -286,11 +274,9 @@ test("without a steering there is no device, the guard stays, and the answer say
   const expectNone = async (unusable: string) => {
     expect(await ensureFastPathDevices(settings, host.path)).toEqual({ unusable });
     expect(await getLink("weave-vxlan", host.path)).toBeUndefined();
-    expect(await fastPathHolds("plain", undefined, host.path)).toBe(true);
+    expect(await countFastPath(host.path)).toBeDefined();
   };
   expect(await guardFastPath(settings, host.path)).toBeUndefined();
-  await host.run("nft", "add table netdev weave_fast_path; add set netdev weave_fast_path macs { type mark; }");
-  await expectNone("cannot change nftables' table netdev weave_fast_path: add set macs: file already exists (EEXIST)");
   await host.run("ip", "link", "del", "weave-tap");
   await expectNone("interface weave-tap is missing; restart the router");
 });

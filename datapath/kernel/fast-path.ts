@@ -1,28 +1,10 @@
-/**
- * The kernel's own way to other hosts: a VXLAN device (RFC 7348) for each family of the underlay, `weave-vxlan` and
- * `weave-vxlan6`, and the nftables tables around them (fast-path-rules.ts).
- *
- * - The *guard* (`inet weave_fast_path`): VXLAN datagrams leave to, and are taken from, hosts with which it was agreed; all
- *   others are dropped and counted. It stands before anything could send.
- * - What keeps containers from hosts' own ports (`inet weave_host_ports`) stands in every mode.
- * - The *steering* (`netdev weave_fast_path`, on the way out of the TAP device): the bridge sends everything for remote
- *   containers to the TAP; a frame whose destination is in a map `macs`, and whose peer's mark is in the set `live`,
- *   goes to a VXLAN device instead. The maps are the router's. `live` is changed by frames that the datapath process sends
- *   into the TAP: it has no right to change rules, and needs none. An element that is not renewed ends after a minute.
- *
- * So the bridge knows one way out, nothing is ever flooded into VXLAN, and what no rule claims takes the sleeve. A VXLAN
- * device is a port of the bridge for what arrives: isolated, without learning, and flooded with nothing.
- *
- * Each separate network has VXLAN devices with a network identifier of its own, and its own chain and maps in the steering.
- */
 import type { Endpoint } from "../../base/address.ts";
 import { hostError } from "../../host/error.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { TableSpec } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { bridgeOf, defaultNetwork, networkOfVxlanDevice, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
-import { commit } from "../../host/nftables/kernel.ts";
-import { hasTable, listChains, listRules } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
 import { hasIpv6, switchOffIpv6 } from "../../host/sysctl.ts";
@@ -31,9 +13,6 @@ import {
   guardTable,
   hostPortsRules,
   hostPortsTable,
-  otherControlPortsRules,
-  steeringChainOf,
-  steeringRemoval,
   steeringRules,
   steeringTable,
   type UnderlayFamily,
@@ -84,8 +63,10 @@ export interface FastPathUnusable {
  */
 export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
   const unusable = await usable(() => guard(settings, netns), netns);
+  // Another program would lose its datagrams by the guard, or the kernel has refused it.
+  if (unusable !== undefined) await remove(guardTable, netns);
   // Also without a fast path here: other hosts may have one.
-  await commit(hostPortsRules(settings.controlPort, settings.port), netns);
+  await closeHostPorts(settings, undefined, netns);
   return unusable;
 }
 
@@ -122,45 +103,45 @@ async function guard(settings: FastPathSettings, netns: string | undefined): Pro
   const { mode, port } = settings;
   if (mode === "off") {
     await removeDevices(netns);
-    await removeTable(guardTable, netns);
+    await remove(guardTable, netns);
     return;
   }
   const found = await getLink(vxlanDevices.ipv4, netns);
   const isAsBefore = found?.alias === aliasOf(mode) && found.options.IFLA_VXLAN_PORT === port;
   if (mode === "guarded" || !isAsBefore) await removeDevices(netns);
   if (!isAsBefore && (await isUdpPortTaken(port, netns))) {
-    // The other program would lose its datagrams by the guard.
-    await removeTable(guardTable, netns);
     throw hostError("HOST_PORT_TAKEN", `another program of this host uses UDP port ${port}`, { port });
   }
-  await commit(guardRules(port, !isAsBefore, mode !== "guarded"), netns);
+  if (!isAsBefore) await declare(guardRules(port, true, mode !== "guarded"), netns);
+  await declare(guardRules(port, false, mode !== "guarded"), netns);
 }
 
-/** Containers cannot reach these control ports of other hosts any more. Another program may have flushed the earlier ones. */
-export async function closeControlPorts(endpoints: readonly Endpoint[], netns?: string): Promise<void> {
-  await commit(otherControlPortsRules(endpoints), netns);
+/** Each of the three tables may fail alone, so each has an owner of its own. */
+const ownerOf = (table: Table) => (table.name === hostPortsTable.name ? "hosts' ports" : `fast path (${table.family})`);
+const declare = (table: TableSpec, netns?: string) => kernelOf(netns).set(ownerOf(table), { tables: [table] });
+const remove = (table: Table, netns?: string) => declare({ ...table, chains: [] }, netns);
+
+/** `others`: the control ports of other hosts that have another number than ours. @throws HOST_NFTABLES_REFUSED */
+export function closeHostPorts(
+  { controlPort, port }: FastPathSettings,
+  others: readonly Endpoint[] | undefined,
+  netns?: string,
+): Promise<void> {
+  return kernelOf(netns).set(ownerOf(hostPortsTable), {
+    protection: "the rules that keep containers from the hosts' ports",
+    tables: [hostPortsRules(controlPort, port, others)],
+  });
 }
 
 /** Device and rules are gone afterwards. */
 export async function removeFastPath(netns?: string): Promise<void> {
   await removeDevices(netns);
-  await removeTable(guardTable, netns);
-  await removeTable(hostPortsTable, netns);
+  await remove(guardTable, netns);
+  await remove(hostPortsTable, netns);
 }
 
-/** Whether the guards stand, and the steering with these devices; other programs flush a host's rules. */
-export async function fastPathHolds(
-  mode: FastPathMode,
-  devices: FastPathDevices | undefined,
-  netns?: string,
-): Promise<boolean> {
-  const hasRules = async (table: Table, chain: string) =>
-    (await listRules(table, netns)).some((rule) => rule.chain === chain);
-  if (!(await hasRules(hostPortsTable, "arriving"))) return false;
-  if (mode === "off") return true;
-  if (!(await hasRules(guardTable, "leaving"))) return false;
-  if (devices === undefined) return true;
-  if (!(await hasRules(steeringTable, "leaving"))) return false;
+/** Whether the default network still has these VXLAN devices. */
+export async function hasDevices(devices: FastPathDevices, netns?: string): Promise<boolean> {
   // A device that was made anew is another one for the rules.
   const wanted = [
     [vxlanDevices.ipv4, devices.vxlan],
@@ -170,34 +151,25 @@ export async function fastPathHolds(
   return wanted.every(([, index], at) => index === 0 || found[at] === index);
 }
 
-/** Those of the separate networks whose VXLAN devices or steering another program has changed. `devices`: the default network's. */
+/** Those of the separate networks whose VXLAN devices another program has changed. `devices`: the default network's. */
 export async function damagedNetworks(
   networks: readonly number[],
   devices: FastPathDevices,
   netns?: string,
 ): Promise<readonly number[]> {
   if (networks.length === 0) return [];
-  const chains = new Set((await listRules(steeringTable, netns)).map(({ chain }) => chain));
   const masters = new Map(
     (await listLinks("vxlan", netns)).filter(({ isUp }) => isUp).map((link) => [link.name, link.master]),
   );
   const families = devices.vxlan6 === 0 ? (["ipv4"] as const) : underlayFamilies;
-  return networks.filter(
-    (network) =>
-      !chains.has(steeringChainOf(network)) ||
-      families.some((family) => masters.get(vxlanDevicesOf(network)[family]) !== bridgeOf(network)),
+  return networks.filter((network) =>
+    families.some((family) => masters.get(vxlanDevicesOf(network)[family]) !== bridgeOf(network)),
   );
 }
 
 /** Removes the steering and the VXLAN devices of a separate network. */
 export async function removeNetworkDevices(network: number, netns?: string): Promise<void> {
-  if (await hasTable(steeringTable, netns)) {
-    const hasChain = (await listChains(netns)).some(
-      ({ table, name }) =>
-        table.family === steeringTable.family && table.name === steeringTable.name && name === steeringChainOf(network),
-    );
-    await commit(steeringRemoval(network, hasChain), netns);
-  }
+  await steer(network, netns);
   for (const name of Object.values(vxlanDevicesOf(network))) await removeDevice(name, netns);
 }
 
@@ -220,8 +192,19 @@ export async function ensureNetworkDevices(
   const { ipv4, ipv6 } = vxlanDevicesOf(network);
   const names = [ipv4, tapOf(network), ...(second ? [ipv6] : [])];
   const [vxlan = 0, tap = 0, vxlan6 = 0] = await Promise.all(names.map(index));
-  await commit(steeringRules(network, { ipv4: vxlan, ipv6: vxlan6 }), netns);
+  await steer(undefined, netns);
   return { vxlan, vxlan6, tap };
+}
+
+/** Declares the steering for each network that has its devices, also from an earlier router, but for `except`. */
+async function steer(except: number | undefined, netns?: string): Promise<void> {
+  const links = [...(await listLinks("vxlan", netns)), ...(await listLinks("tun", netns))];
+  const indexOf = (name: string) => links.find((link) => link.name === name)?.index ?? 0;
+  const networks = [...new Set(links.flatMap(({ name }) => networkOfVxlanDevice(name) ?? []))].map((network) => {
+    const { ipv4, ipv6 } = vxlanDevicesOf(network);
+    return { network, tap: indexOf(tapOf(network)), ipv4: indexOf(ipv4), ipv6: indexOf(ipv6) };
+  });
+  await declare(steeringRules(networks.filter(({ network, tap }) => network !== except && tap !== 0)), netns);
 }
 
 /** False where the host has no IPv6; over IPv4 the path is there all the same. */
@@ -281,7 +264,7 @@ export function vxlanOptions(vni: number, port: number): LinkOptions {
 
 /** The steering goes first: then nothing leads to a device any more. */
 async function removeDevices(netns?: string): Promise<void> {
-  await removeTable(steeringTable, netns);
+  await remove(steeringTable, netns);
   for (const { name } of await listLinks("vxlan", netns))
     if (networkOfVxlanDevice(name) !== undefined) await deleteLink(name, netns);
 }

@@ -4,28 +4,28 @@
  */
 
 import { errnoOf } from "../../host/netlink/rtnetlink.ts";
+import { guardTunnels } from "./routed.ts";
 import {
   ensureTunnel,
   findIpipDevices,
-  guardTunnels,
   removeTunnel,
   type Tunnel,
   type TunnelSettings,
-  tunnelGuardHolds,
+  tunnelChains,
   tunnels,
 } from "./routed-tunnels.ts";
 
 export class HostTunnels {
   readonly #settings: TunnelSettings;
+  readonly #probePort: number;
   readonly #refused = new Map<Tunnel, string>();
   /** Why this host lacks a tunnel. */
   #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being prepared"]));
-  /** The tunnels that the guard covers; undefined: this router has not set it yet. */
-  #guarded: string | undefined;
 
   /** `isAllowed`: false if this host agrees on a kernel path with no peer. */
-  constructor(settings: TunnelSettings, isAllowed: boolean) {
+  constructor(settings: TunnelSettings, probePort: number, isAllowed: boolean) {
     this.#settings = settings;
+    this.#probePort = probePort;
     if (!isAllowed) for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is off");
   }
 
@@ -70,10 +70,8 @@ export class HostTunnels {
   /** A device goes before its guard, and comes after it. */
   async #keepAllBut(lacking: ReadonlyMap<Tunnel, string>): Promise<void> {
     const kept = tunnels.filter((tunnel) => !lacking.has(tunnel));
-    if (this.#guarded === kept.join() && (await tunnelGuardHolds(kept, this.#settings))) return;
     for (const tunnel of lacking.keys()) await removeTunnel(tunnel);
-    await guardTunnels(kept, this.#settings);
-    this.#guarded = kept.join();
+    await guardTunnels(this.#probePort, tunnelChains(kept, this.#settings));
   }
 
   #lastingReason(errno: string | undefined): string | undefined {

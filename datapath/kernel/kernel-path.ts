@@ -2,20 +2,21 @@
  * The kernel's own path to other hosts, whichever the mesh has: VXLAN beside its one segment (fast-path.ts), or routes
  * (routed.ts). A host that joins learns which with the ring; it has no containers then, and changes over once.
  */
+
 import { createHash } from "node:crypto";
 import type { Cidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding } from "../../host/firewall.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { Task } from "../../host/periodic.ts";
-import { protecting } from "../../host/protections.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
 import { overlayVni } from "./fast-path.ts";
 import type { FastPathCounters } from "./fast-path-entries.ts";
 import { unroutedText } from "./route-plan.ts";
 import { ensureRouted, guardRouted, type RoutedSettings } from "./routed.ts";
-import { type RoutedParts, RoutedShell, routedProtection } from "./routed-path.ts";
+import { type RoutedParts, RoutedShell } from "./routed-path.ts";
 import {
   type FastPathConfig,
   type FastPathFound,
@@ -25,7 +26,6 @@ import {
 } from "./vxlan-path.ts";
 
 const retryMs = 1_000;
-const mendEveryMs = 20_000;
 /** How often the router asks the kernel which paths it uses. */
 const pollEveryMs = 10_000;
 
@@ -60,13 +60,7 @@ interface KernelPathParts extends FastPathParts, Omit<RoutedParts, "settings" | 
 
 export class KernelPath {
   readonly name = "kernel path";
-  readonly tasks: readonly Task[] = [
-    {
-      everyMs: mendEveryMs,
-      run: async ({ interfaces, rules }) => (interfaces || rules ? this.mend() : undefined),
-    },
-    { everyMs: pollEveryMs, run: () => this.#poll() },
-  ];
+  readonly tasks: readonly Task[] = [{ everyMs: pollEveryMs, run: () => this.#poll() }];
   readonly #parts: KernelPathParts;
   readonly #vxlan: FastPathShell;
   #routed: RoutedShell | undefined;
@@ -87,6 +81,7 @@ export class KernelPath {
   start({ isRouted, fastPath }: { readonly isRouted: boolean; readonly fastPath: FastPathFound }): void {
     if (isRouted) this.#route();
     else this.#vxlan.begin(fastPath);
+    kernelOf().watch((changed) => (this.#routed ? undefined : this.#vxlan.restore(changed)));
   }
 
   /** After the addresses of attached containers are claimed, so that this host gets another one. */
@@ -111,7 +106,7 @@ export class KernelPath {
 
   async #changeOver(): Promise<void> {
     const settings = this.#parts.routed;
-    await protecting(routedProtection, () => guardRouted(settings));
+    await guardRouted(settings);
     await this.#vxlan.retire();
     await ensureRouted(settings);
     // The periodic check in router/network.ts reports what still blocks the traffic.
@@ -147,11 +142,6 @@ export class KernelPath {
 
   removeNetwork(network: number): Promise<void> {
     return this.#vxlan.removeNetwork(network);
-  }
-
-  /** Restores what other programs removed. Routes have their own periodic check. */
-  mend(): Promise<void> {
-    return this.#routed ? Promise.resolve() : this.#vxlan.mend();
   }
 
   #poll(): Promise<void> {

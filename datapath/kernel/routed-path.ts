@@ -17,7 +17,6 @@ import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
 import { startTasks } from "../../host/periodic.ts";
-import { protecting } from "../../host/protections.ts";
 import { overlayTap } from "../../host/tap.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
@@ -38,6 +37,7 @@ import {
   routedHolds,
   setHostAddress,
 } from "./routed.ts";
+import { routedTable } from "./routed-rules.ts";
 import { type TunnelSettings, tunnels } from "./routed-tunnels.ts";
 import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
 import type { KernelPathInput } from "./vxlan-path.ts";
@@ -49,7 +49,6 @@ const retryMs = 5_000;
 const devices = { route: overlayTap, ...tunnelDevices } as const;
 
 /** The name of the guard for `protecting`. */
-export const routedProtection = "the guard of the routed mesh";
 
 export interface RoutedParts {
   readonly settings: RoutedSettings;
@@ -114,7 +113,7 @@ export class RoutedShell {
 
   constructor(parts: RoutedParts) {
     this.#parts = parts;
-    this.#tunnels = new HostTunnels(parts.tunnels, parts.allowsTunnels);
+    this.#tunnels = new HostTunnels(parts.tunnels, parts.settings.port, parts.allowsTunnels);
   }
 
   /** The guard stands and the TAP device is as `ensureRouted` leaves it. */
@@ -158,16 +157,18 @@ export class RoutedShell {
     return this.#inTurn(async () => {
       if (this.#isEnded) return;
       await this.#mendRouted(changed);
-      await this.#mendTunnels(changed.interfaces || changed.routes || changed.rules);
+      await this.#mendTunnels(changed.interfaces || changed.routes);
     });
   }
 
-  async #mendRouted({ interfaces, routes, rules }: KernelChanges): Promise<void> {
+  async #mendRouted(changed: KernelChanges): Promise<void> {
+    const { interfaces, routes } = changed;
+    if (changed.table(routedTable.name)) this.#routes?.doubt({ interfaces: false, rules: true });
     if (interfaces || routes) this.#routes?.doubt({ interfaces, rules: false });
     if (interfaces || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
     const own = this.#addresses.get("route");
     const hostAddress = own === undefined ? undefined : formatIpv4(own);
-    if (interfaces || routes || rules) await protecting(routedProtection, () => this.#restoreRouted(hostAddress));
+    if (interfaces || routes) await this.#restoreRouted(hostAddress);
   }
 
   async #restoreRouted(hostAddress: string | undefined): Promise<void> {
@@ -195,7 +196,7 @@ export class RoutedShell {
     const sources = [...new Set(served.flatMap(({ source }) => source ?? []))].sort();
     if (!isDoubted && sources.join() === this.#sources) return;
     this.#sources = undefined;
-    await protecting("the guard of its tunnels", () => this.#tunnels.mend(sources));
+    await this.#tunnels.mend(sources);
     for (const tunnel of this.#tunnels.present) {
       const address = this.#addresses.get(tunnel);
       if (address !== undefined) await setHostAddress(formatIpv4(address), undefined, devices[tunnel]);

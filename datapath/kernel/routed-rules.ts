@@ -7,9 +7,11 @@
  * hosts disagree on an owner. As in a mesh of one segment, the host itself answers only its containers' DNS questions,
  * and probes of other hosts' own addresses.
  */
+
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
-import { accept, counterNamed, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import { type Hook, Transaction } from "../../host/nftables/transaction.ts";
+import { type ChainSpec, setOf, type TableSpec } from "../../host/kernel/state.ts";
+import { accept, counterNamed, drop, match, type NamedSet, set } from "../../host/nftables/rules.ts";
+import type { Hook } from "../../host/nftables/transaction.ts";
 import { overlayTap } from "../../host/tap.ts";
 
 export const routedTable = { family: "inet", name: "weave_routed" } as const;
@@ -40,14 +42,8 @@ export const segments: NamedSet = { name: "segments", key: "ifname" };
 /** Addresses outside the mesh with which this host's containers may exchange packets: `weave route add --two-way`. */
 export const outside: NamedSet = { name: "outside", key: "ipv4_addr", flags: ["interval"] };
 
-interface GuardChain {
-  readonly name: string;
-  readonly hook: Hook["hook"];
-  readonly rules: readonly Rule[];
-}
-
 /** `port`: UDP, of probes. */
-export function guardChains(port: number): readonly GuardChain[] {
+function guardChains(port: number): readonly ChainSpec[] {
   const { nextHops, blocks, formerBlocks, hosts, tunnelBlocks } = agreed;
   const ours = [overlayBridge, overlayTap];
   const fromContainers = match("iifname", "==", overlayBridge);
@@ -58,11 +54,12 @@ export function guardChains(port: number): readonly GuardChain[] {
   const toTunnel = match("oifname", "==", "weave-rt-*");
   const toAgreedHop = match(["oifname", "rt ip nexthop"], "==", set(nextHops.name));
   const isFrom = ({ name }: NamedSet) => match("ip saddr", "==", set(name));
+  const filter = (hook: Hook["hook"]): Hook => ({ type: "filter", hook, priority: -300 });
   const refused = [counterNamed("strangers"), drop];
   return [
     {
       name: "forwarded",
-      hook: "forward",
+      hook: filter("forward"),
       rules: [
         [fromContainers, match("oifname", "==", ours), accept],
         [fromContainers, match("ip daddr", "==", set(blocks.name)), toAgreedHop, accept],
@@ -81,7 +78,7 @@ export function guardChains(port: number): readonly GuardChain[] {
     },
     {
       name: "arriving",
-      hook: "input",
+      hook: filter("input"),
       rules: [
         // spoof-rules.ts has dropped all but DNS.
         [fromContainers, match("ip daddr", "==", linkLocalAddress), accept],
@@ -92,24 +89,17 @@ export function guardChains(port: number): readonly GuardChain[] {
         [isFrom(formerBlocks), ...refused],
       ],
     },
-    { name: "leaving", hook: "output", rules: [[toContainers, match("icmp type", "==", "redirect"), drop]] },
+    { name: "leaving", hook: filter("output"), rules: [[toContainers, match("icmp type", "==", "redirect"), drop]] },
   ];
 }
 
-/** `forget`: removes every agreement. */
-export function routedGuard(port: number, forget: boolean): Transaction {
-  const to = new Transaction(routedTable.family, routedTable.name);
-  to.addTable();
-  for (const one of [...Object.values(agreed), segments]) {
-    to.addSet(one);
-    if (forget) to.flushSet(one);
-  }
-  to.addSet(outside);
-  to.addCounter("unconsented");
-  to.addCounter("strangers");
-  for (const { name, hook, rules } of guardChains(port)) {
-    to.addChain(name, { type: "filter", hook, priority: -300 });
-    to.replaceRules(name, rules);
-  }
-  return to;
+/** `tunnelChains`: routed-tunnels.ts has them. The router fills the sets by transactions of its own; `forget` empties the agreements. */
+export function routedGuard(port: number, tunnelChains: readonly ChainSpec[], forget: boolean): TableSpec {
+  const agreements = [...Object.values(agreed), segments];
+  return {
+    ...routedTable,
+    sets: [...(forget ? agreements.map((one) => setOf(one, [])) : agreements), outside],
+    counters: ["unconsented", "strangers"],
+    chains: [...guardChains(port), ...tunnelChains],
+  };
 }

@@ -9,16 +9,15 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { hostError } from "../../host/error.ts";
+import type { ChainSpec } from "../../host/kernel/state.ts";
 import { addLink, deleteLink, getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import type { LinkOptions } from "../../host/netlink/link-options.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
-import { commit } from "../../host/nftables/kernel.ts";
-import { listRules } from "../../host/nftables/listing.ts";
 import { accept, counterNamed, drop, goto, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
-import { type Hook, Transaction } from "../../host/nftables/transaction.ts";
+import type { Hook } from "../../host/nftables/transaction.ts";
 import { switchOffIpv6, writeSysctls } from "../../host/sysctl.ts";
 import { vxlanOptions } from "./fast-path.ts";
-import { agreed, routedTable } from "./routed-rules.ts";
+import { agreed } from "./routed-rules.ts";
 
 /** The better one first: IPIP adds 20 bytes to a packet, and VXLAN 50. */
 export const tunnels = ["ipip", "vxlan"] as const;
@@ -38,13 +37,12 @@ export interface TunnelSettings {
   readonly vni: number;
 }
 
-interface TunnelChain {
-  readonly name: string;
-  readonly hook?: Hook;
-  readonly rules: readonly Rule[];
-}
-
-function guardChains(present: readonly Tunnel[], { range, port }: TunnelSettings): readonly TunnelChain[] {
+/** Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. */
+export function tunnelChains(
+  present: readonly Tunnel[],
+  { range, port }: Pick<TunnelSettings, "range" | "port">,
+): readonly ChainSpec[] {
+  if (present.length === 0) return [];
   const selected = { ipip: match("meta l4proto", "==", tunnelProtocols.ipip), vxlan: match("udp dport", "==", port) };
   const ofTunnels = (...rest: Rule) =>
     present.map((tunnel) => [match("meta nfproto", "==", "ipv4"), selected[tunnel], ...rest]);
@@ -95,30 +93,11 @@ function guardChains(present: readonly Tunnel[], { range, port }: TunnelSettings
   ];
 }
 
-/**
- * Outer packets of the tunnels in `present` pass only between this host and peers that agreed on that tunnel. Without
- * tunnels there are no chains. Call `guardRouted` first. @throws HOST_NFTABLES_REFUSED
- */
-export async function guardTunnels(
-  present: readonly Tunnel[],
-  settings: TunnelSettings,
-  netns?: string,
-): Promise<void> {
-  const chains = guardChains(present, settings);
-  const to = new Transaction(routedTable.family, routedTable.name);
-  for (const { name, hook, rules } of chains) {
-    to.addChain(name, hook);
-    to.replaceRules(name, present.length === 0 ? [] : rules);
-  }
-  if (present.length === 0) for (const { name } of chains) to.deleteChain(name);
-  await commit(to, netns);
-}
-
-/** Whether the guard has all its rules; other programs flush a host's rules. */
-export async function tunnelGuardHolds(present: readonly Tunnel[], settings: TunnelSettings): Promise<boolean> {
-  if (present.length === 0) return true;
-  const found = Map.groupBy(await listRules(routedTable), ({ chain }) => chain);
-  return guardChains(present, settings).every(({ name, rules }) => found.get(name)?.length === rules.length);
+/** The guard of the tunnels that the host has now. */
+export async function presentTunnelChains(range: Cidr, netns?: string): Promise<readonly ChainSpec[]> {
+  const links = await Promise.all(tunnels.map((tunnel) => getLink(tunnelDevices[tunnel], netns)));
+  const present = tunnels.filter((tunnel, at) => links[at]?.kind === tunnel);
+  return tunnelChains(present, { range, port: Number(links[tunnels.indexOf("vxlan")]?.options.IFLA_VXLAN_PORT ?? 0) });
 }
 
 export interface IpipDevices {

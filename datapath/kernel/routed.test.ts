@@ -113,12 +113,8 @@ test("routes are set, changed and removed, next hops in the sleeve survive a lau
   await deleteHostRoutes(["10.44.0.1/32", "10.45.0.0/16"], host.path);
   expect((await listHostRoutes(host.path)).length).toBe(2);
 
-  await host.run("nft", "flush", "ruleset");
-  expect(await routedHolds(settings, undefined, host.path)).toBe(false);
-  await guardRouted(settings, host.path);
   await removeRouted(host.path);
   expect(await listHostRoutes(host.path)).toEqual([]);
-  expect((await host.run("nft", "list", "tables")).stdout).toBe("");
 });
 
 test("the host's own networks keep their routes, older or newer than ours, and ours go without a trace", async () => {
@@ -160,7 +156,6 @@ test("a rule or an address that another program removed is noticed", async () =>
   };
   const holds = () => routedHolds(settings, "10.32.0.1", host.path);
   for (const [program, ...words] of [
-    ["nft", "flush", "chain", "inet", "weave_routed", "arriving"],
     ["ip", "address", "flush", "dev", "weave"],
     ["ip", "address", "flush", "dev", "weave-tap"],
     ["ip", "rule", "del", "pref", "6781"],

@@ -7,22 +7,26 @@
  * Of the host's own settings nothing is changed: forwarding and reverse-path filter are set on our two interfaces, and what
  * is in the way on the underlay's is told (segment.ts). All functions may be repeated.
  */
+
 import { type Cidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { ChainSpec } from "../../host/kernel/state.ts";
 import { addAddresses, ipv4Addresses, listAddresses } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { listCounters, listElements, listIntervals, listRules } from "../../host/nftables/listing.ts";
-import { removeTable } from "../../host/nftables/remove-table.ts";
+import { listCounters, listElements, listIntervals } from "../../host/nftables/listing.ts";
 import type { Element, Interval } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
 import { ensureRouteRules, removeRouteTable, routeRulesHold } from "../../host/route-table.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
 import { overlayTap } from "../../host/tap.ts";
-import { agreed, guardChains, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
-import { removeTunnel, tunnels } from "./routed-tunnels.ts";
+import { agreed, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
+import { presentTunnelChains, removeTunnel, tunnels } from "./routed-tunnels.ts";
 
+const owner = "routed mesh";
+const protection = "the guard of the routed mesh";
 const aliasPrefix = "weave-routed-";
 /** As long as datapath processes keep what an earlier router told them. */
 const formerMs = 120_000;
@@ -50,9 +54,11 @@ export function isRoutedTap(alias: string | undefined): boolean {
  * peers with which it agreed. These peers send directly until their probes fail, and then agree again one by one.
  * @throws HOST_NFTABLES_REFUSED
  */
-export async function guardRouted({ port, consent }: RoutedSettings, netns?: string): Promise<void> {
+export async function guardRouted({ port, consent, range }: RoutedSettings, netns?: string): Promise<void> {
   const isAsBefore = (await getLink(overlayTap, netns))?.alias === aliasPrefix + consent;
-  await commit(routedGuard(port, !isAsBefore), netns);
+  const ofTunnels = await presentTunnelChains(range, netns);
+  if (!isAsBefore) await kernelOf(netns).set(owner, { protection, tables: [routedGuard(port, ofTunnels, true)] });
+  await guardTunnels(port, ofTunnels, netns);
   if (!isAsBefore) return;
   const tunnelPeersIn = async (set: "tunnelPeers" | "formerTunnelPeers") =>
     ((await listElements(routedTable, agreed[set], netns)) ?? []).map(({ key }) => key);
@@ -64,6 +70,11 @@ export async function guardRouted({ port, consent }: RoutedSettings, netns?: str
   if ((await tunnelPeersIn("formerTunnelPeers")).length === 0)
     former.addElements(agreed.formerTunnelPeers, (await tunnelPeersIn("tunnelPeers")).map(ending));
   await commit(former, netns);
+}
+
+/** Declares the guard with these chains for tunnels. `port`: of probes. @throws HOST_NFTABLES_REFUSED */
+export function guardTunnels(port: number, chains: readonly ChainSpec[], netns?: string): Promise<void> {
+  return kernelOf(netns).set(owner, { protection, tables: [routedGuard(port, chains, false)] });
 }
 
 /** Ends `formerMs` early for all tunnels: the guard does not know whose an address was. @throws HOST_NFTABLES_REFUSED */
@@ -128,20 +139,17 @@ async function letForward(netns?: string): Promise<void> {
 export async function removeRouted(netns?: string): Promise<void> {
   for (const tunnel of tunnels) await removeTunnel(tunnel, netns);
   await removeRouteTable(netns);
-  await removeTable(routedTable, netns);
 }
 
 /**
- * Whether guard, rules, TAP device and addresses are as they should be; other programs flush a host's rules.
+ * Whether routing rules, TAP device and addresses are as they should be.
  * `hostAddress`: as `setHostAddress` set it.
  */
 export async function routedHolds(
-  { range, port, mac }: Pick<RoutedSettings, "range" | "port" | "mac">,
+  { range, mac }: Pick<RoutedSettings, "range" | "mac">,
   hostAddress: string | undefined,
   netns?: string,
 ): Promise<boolean> {
-  const present = Map.groupBy(await listRules(routedTable, netns), ({ chain }) => chain);
-  if (guardChains(port).some(({ name, rules }) => present.get(name)?.length !== rules.length)) return false;
   const tap = await getLink(overlayTap, netns);
   if (!isRoutedTap(tap?.alias) || tap?.master !== undefined || tap?.isUp !== true) return false;
   // Peers address their frames to it.

@@ -6,8 +6,8 @@
 
 import { cached } from "../../base/cached.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { protecting } from "../../host/protections.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { DatapathInput } from "../datapath-types.ts";
 import type { FastPathKernel, FastPathOptions, FastPathPolicy } from "../fast-path-types.ts";
@@ -19,7 +19,7 @@ import {
   type FastPathMode,
   type FastPathSettings,
   type FastPathUnusable,
-  fastPathHolds,
+  hasDevices,
   overlayVni,
   removeFastPath,
   removeNetworkDevices,
@@ -33,12 +33,12 @@ import {
   listFastPathEntries,
   noFastPathEntries,
 } from "./fast-path-entries.ts";
+import { guardTable } from "./fast-path-rules.ts";
 import { splitMac } from "./network-mac.ts";
 
 /** Frames that renew an element are counted by it as well, one in five seconds. */
 const renewalsMax = 3;
 const retryMs = 1_000;
-const protection = "the rules that keep containers from the hosts' ports";
 /** Less than half a second: rates are made of two readings. */
 const countersFreshMs = 400;
 
@@ -107,7 +107,6 @@ export class FastPathShell {
   /** The separate networks of this host. */
   readonly #networks = new Set<number>();
   #isUnusable = false;
-  #isMending = false;
   #isRetired = false;
 
   constructor(parts: FastPathParts) {
@@ -126,21 +125,19 @@ export class FastPathShell {
     void this.#inTurn(() => this.#change());
   }
 
-  /** Restores what other programs removed. Call it regularly, and after a path was closed. */
-  async mend(): Promise<void> {
+  /** Restores the devices and the entries. The reconciler has restored the rules, unless the kernel refuses them. */
+  restore(changed: KernelChanges): Promise<void> {
     const { settings } = this.#parts;
-    if (this.#isMending || this.#isRetired) return;
-    this.#isMending = true;
-    await this.#inTurn(async () => {
-      this.#isMending = false;
-      const holds = await protecting(protection, async () => {
-        const isIntact = await fastPathHolds(this.#isUnusable ? "off" : settings.mode, this.#devices);
-        if (!isIntact) this.#tell(await ensureFastPath(settings));
-        return isIntact;
-      });
+    // The steering's table has the same name.
+    const isTableChanged = changed.table(guardTable.name);
+    return this.#inTurn(async () => {
+      const devices = this.#devices;
+      if (this.#isRetired || devices === undefined || !(isTableChanged || changed.interfaces)) return;
+      const isIntact = await hasDevices(devices);
+      if (isTableChanged || !isIntact) this.#tell(await ensureFastPath(settings));
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
-      if (holds && damaged.length === 0) return;
-      this.#parts.event(event("warn", "fast-path-restored"));
+      if (!isIntact || damaged.length > 0) this.#parts.event(event("warn", "kernel-restored", { owner: "fast path" }));
+      else if (!isTableChanged) return;
       this.#listAgain();
       for (const network of damaged) await ensureNetworkDevices(network, settings);
     });
@@ -197,7 +194,7 @@ export class FastPathShell {
     this.#wanted = undefined;
     this.#isUnusable = true;
     this.#isRetired = true;
-    return this.#inTurn(() => protecting(protection, removeFastPath));
+    return this.#inTurn(removeFastPath);
   }
 
   /** What the kernel counts; undefined without a guard. */

@@ -167,7 +167,6 @@ export class ToyMesh {
       case "event":
         host.events.push(output.name);
         break;
-      case "fast-path-left":
       case "fast-path":
       case "tcp-fallback":
         break;

@@ -368,7 +368,6 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
         this.#inlet.take({ kind: "description", description: this.#description });
         return;
       case "fast-path":
-      case "fast-path-left":
         assert(false, "a simulated router has no fast path");
         return;
       case "persist":

@@ -136,11 +136,8 @@ async function kernelFacts(port: number): Promise<KernelFacts> {
 /** Tries the tables without which no router starts. */
 async function refusedRules(port: number): Promise<readonly string[]> {
   const reasons: string[] = [];
-  for (const table of [
-    ...spoofTables(() => []).map((one) => tableChanges(undefined, one)),
-    hostPortsRules(port, port ^ 1),
-  ])
-    await check(table).catch(({ message }: Error) => reasons.push(message));
+  for (const table of [...spoofTables(() => []), hostPortsRules(port, port ^ 1)])
+    await check(tableChanges(undefined, table)).catch(({ message }: Error) => reasons.push(message));
   return reasons;
 }
 

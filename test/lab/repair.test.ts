@@ -1,0 +1,97 @@
+/**
+ * The router restores what other programs change in the kernel. The tests find its state themselves, so they cover a new feature's
+ * state as soon as a lab here uses the feature. They print how long the slowest repair took.
+ */
+import { fileURLToPath } from "node:url";
+import { describe, expect, test } from "vitest";
+import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
+
+/** Far less than the period of the reconciler's timer, so only a netlink event leads to a repair in time. */
+const timeoutMs = 15_000;
+
+interface Table {
+  /** Family and name. */
+  readonly id: string;
+  /** The text of each chain, sorted. */
+  readonly rules: string;
+  /** Its first base chain, with the handle of that chain's first rule. */
+  readonly chain: string;
+  readonly handle: string;
+}
+
+async function tablesOf(lab: MeshLab): Promise<readonly Table[]> {
+  const listing = await lab.ok("h1", "nft", "--handle", "--stateless", "--terse", "list", "ruleset");
+  const tables = Array.from(listing.matchAll(/^table (\w+ weave\S*) \{.*?^\}/gms), ([text, id = ""]) => {
+    const [, chain = "", handle = ""] = /chain (\S+) \{.*\n.* hook .*\n.* # handle (\d+)/.exec(text) ?? [];
+    // Policies alternate between two copies of their rules.
+    const plain = text.replaceAll(/ # handle \d+|\b[ab]_/g, "");
+    const chains = new Set(plain.match(/^\tchain .*?^\t\}/gms));
+    return { id, rules: [...chains].toSorted().join("\n"), chain, handle };
+  });
+  return tables.toSorted((a, b) => a.id.localeCompare(b.id));
+}
+
+/** Damages each table in three ways, and then all at once. */
+async function damageTables(lab: MeshLab, expected: readonly string[]): Promise<void> {
+  const ids = async () => (await tablesOf(lab)).map(({ id }) => id);
+  await expect.poll(ids, { timeout: 60_000 }).toEqual(expect.arrayContaining([...expected]));
+  const rules = async () => Object.fromEntries((await tablesOf(lab)).map((table) => [table.id, table.rules]));
+  const intact = await rules();
+  let slowestMs = 0;
+  const damage = async (command: string) => {
+    await lab.ok("h1", "nft", command);
+    const began = performance.now();
+    await expect.poll(rules, { message: command, timeout: timeoutMs, interval: 100 }).toEqual(intact);
+    slowestMs = Math.max(slowestMs, performance.now() - began);
+  };
+  for (const id of await ids()) {
+    const { chain, handle } = (await tablesOf(lab)).find((table) => table.id === id) as Table;
+    await damage(`replace rule ${id} ${chain} handle ${handle} accept`);
+  }
+  const tables = await tablesOf(lab);
+  await damage(tables.map(({ id, chain }) => `insert rule ${id} ${chain} accept`).join("; "));
+  await damage(tables.map(({ id }) => `flush table ${id}`).join("; "));
+  await damage("flush ruleset");
+  console.log(`${tables.length} tables, the slowest repair after ${Math.round(slowestMs)} ms`);
+}
+
+const pings = (lab: MeshLab, from: string, to: string) => async () =>
+  (await lab.exec(from, "ping", "-c1", "-W1", lab.address(to))).status === 0;
+
+describe("a bridged mesh with all features", () => {
+  const lab = meshLab({ hosts: 2, containers: 2 });
+
+  test("every table is right again after a rule was replaced, inserted or flushed", async () => {
+    const weave = (...words: string[]) => lab.ok("h1", "weave", ...words);
+    const netns = lab.containers().find(({ name }) => name === "h1c2")?.netns ?? "";
+    await weave("attach", "--label", "app=web", netns);
+    await weave("policy", "apply", fileURLToPath(new URL("../policy/deny-web.yaml", import.meta.url)));
+    await weave("network", "create", "db");
+    await weave("expose", "--network", "db");
+    await weave("route", "add", "192.168.5.0/24");
+    await lab.ok("h1", "ip", "link", "add", "lan0", "type", "veth", "peer", "name", "lan0x");
+    await lab.ok("h1", "ip", "link", "set", "lan0x", "up");
+    await weave("bridge", "lan0");
+    const names = ["policy", "networks", "entrances", "nat", "routes", "flood", "fast_path", "host_ports"];
+    await damageTables(lab, [...names.map((name) => `inet weave_${name}`), "netdev weave_lan_lan0"]);
+    await until(pings(lab, "h2c1", "h1c1"), { what: "containers to reach each other" });
+    expect(await pings(lab, "h2c1", "h1c2")()).toBe(false);
+  });
+
+  test("weave reset leaves no table", async () => {
+    await lab.ok("h1", "weave", "reset");
+    expect(await lab.ok("h1", "nft", "list", "tables")).not.toContain("weave");
+  });
+});
+
+describe("a routed mesh", () => {
+  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
+
+  test("every table is right again after a rule was replaced, inserted or flushed", async () => {
+    await until(async () => (await lab.ok("h1", "nft", "list", "chains")).includes("tunnels_leaving"), {
+      what: "the guard of the tunnels",
+    });
+    await damageTables(lab, ["inet weave_routed"]);
+    await until(pings(lab, "h2c1", "h1c1"), { what: "containers to reach each other" });
+  });
+});
