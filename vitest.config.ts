@@ -25,8 +25,9 @@ const labsNightly = labFiles(`
   addresses datapath-nat dialled faults kill-under-load line members-away members-replacement sparse
 `);
 const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
-/** Only `./test/run --slow`. Each takes 10 to 60 seconds of a processor. */
+/** Only `./test/run --slow`. Each takes 7 to 45 seconds. */
 const unitSlow = [
+  "ipam-crdt/crowded-ring.test.ts",
   "mesh/connections/mixed-limits.test.ts",
   "mesh/connections/sparse.test.ts",
   "test/kube/controller.test.ts",

@@ -221,7 +221,8 @@ class Life {
 
 describe("a random world", { timeout: 120_000 }, () => {
   const only = process.env["FAULT_SEED"];
-  const seeds = only === undefined ? Array.from({ length: 40 }, (_, i) => i + 1) : [Number(only)];
+  const count = process.env["WEAVE_TEST_FULL"] === "1" ? 40 : 15;
+  const seeds = only === undefined ? Array.from({ length: count }, (_, i) => i + 1) : [Number(only)];
   it("gives nothing twice, and agrees once it is whole", () => {
     for (const seed of seeds) expect(new Life(seed).run(), `FAULT_SEED=${seed}`).toEqual([]);
   });
