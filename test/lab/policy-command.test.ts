@@ -1,7 +1,9 @@
 /** Compares `weave policy` and the metrics for two pods on two hosts with the fate of their packets. */
+
 import { expect, test } from "vitest";
 import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
+import { lockTables } from "./locked-tables.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { policyGround } from "./policy-ground.ts";
 
@@ -99,15 +101,14 @@ test("a kernel that shows no bridged frames to its rules, and is not to be moved
 
 test("policies that cannot be enforced are told with the reason", async () => {
   await ground.handIn({ ...shop(), policies: [] });
-  // Another program's, which no hook calls.
-  await lab.ok("h1", "nft", "add table inet weave_policy; add chain inet weave_policy forward");
+  const owner = await lockTables(lab, "h1", ["inet weave_policy"]);
   try {
-    await expect(ground.handIn(shop())).rejects.toThrow(/inet weave_policy: add chain forward: /);
+    await expect(ground.handIn(shop())).rejects.toThrow(/inet weave_policy: /);
     const [policies, status, metrics] = await shownBy("h1");
-    expect(policies).toMatch(/! the last change failed, .*inet weave_policy: add chain forward: .+$/m);
-    expect(status).toMatch(/Policy: FAILING: .*inet weave_policy: add chain forward: .+$/m);
+    expect(policies).toMatch(/! the last change failed, .*inet weave_policy: .+$/m);
+    expect(status).toMatch(/Policy: FAILING: .*inet weave_policy: .+$/m);
     expect(metrics).toMatch(/^weave_policy_in_force 0$/m);
   } finally {
-    await lab.ok("h1", "nft", "delete", "table", "inet", "weave_policy");
+    await owner.stop();
   }
 });
