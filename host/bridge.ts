@@ -9,6 +9,7 @@ import { hostError } from "./error.ts";
 import { listAddresses } from "./netlink/address.ts";
 import { addLink, deleteLink, getLink, type Link, setLink } from "./netlink/link.ts";
 import { replaceMacEntries } from "./netlink/neighbour.ts";
+import { localTable, type Route } from "./netlink/route.ts";
 import { carriesIpv6, releaseSysctlsOf, switchOffIpv6, writeSysctls } from "./sysctl.ts";
 
 export const overlayBridge = "weave";
@@ -18,6 +19,14 @@ export const overlayBridge = "weave";
  * link-local (RFC 3927), so that it conflicts with no network and uses no address of the range.
  */
 export const linkLocalAddress = "169.254.67.83";
+
+/** Makes the host answer at `linkLocalAddress`, although the bridge does not have the address. */
+export const linkLocalRoute: Route = {
+  table: localTable,
+  type: "local",
+  destination: `${linkLocalAddress}/32`,
+  device: overlayBridge,
+};
 
 /**
  * A frame with this mark never takes VXLAN (fast-path-rules.ts). It came from outside the mesh: it may be too large, and only the

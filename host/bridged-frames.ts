@@ -26,7 +26,7 @@ const inTurn = oneAtATime();
 
 /**
  * Switches the filtering on. Reads a few small files if it is on already.
- * @throws HOST_REQUIREMENT_MISSING, HOST_COMMAND_FAILED
+ * @throws HOST_REQUIREMENT_MISSING, HOST_NETLINK_REFUSED
  */
 export async function filterBridgedFrames(): Promise<void> {
   await inTurn(async () => {
@@ -44,7 +44,7 @@ export async function filterBridgedFrames(): Promise<void> {
   }
 }
 
-/** For the bridge of a separate network, before its first container. @throws HOST_COMMAND_FAILED */
+/** For the bridge of a separate network, before its first container. @throws HOST_NETLINK_REFUSED */
 export function filterNewBridge(bridge: string): Promise<void> {
   return inTurn(() => tell(areBridgesTold ? [bridge] : []));
 }

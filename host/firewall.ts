@@ -6,6 +6,7 @@
  * reorder rules when they restart.
  */
 import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { ipv4Addresses } from "./netlink/address.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
 import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devices.ts";
@@ -145,6 +146,7 @@ async function withdraw(command: DockerCommand, rules: Rules, netns: string | un
 /** As `iptables -S` prints them, in their order; undefined without the chain. No iptables, no Docker: it needs the program. */
 async function dockerRules(command: DockerCommand, netns: string | undefined): Promise<readonly string[] | undefined> {
   try {
+    if (netns === undefined && !(await mayHaveDockerChain(command))) return undefined;
     const { status, stdout } = await run(command, ["-w", "5", "-S", dockerChain], { netns, acceptStatus: anyStatus });
     const prefix = `-A ${dockerChain} `;
     const rules = stdout.split("\n").filter((line) => line.startsWith(prefix));
@@ -152,6 +154,14 @@ async function dockerRules(command: DockerCommand, netns: string | undefined): P
   } catch {
     return undefined;
   }
+}
+
+/** Spares a host without Docker the program. The chains of iptables-legacy cannot be read by netlink. */
+async function mayHaveDockerChain(command: DockerCommand): Promise<boolean> {
+  const family = command === "iptables" ? "ip" : "ip6";
+  const legacyTables = await readFile(`/proc/self/net/${family}_tables_names`, "utf8").catch(() => "");
+  if (legacyTables.includes("filter")) return true;
+  return (await listChains()).some(({ table, name }) => table.family === family && name === dockerChain);
 }
 
 async function allowInFirewalld(bridge: string): Promise<boolean> {

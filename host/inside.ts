@@ -13,7 +13,7 @@ export interface InterfaceInside {
   readonly routes: readonly string[];
 }
 
-/** Undefined when there is no such interface. @throws HOST_COMMAND_FAILED when there is no such namespace */
+/** Undefined when there is no such interface. @throws HOST_NETLINK_REFUSED */
 export async function lookInside(netns: string, name: string): Promise<InterfaceInside | undefined> {
   const link = await getLink(name, netns);
   if (link === undefined) return undefined;

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { type Cidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
-import { addBridgeAddresses, removeBridgeAddresses } from "../features/containers/gateway.ts";
+import { gatewayState } from "../features/containers/gateway.ts";
 import { type AttachRequest, attachContainer, reconcileAttachments } from "./attach.ts";
 import type { Attachment } from "./attachment.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "./bridge.ts";
@@ -206,10 +206,11 @@ test("a host takes packets from containers only where it has an address among th
     return [...stdout.matchAll(/packets (\d+)/g)].map(([, count]) => Number(count));
   };
   expect(await arrived()).toEqual([0, 0, 0]);
-  const own = parseAddressWithPrefix("10.32.0.9/12") as Cidr;
-  await addBridgeAddresses(overlayBridge, [own], ["fd00:77::a20:9/96"], host.path);
+  const own = ["10.32.0.9/12", "fd00:77::a20:9/96"].map((address) => ({ device: overlayBridge, address }));
+  await kernelOf(host.path).set("gateway", gatewayState(own));
   expect(await arrived()).toEqual([1, 1, 0]);
-  await removeBridgeAddresses(overlayBridge, ["10.32.0.9/12", "fd00:77::a20:9/96"], host.path);
+  await kernelOf(host.path).set("gateway", {});
+  await closeWithoutAddress(overlayBridge, host.path);
   expect(await arrived()).toEqual([1, 1, 0]);
 });
 

@@ -3,8 +3,8 @@
  * dots). Our own namespace's are read and written as files; another's by `sysctl` in that namespace, since a process sees
  * its own namespace's settings only.
  *
- * The router keeps what it sets: `sysctl --system`, cloud-init or a hardening script may reset a setting at any time, and
- * the kernel reports no such change.
+ * The router keeps what it sets: `sysctl --system`, cloud-init or a hardening script may reset a setting at any time. The
+ * reconciler restores them (kernel/sysctls.ts).
  */
 import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";

@@ -36,11 +36,10 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
   const policy = policyFeature(context, config, restAfterWork);
   const machines = new VirtualMachines({ ...context, policy });
   const containers = besideDocker(containersOf({ ...context, networks, machines }, context));
-  const dnsAddress = dnsAddressFeature(context, config.dns, { networks, machines });
   const names = namesFeature(context, config.dns, { networks, containers });
   const entrances = new Entrances({ ...context, networks }, config.exposeFrom);
-  const routes = routesFeature(context, { entrances, dnsAddress });
-  const exposure = exposureOf({ ...context, networks, entrances, dnsAddress, routes }, context);
+  const routes = routesFeature(context, { entrances });
+  const exposure = exposureOf({ ...context, networks, entrances, routes }, context);
   const ready = async () =>
     readiness(status(), context.clock.now(), {
       bridge: await bridgeTrouble(),
@@ -67,7 +66,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     machines,
     // Claims the addresses that containers have, before anything allocates one.
     containers,
-    dnsAddress,
+    dnsAddressFeature(context, config.dns, { networks, machines }),
     names,
     entrances,
     exposure,

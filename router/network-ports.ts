@@ -7,6 +7,7 @@ import { EventEmitter, once } from "node:events";
 import { WeaveError } from "../base/error.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
+import { kernelOf } from "../host/kernel/reconciler.ts";
 import { listLinks } from "../host/netlink/link.ts";
 import { bridgeOf, defaultNetwork, networksPerHostMax, separateNetworks, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
@@ -26,18 +27,14 @@ interface NetworkPortsParts {
   event(event: EventOutput): void;
 }
 
-const sweepEveryMs = 20_000;
+/** After the process did not take a TAP device. */
+const retryEveryMs = 20_000;
 /** A process that is being replaced is back within this time. */
 const processPatienceMs = 15_000;
 
 export class NetworkPorts {
   readonly name = "network ports";
-  readonly tasks: readonly Task[] = [
-    {
-      everyMs: sweepEveryMs,
-      run: ({ interfaces }) => (interfaces ? this.#inTurn(() => this.#restore()) : this.#reconnect()),
-    },
-  ];
+  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#reconnect() }];
   readonly #parts: NetworkPortsParts;
   readonly #present = new Set<number>();
   /** The networks whose TAP device the process has. */
@@ -60,6 +57,7 @@ export class NetworkPorts {
   async begin(): Promise<void> {
     for (const network of await separateNetworks()) this.#present.add(network);
     void this.#checkAdopted();
+    kernelOf().watch(({ interfaces }) => (interfaces ? this.#inTurn(() => this.#restore()) : undefined));
   }
 
   close(): void {
@@ -73,7 +71,7 @@ export class NetworkPorts {
 
   /**
    * Resolves when the network's frames pass between its bridge and other hosts. A failure leaves no new device.
-   * @throws NETWORK_LIMIT_REACHED, NETWORK_NOT_CARRIED, HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED
+   * @throws NETWORK_LIMIT_REACHED, NETWORK_NOT_CARRIED, HOST_INTERFACE_TAKEN, HOST_NETLINK_REFUSED
    */
   async ensure(network: number): Promise<void> {
     if (network === defaultNetwork) return;

@@ -7,7 +7,6 @@
 
 import type { Endpoint } from "../base/address.ts";
 import { parseIp } from "../base/ip.ts";
-import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerName } from "../base/peer-name.ts";
 import {
   closeHostPorts,
@@ -19,16 +18,9 @@ import {
   removeFastPath,
 } from "../datapath/kernel/fast-path.ts";
 import { otherControlPortsMax } from "../datapath/kernel/fast-path-rules.ts";
-import {
-  ensureRouted,
-  guardRouted,
-  isRoutedTap,
-  type RoutedSettings,
-  removeRouted,
-} from "../datapath/kernel/routed.ts";
-import { removeDnsAddress } from "../features/dns/dns-address.ts";
+import { ensureRouted, guardRouted, isRoutedTap, type RoutedSettings } from "../datapath/kernel/routed.ts";
 import { releaseLanPorts, tapMtu } from "../features/lan/lan-interface.ts";
-import { removeGatewayRoutes } from "../features/subnet-routes/gateway-routes.ts";
+import { forwardFrom } from "../features/subnet-routes/forwarding-interfaces.ts";
 import { reconcileAttachments, rejoinNetwork, removeAttachments } from "../host/attach.ts";
 import type { Attachment } from "../host/attachment.ts";
 import {
@@ -42,13 +34,13 @@ import {
 } from "../host/bridge.ts";
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import { allowForwarding, separateBridges, withdrawForwarding } from "../host/firewall.ts";
+import { removeAllLinks } from "../host/kernel/links.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
+import { removeAllRouting } from "../host/kernel/routing.ts";
 import { removeAllTables } from "../host/kernel/tables.ts";
 import { getLink, setLink } from "../host/netlink/link.ts";
-import { bridgeOf, defaultNetwork, separateNetworks, tapOf } from "../host/network-devices.ts";
+import { bridgeOf, defaultNetwork, tapOf } from "../host/network-devices.ts";
 import type { Task } from "../host/periodic.ts";
-import { recordProtection } from "../host/protections.ts";
-import { restoreSysctls } from "../host/sysctl.ts";
 import { ensureTap, overlayTap, removeTap } from "../host/tap.ts";
 import { oneAtATime } from "../host/turns.ts";
 import type { RouterLog } from "./log.ts";
@@ -68,7 +60,7 @@ export interface HostDevices {
   readonly warnings: readonly string[];
 }
 
-/** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_COMMAND_MISSING, HOST_NFTABLES_REFUSED */
+/** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
 export async function bringUpNetwork(options: {
   readonly mac: PeerName;
   readonly mtu: number;
@@ -137,28 +129,16 @@ interface HostNetworkParts {
   foreignControlPorts(): readonly Endpoint[];
 }
 
-const sweepEveryMs = 20_000;
-/** Reads about ten small files. */
-const settingsEveryMs = 2_000;
+/** Each check of other programs' firewalls starts programs. */
+const firewallsPauseMs = 20_000;
 const controlPortsEveryMs = 5_000;
 
 /** Restores what other programs change about the host's network. */
 export class HostNetwork {
   readonly name = "host network";
-  readonly tasks: readonly Task[] = [
-    {
-      everyMs: sweepEveryMs,
-      run: async ({ interfaces, rules }) => {
-        if (interfaces || rules) await this.allowForwarding();
-      },
-    },
-    { everyMs: settingsEveryMs, run: () => this.#restoreSettings() },
-    { everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() },
-  ];
+  readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];
   readonly #parts: HostNetworkParts;
   #warnings: readonly string[];
-  /** Kernel settings that could not be written at the last try: reported once. */
-  #refusedSettings: ReadonlySet<string> = new Set();
   /** They stay closed while their hosts are away. */
   readonly #closedPorts = new Map<string, Endpoint>();
   /** Two changes at once would each add the missing rules. */
@@ -171,6 +151,10 @@ export class HostNetwork {
 
   begin(): void {
     kernelOf().watch(({ interfaces }) => (interfaces ? this.#restoreBridge() : undefined));
+    kernelOf().watch(
+      ({ interfaces, rules }) => (interfaces || rules ? this.allowForwarding() : undefined),
+      firewallsPauseMs,
+    );
   }
 
   warnings(): readonly string[] {
@@ -202,20 +186,6 @@ export class HostNetwork {
     });
   }
 
-  async #restoreSettings(): Promise<void> {
-    const report = (name: string, path: string, facts: EventOutput["facts"]) =>
-      this.#parts.log.event(performance.now(), event("warn", name, { setting: path.replaceAll("/", "."), ...facts }));
-    const refused = new Set<string>();
-    const restored = await restoreSysctls((path, { message }) => {
-      refused.add(path);
-      if (!this.#refusedSettings.has(path)) report("setting-not-restored", path, { reason: message });
-    });
-    this.#refusedSettings = refused;
-    const names = Array.from(refused, (path) => path.replaceAll("/", ".")).join(", ");
-    recordProtection("kernel settings", refused.size === 0 ? undefined : `cannot restore ${names}; see weave logs`);
-    for (const [path, found] of restored) report("setting-restored", path, { found });
-  }
-
   async #closeControlPorts(): Promise<void> {
     // A mesh that routes lets containers out to containers only.
     const ports = this.#parts.isRouted() ? [] : this.#parts.foreignControlPorts();
@@ -243,12 +213,8 @@ export async function takeDownNetwork(): Promise<void> {
   await releaseLanPorts();
   await removeAttachments();
   for (const bridge of [overlayBridge, separateBridges]) await withdrawForwarding(bridge);
-  await removeFastPath();
-  await removeRouted();
-  await removeGatewayRoutes();
-  await removeDnsAddress();
-  for (const network of await separateNetworks()) await removeSeparateDevices(network);
-  await removeTap(overlayTap);
-  await removeBridge(overlayBridge);
-  await removeAllTables();
+  await removeAllRouting();
+  await removeAllLinks();
+  // Other interfaces stop forwarding before their guard goes.
+  await forwardFrom([], () => removeAllTables());
 }

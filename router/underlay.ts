@@ -4,8 +4,9 @@
  * because each path is searched separately.
  */
 import { defaultMtu, tunnelBytes } from "../api/defaults.ts";
-import type { KernelChanges } from "../host/kernel/watch.ts";
-import type { Task } from "../host/periodic.ts";
+import type { Feature } from "../features/feature.ts";
+import { kernelOf } from "../host/kernel/reconciler.ts";
+import { sharedTurns } from "../host/turns.ts";
 import { type UnderlayDevice, underlayDevices } from "../host/underlay-devices.ts";
 
 /** What the sleeve's datagrams may have (`datapath/native/wire.h`). */
@@ -37,21 +38,22 @@ interface UnderlayParts {
   changed(devices: readonly UnderlayDevice[]): void;
 }
 
-/** The datapath process notices a smaller MTU by itself; a larger one is used after this time. */
-const followEveryMs = 5_000;
+/** The datapath process notices a smaller MTU by itself; a larger one is used within this time. */
+const everyMs = 5_000;
 
-/** Follows the interfaces through which this host reaches its peers. */
-export function underlayOf(parts: UnderlayParts): {
-  readonly name: string;
-  readonly tasks: readonly Task[];
-} {
-  let followed = "";
-  const run = async ({ host }: KernelChanges) => {
-    const addresses = [...new Set([...parts.peers(), ...parts.targets])].toSorted();
-    if (!host && addresses.join() === followed) return;
+/** Finds the interfaces through which this host reaches its peers, again when the peers or the host's network change. */
+export function underlayOf(parts: UnderlayParts): Feature {
+  let known: string | undefined;
+  const find = sharedTurns(async () => {
+    const addresses = addressesNow();
     const devices = await underlayDevices(addresses);
-    followed = addresses.join();
+    known = addresses.join();
     if (devices.length > 0) parts.changed(devices);
+  });
+  const addressesNow = () => [...new Set([...parts.peers(), ...parts.targets])].toSorted();
+  return {
+    name: "underlay",
+    begin: () => kernelOf().watch(({ host }) => (host ? find() : undefined), everyMs),
+    tasks: [{ everyMs, run: async () => (addressesNow().join() === known ? undefined : find()) }],
   };
-  return { name: "underlay", tasks: [{ everyMs: followEveryMs, run }] };
 }

@@ -78,7 +78,7 @@ export async function listFastPathEntries(netns?: string): Promise<FastPathEntri
 
 /**
  * Leads from `present` to `wanted`. What fails on the way leaves less steered, never more.
- * @throws HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED
+ * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function changeFastPathEntries(
   present: FastPathEntries,

@@ -175,7 +175,7 @@ export async function removeNetworkDevices(network: number, netns?: string): Pro
 
 /**
  * The VXLAN devices and the steering of a network whose bridge and TAP device exist. The guard must stand.
- * @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED
+ * @throws HOST_INTERFACE_TAKEN, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function ensureNetworkDevices(
   network: number,

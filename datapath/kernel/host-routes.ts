@@ -1,19 +1,21 @@
 /**
- * Makes the host's routes those of a plan (route-plan.ts), by differences, and the guard's sets agree with them: ways
+ * Makes the host's routes those of a plan (route-plan.ts), and the guard's sets agree with them: ways
  * that end go first, then who may be sent to and taken from changes, then direct ways come. One change at a time, asked
- * for again and again; what fails is tried again a second later, from what the kernel lists.
+ * for again and again; what fails is tried again a second later.
  */
 
 import { formatIpv4 } from "../../base/address.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerName } from "../../base/peer-name.ts";
 import { overlayBridge } from "../../host/bridge.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import type { MacEntry } from "../../host/netlink/neighbour.ts";
+import { listRoutes, type Route } from "../../host/netlink/route.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
-import { deleteHostRoutes, type HostRoute, listHostRoutes, setHostRoutes } from "../../host/route-table.ts";
 import { overlayTap } from "../../host/tap.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { type NextHop, planOf, type Way } from "./route-plan.ts";
-import { refuseFormerBlocks, refuseFormerTunnels, setRoutedConsent } from "./routed.ts";
+import { refuseFormerBlocks, refuseFormerTunnels, routeTable, setRoutedConsent } from "./routed.ts";
 import { type Tunnel, tunnelProtocols } from "./routed-tunnels.ts";
 
 const retryMs = 1_000;
@@ -43,12 +45,8 @@ export class HostRoutes {
   readonly #consentMs: number | undefined;
   readonly #mtu: number;
   readonly #returnedAt = performance.now() + returnMs;
-  /** As the kernel has them, by block. */
-  #present: ReadonlyMap<string, string> = new Map();
-  /** `#present` is to be listed. */
-  #isStale = true;
-  /** Of next hops in the sleeve and in VXLAN, by block: what no listing of routes shows. */
-  #macs: ReadonlyMap<string, string | undefined> = new Map();
+  /** By block. */
+  #declared: ReadonlyMap<string, HostRoute> = new Map();
   #consent = "";
   #renewAt = Number.POSITIVE_INFINITY;
   /** What all of it was made of. */
@@ -63,14 +61,10 @@ export class HostRoutes {
     this.#consentMs = consentMs;
   }
 
-  /**
-   * Reads the kernel's state again, because another program may have changed routes; `interfaces`: also next hops;
-   * `rules`: also the guard.
-   */
-  doubt({ interfaces, rules }: { readonly interfaces: boolean; readonly rules: boolean }): void {
-    this.#isStale = true;
-    if (interfaces) this.#macs = new Map();
-    if (rules) this.#consent = "";
+  /** The guard was written again, and has lost the agreements. */
+  doubt(): void {
+    this.#consent = "";
+    this.#renewAt = 0;
   }
 
   /** To be called often: costs O(peers) while nothing changed. */
@@ -79,7 +73,7 @@ export class HostRoutes {
     const mayBeGone = now >= this.#returnedAt;
     const ways = JSON.stringify([[...hops], tunnelHops, [...direct], [...probes], [...ejected], mayBeGone]);
     const isMade = this.#made?.ownership === ownership && this.#made.ways === ways;
-    if (isMade && !this.#isStale && now < this.#renewAt) return;
+    if (isMade && now < this.#renewAt) return;
     if (this.#work || now < this.#notBefore) return;
     this.#work = this.#change(now, ingredients)
       .then(
@@ -87,7 +81,7 @@ export class HostRoutes {
           this.#made = { ownership, ways };
         },
         (error: Error) => {
-          this.#isStale = true;
+          this.#made = undefined;
           this.#notBefore = now + retryMs;
           this.#event(event("warn", "routes-not-changed", { reason: error.message }));
         },
@@ -101,8 +95,9 @@ export class HostRoutes {
   async withdraw(): Promise<void> {
     await this.#work;
     const stays = [overlayBridge, overlayTap, undefined];
-    const direct = (await listHostRoutes()).filter(({ device }) => !stays.includes(device));
-    await deleteHostRoutes(direct.map(({ block }) => block));
+    await declareRoutes(
+      (await listRoutes({ family: 4, table: routeTable })).filter(({ device }) => stays.includes(device)),
+    );
     await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined);
   }
 
@@ -112,23 +107,15 @@ export class HostRoutes {
     const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.nameOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
     const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, direct, probes);
-    const isStale = this.#isStale;
-    this.#isStale = false;
-    const present = isStale ? await this.#listed() : this.#present;
-    const wanted = [...plan].map(([block, way]) => routeOf(block, way, this.#mtu));
-    const changed = wanted.filter((route) => present.get(route.block) !== textOf(route));
-    const isDirect = ({ block }: HostRoute) => plan.get(block)?.kind === "direct";
-    await setHostRoutes(changed.filter((route) => !isDirect(route)));
-    await deleteHostRoutes([...present.keys()].filter((block) => !plan.has(block)));
+    const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#mtu)]));
+    // A block keeps its route until its new direct one is allowed.
+    const meanwhile = [...wanted].flatMap(([block, route]) =>
+      plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
+    );
+    await declareRoutes(meanwhile);
     await this.#allow(now, ingredients);
-    await setHostRoutes(changed.filter(isDirect));
-    this.#present = new Map(wanted.map((route) => [route.block, textOf(route)]));
-    this.#macs = new Map(wanted.map(({ block, mac }) => [block, mac]));
-  }
-
-  async #listed(): Promise<ReadonlyMap<string, string>> {
-    const routes = await listHostRoutes();
-    return new Map(routes.map((route) => [route.block, textOf({ ...route, mac: this.#macs.get(route.block) })]));
+    this.#declared = wanted;
+    await declareRoutes([...wanted.values()]);
   }
 
   /** Allows every way that is agreed, whether it works or not. */
@@ -148,28 +135,41 @@ export class HostRoutes {
     const text = JSON.stringify(Object.values(consent).map((elements) => [...elements]));
     if (text === this.#consent && now < this.#renewAt) return;
     await setRoutedConsent(consent, this.#consentMs);
-    if (this.#consentMs !== undefined) this.#renewAt = now + this.#consentMs / renewalsInTime;
+    this.#renewAt = now + (this.#consentMs ?? Number.POSITIVE_INFINITY) / renewalsInTime;
     this.#consent = text;
   }
 }
 
-/** A next hop for the owner's TAP device has the block's first address, which no other next hop has. */
-function routeOf(block: string, way: Way, mtu: number): HostRoute {
-  switch (way.kind) {
-    case "bridge":
-      return { block, via: undefined, device: overlayBridge };
-    case "unreachable":
-      return { block, via: undefined, device: undefined };
-    case "sleeve":
-      return { block, via: block.split("/")[0], device: overlayTap, mac: way.owner };
-    case "direct": {
-      // A tunnel reports a small MTU of the underlay to this host, which would then send its probes in fragments.
-      const lockedMtu = way.isProbe && tunnelNames.includes(way.device) ? mtu : undefined;
-      return { block, via: way.address, device: way.device, mac: way.mac, lockedMtu };
-    }
-  }
+interface HostRoute extends Route {
+  /** The MAC of a gateway that answers no ARP. */
+  readonly mac?: string | undefined;
 }
 
-function textOf({ via, device, mac }: HostRoute): string {
-  return `${via} ${device} ${mac}`;
+/** These become the only routes of the table. @throws HOST_NETLINK_REFUSED */
+export function declareRoutes(routes: readonly HostRoute[], netns?: string): Promise<void> {
+  const macEntries = routes.flatMap(({ gateway: address, device, mac }): MacEntry[] => {
+    if (mac === undefined || device === undefined) return [];
+    const kinds = device === tunnelDevices.vxlan ? (["tunnel", "neighbour"] as const) : (["neighbour"] as const);
+    return kinds.map((kind) => ({ kind, mac, device, address }));
+  });
+  return kernelOf(netns).set("mesh routes", { claims: { routingNumbers: [routeTable] }, macEntries, routes });
+}
+
+/** A next hop for the owner's TAP device has the block's first address, which no other next hop has. */
+export function routeOf(block: string, way: Way, mtu: number): HostRoute {
+  const route = { table: routeTable, destination: block };
+  switch (way.kind) {
+    case "bridge":
+      return { ...route, device: overlayBridge };
+    case "unreachable":
+      return { ...route, type: "unreachable" };
+    case "sleeve":
+      return { ...route, gateway: block.split("/")[0], device: overlayTap, isOnLink: true, mac: way.owner };
+    case "direct": {
+      const isTunnel = tunnelNames.includes(way.device);
+      // A tunnel reports a small MTU of the underlay to this host, which would then send its probes in fragments.
+      const lockedMtu = way.isProbe && isTunnel ? mtu : undefined;
+      return { ...route, gateway: way.address, device: way.device, isOnLink: isTunnel, mac: way.mac, lockedMtu };
+    }
+  }
 }

@@ -14,9 +14,9 @@ import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerKey, PeerName } from "../../base/peer-name.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
-import { startTasks } from "../../host/periodic.ts";
 import { overlayTap } from "../../host/tap.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
@@ -43,8 +43,6 @@ import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
 import type { KernelPathInput } from "./vxlan-path.ts";
 
 const lookEveryMs = 200;
-/** The kernel is read when something changed. */
-const mendEveryMs = 2_000;
 const retryMs = 5_000;
 const devices = { route: overlayTap, ...tunnelDevices } as const;
 
@@ -122,7 +120,7 @@ export class RoutedShell {
     this.#routes = new HostRoutes((event) => this.#parts.event(event), settings.consentMs, tunnels.mtu);
     this.#offer();
     this.#looking = setInterval(() => this.#look(), lookEveryMs).unref();
-    startTasks([{ everyMs: mendEveryMs, run: (changed) => this.#mend(changed) }], (event) => this.#parts.event(event));
+    kernelOf().watch((changed) => this.#mend(changed));
   }
 
   /** Reports the addresses at which this host answers probes, for its handshakes, when they changed. */
@@ -161,26 +159,21 @@ export class RoutedShell {
     });
   }
 
-  async #mendRouted(changed: KernelChanges): Promise<void> {
-    const { interfaces, routes } = changed;
-    if (changed.table(routedTable.name)) this.#routes?.doubt({ interfaces: false, rules: true });
-    if (interfaces || routes) this.#routes?.doubt({ interfaces, rules: false });
+  async #mendRouted({ interfaces, routes, table }: KernelChanges): Promise<void> {
+    if (table(routedTable.name)) this.#routes?.doubt();
     if (interfaces || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
-    const own = this.#addresses.get("route");
-    const hostAddress = own === undefined ? undefined : formatIpv4(own);
-    if (interfaces || routes) await this.#restoreRouted(hostAddress);
+    if (interfaces) await this.#restoreRouted();
   }
 
-  async #restoreRouted(hostAddress: string | undefined): Promise<void> {
-    if ((await routedHolds(this.#parts.settings, hostAddress)) || this.#isEnded) return;
+  async #restoreRouted(): Promise<void> {
+    if ((await routedHolds(this.#parts.settings)) || this.#isEnded) return;
     this.#parts.event(event("warn", "routed-network-restored"));
     await guardRouted(this.#parts.settings);
     await ensureRouted(this.#parts.settings);
-    if (hostAddress !== undefined) await setHostAddress(hostAddress);
-    this.#routes?.doubt({ interfaces: true, rules: true });
+    this.#routes?.doubt();
   }
 
-  /** After a failure the periodic `#mend` tries again. */
+  /** After a failure `#mend` tries again. */
   #mendTunnelsSoon(): void {
     this.#inTurn(() => this.#mendTunnels(false)).catch((error: Error) =>
       this.#parts.event(event("warn", "tunnels-not-changed", { reason: error.message })),
@@ -197,11 +190,7 @@ export class RoutedShell {
     if (!isDoubted && sources.join() === this.#sources) return;
     this.#sources = undefined;
     await this.#tunnels.mend(sources);
-    for (const tunnel of this.#tunnels.present) {
-      const address = this.#addresses.get(tunnel);
-      if (address !== undefined) await setHostAddress(formatIpv4(address), undefined, devices[tunnel]);
-      else if (!this.#opened.has(tunnel)) void this.#openSocket(tunnel);
-    }
+    for (const tunnel of this.#tunnels.present) if (!this.#opened.has(tunnel)) void this.#openSocket(tunnel);
     this.#offer();
     this.#sources = sources.join();
   }
@@ -225,7 +214,7 @@ export class RoutedShell {
       const own = await this.#parts.allocateHostAddress(devices[carrier]);
       const address = formatIpv4(own);
       if (this.#isEnded) return;
-      await setHostAddress(address, undefined, devices[carrier]);
+      await setHostAddress(devices[carrier], address);
       this.#addresses.set(carrier, own);
       if (this.#isEnded) return;
       const socket = await RangeSocket.open(address, settings.port, tunnels.mtu, {
@@ -245,10 +234,7 @@ export class RoutedShell {
     this.#segments = await segmentsOf(this.#agreed.map(({ address }) => address));
   }
 
-  /**
-   * Settings of the underlay's interfaces. The kernel does not report their changes, and probes pass even where
-   * forwarding is off.
-   */
+  /** Settings of the underlay's interfaces. Probes pass even where forwarding is off. */
   async #haveSettingsChanged(): Promise<boolean> {
     const devices = new Set([...this.#segments.values()].flatMap(({ device }) => device ?? []));
     const troubles = JSON.stringify(await Promise.all([...devices].map(troubleOf)));

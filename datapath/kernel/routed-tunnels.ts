@@ -119,7 +119,7 @@ export async function findIpipDevices(): Promise<IpipDevices> {
 /**
  * Creates the device, or replaces one with other settings. `local`: this host's underlay address. IPIP needs it,
  * because the kernel reserves the tunnel without addresses for its own device `tunl0`.
- * @throws HOST_INTERFACE_TAKEN; HOST_COMMAND_FAILED if the kernel lacks the device or the UDP port is taken
+ * @throws HOST_INTERFACE_TAKEN; HOST_NETLINK_REFUSED if the kernel lacks the device or the UDP port is taken
  */
 export async function ensureTunnel(tunnel: Tunnel, settings: TunnelSettings, local: string | undefined): Promise<void> {
   const { mac, mtu, port, vni } = settings;

@@ -1,18 +1,19 @@
 /** Guard, interfaces and routes of a mesh that routes, in a namespace of our own; needs root. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
+import type { PeerName } from "../../base/peer-name.ts";
 import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
+import { removeAllRouting } from "../../host/kernel/routing.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { routesOverlapping } from "../../host/route.ts";
-import { deleteHostRoutes, type HostRoute, listHostRoutes, setHostRoutes } from "../../host/route-table.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ensureTap } from "../../host/tap.ts";
+import { declareRoutes, routeOf } from "./host-routes.ts";
 import {
   countRoutedDrops,
   ensureRouted,
   guardRouted,
   type RoutedConsent,
-  removeRouted,
   routedHolds,
   setHostAddress,
   setRoutedConsent,
@@ -20,7 +21,8 @@ import {
 
 const range = { address: 0x0a200000, prefixLength: 12 };
 const settings = { mac: "02:00:00:00:00:01", range, port: 6784, consent: "plain", consentMs: undefined } as const;
-const peer = "02:00:00:00:00:02";
+const peer = "02:00:00:00:00:02" as PeerName;
+const sleeve = routeOf("10.36.0.0/14", { kind: "sleeve", owner: peer }, 1376);
 
 /** With bridge and TAP device as a mesh of one segment has them. */
 async function ground(label: string): Promise<ScratchNamespace> {
@@ -87,34 +89,25 @@ test("routes are set, changed and removed, next hops in the sleeve survive a lau
   await using host = await ground("routes");
   await guardRouted(settings, host.path);
   await ensureRouted(settings, host.path);
-  expect(await routedHolds(settings, undefined, host.path)).toBe(true);
+  expect(await routedHolds(settings, host.path)).toBe(true);
   expect((await getLink("weave-tap", host.path))?.master).toBeUndefined();
-  await setHostAddress("10.32.0.1", host.path);
-  await setHostAddress("10.32.0.2", host.path);
+  await setHostAddress("weave-tap", "10.32.0.1", host.path);
+  await setHostAddress("weave-tap", "10.32.0.2", host.path);
   expect((await host.run("ip", "-4", "address", "show", "dev", "weave-tap")).stdout).not.toContain("10.32.0.1/");
 
-  const own: HostRoute = { block: "10.32.0.0/12", via: undefined, device: "weave" };
-  const sleeve: HostRoute = { block: "10.36.0.0/14", via: "10.36.0.0", device: "weave-tap", mac: peer };
-  const single: HostRoute = { block: "10.44.0.1/32", via: "10.44.0.1", device: "weave-tap", mac: peer };
-  await setHostRoutes([own, sleeve, single], host.path);
+  const own = routeOf("10.32.0.0/12", { kind: "bridge" }, 1376);
+  await declareRoutes([own, sleeve], host.path);
   await ensureRouted(settings, host.path);
   expect((await host.run("ip", "neigh", "show", "dev", "weave-tap")).stdout).toContain(`10.36.0.0 lladdr ${peer}`);
-  const listed = await listHostRoutes(host.path);
-  expect(listed.map(({ block, via, device }) => ({ block, via, device }))).toEqual(
-    [own, sleeve, single].map(({ block, via, device }) => ({ block, via, device })),
-  );
-  expect(await routesOverlapping(range, host.path)).toEqual([]);
-  const gone: HostRoute = { block: "10.36.0.0/14", via: undefined, device: undefined };
-  await setHostRoutes([gone], host.path);
-  expect(await listHostRoutes(host.path)).toContainEqual(gone);
-  expect((await host.run("ip", "route", "get", "10.36.0.9")).stderr).toContain("No route to host");
-  await setHostRoutes([sleeve], host.path);
   expect((await host.run("ip", "route", "get", "10.36.0.9")).stdout).toContain("dev weave-tap");
-  await deleteHostRoutes(["10.44.0.1/32", "10.45.0.0/16"], host.path);
-  expect((await listHostRoutes(host.path)).length).toBe(2);
+  expect(await routesOverlapping(range, host.path)).toEqual([]);
+  await declareRoutes([own, routeOf("10.36.0.0/14", { kind: "unreachable" }, 1376)], host.path);
+  expect((await host.run("ip", "route", "get", "10.36.0.9")).stderr).toContain("No route to host");
+  await declareRoutes([own], host.path);
+  expect((await host.run("ip", "route", "get", "10.36.0.9")).stdout).toContain("dev weave ");
 
-  await removeRouted(host.path);
-  expect(await listHostRoutes(host.path)).toEqual([]);
+  await host.run("ip", "link", "set", "weave-tap", "down");
+  expect(await routedHolds(settings, host.path)).toBe(false);
 });
 
 test("the host's own networks keep their routes, older or newer than ours, and ours go without a trace", async () => {
@@ -130,12 +123,11 @@ test("the host's own networks keep their routes, older or newer than ours, and o
   await guardRouted(settings, host.path);
   // As a launch with another range would have left them.
   await ensureRouted({ ...settings, range: { address: 0x0a000000, prefixLength: 8 } }, host.path);
-  expect(await routedHolds(settings, undefined, host.path)).toBe(false);
   await ensureRouted(settings, host.path);
-  expect(await routedHolds(settings, undefined, host.path)).toBe(true);
+  expect(await show("rule")).not.toContain("10.0.0.0/8");
   const blocks = ["10.40.0.0/16", "10.41.0.0/16", "10.42.0.0/16"];
-  await setHostRoutes(
-    blocks.map((block) => ({ block, via: block.split("/")[0], device: "weave-tap", mac: peer })),
+  await declareRoutes(
+    blocks.map((block) => routeOf(block, { kind: "sleeve", owner: peer }, 1376)),
     host.path,
   );
   await addNetwork("newer", "10.41.0.1/16");
@@ -143,26 +135,6 @@ test("the host's own networks keep their routes, older or newer than ours, and o
   expect(await show("route", "get", "10.41.0.9")).toContain("dev newer");
   expect(await show("route", "get", "10.42.0.9")).toContain("dev weave-tap");
   await host.run("ip", "link", "del", "newer");
-  await removeRouted(host.path);
+  await removeAllRouting(host.path);
   expect([await show("rule"), await show("route")]).toEqual([rules, routes]);
-});
-
-test("a rule or an address that another program removed is noticed", async () => {
-  await using host = await ground("lost");
-  const mend = async () => {
-    await guardRouted(settings, host.path);
-    await ensureRouted(settings, host.path);
-    await setHostAddress("10.32.0.1", host.path);
-  };
-  const holds = () => routedHolds(settings, "10.32.0.1", host.path);
-  for (const [program, ...words] of [
-    ["ip", "address", "flush", "dev", "weave"],
-    ["ip", "address", "flush", "dev", "weave-tap"],
-    ["ip", "rule", "del", "pref", "6781"],
-  ] as const) {
-    await mend();
-    expect(await holds()).toBe(true);
-    expect((await host.run(program, ...words)).status).toBe(0);
-    expect(await holds()).toBe(false);
-  }
 });

@@ -2,29 +2,31 @@
  * The host's network in a mesh that routes. The bridge is its containers' gateway, the same address on every host; the TAP
  * device is no port of the bridge but an interface with routes of its own, whose frames the datapath process carries as ever,
  * to the TAP device of the host that the next hop stands for. The guard (routed-rules.ts) stands before anything is
- * forwarded. The routes have a table of their own (route-table.ts).
+ * forwarded.
+ *
+ * The routes have a table of their own (`ip route show table 6783`), and two rules lead there, for the mesh's range alone. The first
+ * asks the host's main table, but ignores its default route. So the host's own networks keep their routes.
  *
  * Of the host's own settings nothing is changed: forwarding and reverse-path filter are set on our two interfaces, and what
  * is in the way on the underlay's is told (segment.ts). All functions may be repeated.
  */
-
-import { type Cidr, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import { type Cidr, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { ChainSpec } from "../../host/kernel/state.ts";
-import { addAddresses, ipv4Addresses, listAddresses } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
-import { deleteListed } from "../../host/netlink/rtnetlink.ts";
+import { mainTable } from "../../host/netlink/route.ts";
 import { commit } from "../../host/nftables/kernel.ts";
 import { listCounters, listElements, listIntervals } from "../../host/nftables/listing.ts";
 import type { Element, Interval } from "../../host/nftables/rules.ts";
 import { Transaction } from "../../host/nftables/transaction.ts";
-import { ensureRouteRules, removeRouteTable, routeRulesHold } from "../../host/route-table.ts";
-import { writeSysctls } from "../../host/sysctl.ts";
 import { overlayTap } from "../../host/tap.ts";
 import { agreed, outside, routedGuard, routedTable, segments } from "./routed-rules.ts";
-import { presentTunnelChains, removeTunnel, tunnels } from "./routed-tunnels.ts";
+import { presentTunnelChains } from "./routed-tunnels.ts";
 
+/** The control port's number, so that users recognize the table. */
+export const routeTable = 6783;
+const priorities = { main: 6781, mesh: 6782 } as const;
 const owner = "routed mesh";
 const protection = "the guard of the routed mesh";
 const aliasPrefix = "weave-routed-";
@@ -110,7 +112,7 @@ function changes(): Transaction {
   return new Transaction(routedTable.family, routedTable.name);
 }
 
-/** The rest; the guard, bridge and TAP device are there. @throws HOST_COMMAND_FAILED */
+/** The rest; the guard, bridge and TAP device are there. @throws HOST_NETLINK_REFUSED */
 export async function ensureRouted({ mac, consent, range }: RoutedSettings, netns?: string): Promise<void> {
   const found = await getLink(overlayTap, netns);
   // Even setting the same one again makes the kernel forget all next hops.
@@ -119,59 +121,35 @@ export async function ensureRouted({ mac, consent, range }: RoutedSettings, netn
     { master: "", hasArp: true, alias: aliasPrefix + consent, ...(found?.mac !== mac && { mac }) },
     netns,
   );
-  await letForward(netns);
-  await ensureRouteRules(range, netns);
-  await addAddresses([{ device: overlayBridge, address: `${linkLocalAddress}/32`, isLocal: true }], netns);
+  const to = formatCidr(range);
+  await kernelOf(netns).set("routed network", {
+    claims: { routingNumbers: Object.values(priorities) },
+    sysctls: { ...forwardingOn(overlayBridge), ...forwardingOn(overlayTap) },
+    addresses: [{ device: overlayBridge, address: `${linkLocalAddress}/32`, isLocal: true }],
+    routingRules: [
+      { priority: priorities.main, to, table: mainTable, suppressPrefixLength: 0 },
+      { priority: priorities.mesh, to, table: routeTable },
+    ],
+  });
   await setLink(overlayTap, { isUp: true }, netns);
 }
 
-/** Between our two interfaces, whatever `net.ipv4.ip_forward` is. */
-async function letForward(netns?: string): Promise<void> {
-  const settings = (name: string) => ({
-    [`net/ipv4/conf/${name}/forwarding`]: "1",
-    // Loose (RFC 3704): a peer may take the other way for a moment.
-    [`net/ipv4/conf/${name}/rp_filter`]: "2",
-  });
-  await writeSysctls({ ...settings(overlayBridge), ...settings(overlayTap) }, netns);
+/** Whatever `net.ipv4.ip_forward` is. The reverse-path filter is loose (RFC 3704): a peer may take another path for a moment. */
+function forwardingOn(device: string): Readonly<Record<string, string>> {
+  return { [`net/ipv4/conf/${device}/forwarding`]: "1", [`net/ipv4/conf/${device}/rp_filter`]: "2" };
 }
 
-/** Tunnels, rules and routes are gone afterwards; bridge and TAP device are others' to remove. */
-export async function removeRouted(netns?: string): Promise<void> {
-  for (const tunnel of tunnels) await removeTunnel(tunnel, netns);
-  await removeRouteTable(netns);
-}
-
-/**
- * Whether routing rules, TAP device and addresses are as they should be.
- * `hostAddress`: as `setHostAddress` set it.
- */
-export async function routedHolds(
-  { range, mac }: Pick<RoutedSettings, "range" | "mac">,
-  hostAddress: string | undefined,
-  netns?: string,
-): Promise<boolean> {
+/** Whether the TAP device is still as `ensureRouted` left it. */
+export async function routedHolds({ mac }: Pick<RoutedSettings, "mac">, netns?: string): Promise<boolean> {
   const tap = await getLink(overlayTap, netns);
-  if (!isRoutedTap(tap?.alias) || tap?.master !== undefined || tap?.isUp !== true) return false;
-  // Peers address their frames to it.
-  if (tap.mac !== mac) return false;
-  if (!(await ipv4On(overlayBridge, netns)).includes(linkLocalAddress)) return false;
-  if (hostAddress !== undefined && !(await ipv4On(overlayTap, netns)).includes(hostAddress)) return false;
-  return routeRulesHold(range, netns);
+  // Peers address their frames to the MAC.
+  return isRoutedTap(tap?.alias) && tap?.master === undefined && tap?.isUp === true && tap.mac === mac;
 }
 
-async function ipv4On(name: string, netns?: string): Promise<readonly string[]> {
-  return (await ipv4Addresses(name, netns)).map(({ address }) => formatIpv4(address));
-}
-
-/** An address of the host in the range: probes come from it. Each tunnel has one of its own. */
-export async function setHostAddress(address: string, netns?: string, device: string = overlayTap): Promise<void> {
-  const present = await listAddresses(device, netns);
-  const wanted = `${address}/32`;
-  await deleteListed(
-    present.filter((one) => one.address !== wanted && one.address.endsWith("/32")),
-    netns,
-  );
-  if (!present.some((one) => one.address === wanted)) await addAddresses([{ device, address: wanted }], netns);
+/** An address of the host in the range: probes come from it. The TAP device and each tunnel have one, and no other. */
+export function setHostAddress(device: string, address: string, netns?: string): Promise<void> {
+  const state = { claims: { addressLabels: [device] }, addresses: [{ device, address: `${address}/32` }] };
+  return kernelOf(netns).set(`address of ${device}`, state);
 }
 
 /** The agreements on direct paths. */

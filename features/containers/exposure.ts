@@ -17,13 +17,10 @@ import { ipv6Of, linkLocalOfMac } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
-import { overlayBridge } from "../../host/bridge.ts";
+import { closeWithoutAddress, overlayBridge } from "../../host/bridge.ts";
 import { allowForwarding, separateBridges } from "../../host/firewall.ts";
-import { sameAddress } from "../../host/inside.ts";
-import type { KernelChanges } from "../../host/kernel/watch.ts";
-import { ipv4Addresses, listAddresses } from "../../host/netlink/address.ts";
+import { ipv4Addresses } from "../../host/netlink/address.ts";
 import { anyBridge, bridgeOf, defaultNetwork, networkOfBridge } from "../../host/network-devices.ts";
-import type { Task } from "../../host/periodic.ts";
 import { routesOverlapping } from "../../host/route.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
@@ -32,22 +29,13 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressRequestsOf, granted } from "./address-requests.ts";
 import { assertOrigins, type Entrances } from "./entrances.ts";
-import {
-  addBridgeAddresses,
-  forwardsIpv6,
-  removeBridgeAddresses,
-  setForwarding,
-  type TranslatedSubnet,
-  translationTable,
-} from "./gateway.ts";
+import { announceAddresses, forwardsIpv6, gatewayState, type TranslatedSubnet, translationTable } from "./gateway.ts";
 import { gatewayOwner } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 interface ExposurePorts extends FeatureContext {
   readonly networks: Networks;
   readonly entrances: Pick<Entrances, "apply" | "originsOf" | "setOrigins">;
-  /** Its routes go with the last address of a bridge. */
-  readonly dnsAddress: { restore(): Promise<void> };
   /** They depend on the addresses that the host holds. */
   readonly routes: { follow(): Promise<void> };
 }
@@ -61,7 +49,6 @@ export interface Gateway {
 
 export interface Exposure {
   readonly name: string;
-  readonly tasks: readonly Task[];
   /**
    * Gives the host addresses as users write them (`net:default` when none); repeats give the same. `from` replaces the
    * interfaces and networks that may connect to containers through this host; absent: no change.
@@ -76,7 +63,7 @@ export interface Exposure {
   gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<Gateway>;
   /** All addresses that the host itself has on the default network, with prefix length. */
   addresses(): Promise<readonly string[]>;
-  /** Restores the host's addresses and translations. A failure is reported and left to the next sweep. */
+  /** Restores the host's addresses and translations. A failure is reported, and retried after the next change in the kernel. */
   begin(attached: readonly Attachment[]): Promise<void>;
   /** Shared values changed, so a network may be gone. */
   update(): void;
@@ -86,7 +73,6 @@ const exposed = "weave:expose";
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
 const passFirewalls = (bridge: string) => allowForwarding(bridge === overlayBridge ? bridge : separateBridges);
 const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
-const sweepEveryMs: Millis = 20_000;
 /** A launch may wait long for a ring; the claims wait with it. */
 const claimTimeoutMs: Millis = 3_600_000;
 
@@ -107,10 +93,15 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   const linkLocal = `${linkLocalOfMac(options.mac)}/64`;
   /** Subnets of CNI containers whose traffic leaves with the host's address, by their text. */
   const masqueraded = new Map<string, Cidr>();
-  /** Gateways that stand, by what was asked; forgotten when something in the kernel changed. */
+  /** Gateways that stand, by what was asked; forgotten when the host's settings changed. */
   const ready = new Map<string, Promise<Gateway>>();
   const inTurn = oneAtATime();
   let translates = false;
+  /** The addresses of each bridge. */
+  let declared: ReadonlyMap<string, readonly string[]> = new Map();
+  /** Whether they include IPv6. */
+  let hasIpv6 = false;
+  let isApplied = false;
 
   /** The separate networks in which this host has a gateway. */
   let withGateway = new Set<number>();
@@ -129,34 +120,42 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     return addresses.map((cidr) => ipv6Of(prefix, cidr));
   }
 
-  /** True when an address was missing. */
-  async function addAddresses(bridge: string, wanted: readonly Cidr[]): Promise<boolean> {
-    const present = await listAddresses(bridge);
-    const isMissing = (address: string) => !present.some((one) => sameAddress(one.address, address));
-    const missing = wanted.filter((cidr) => isMissing(formatCidr(cidr)));
-    // Apart: the host may forward IPv6 since a moment ago only.
-    const ipv6 = await ipv6For(wanted);
-    const missingIpv6 = (ipv6.length === 0 ? [] : [linkLocal, ...ipv6]).filter(isMissing);
-    const isIncomplete = missing.length + missingIpv6.length > 0;
-    await addBridgeAddresses(bridge, missing, missingIpv6);
-    // Past other people's firewalls; what stands in the way still is the next look's to tell.
-    if (isIncomplete) await passFirewalls(bridge);
-    return isIncomplete;
+  /** Makes these the bridges' addresses. */
+  async function declare(wanted: readonly Held[]): Promise<void> {
+    hasIpv6 = await forwardsIpv6(options.mtu);
+    const before = declared;
+    const next = new Map<string, readonly string[]>();
+    const here = wanted.filter(({ network }) => ports.networks.here().includes(network));
+    for (const [network, own] of Map.groupBy(here, (one) => one.network)) {
+      const ipv4 = own.map(({ cidr }) => cidr);
+      const ipv6 = await ipv6For(ipv4);
+      next.set(bridgeOf(network), [...ipv4.map(formatCidr), ...(ipv6.length === 0 ? [] : [linkLocal, ...ipv6])]);
+    }
+    const addresses = [...next].flatMap(([device, all]) => all.map((address) => ({ device, address })));
+    await ports.kernel.set("gateway", gatewayState(addresses));
+    for (const [bridge, all] of next) {
+      if (all.every((address) => before.get(bridge)?.includes(address))) continue;
+      await announceAddresses(bridge);
+      await passFirewalls(bridge);
+    }
+    declared = next;
   }
 
-  /** Makes bridges and table those of what is held now; true when something was missing. */
-  async function apply(): Promise<boolean> {
+  /** Declares the addresses that the host holds now, and their translations. */
+  async function apply(): Promise<void> {
+    isApplied = false;
     withGateway = new Set(heldBy(gatewayOwner).flatMap(({ network }) => (network === defaultNetwork ? [] : [network])));
-    const all = held().filter(({ network }) => ports.networks.here().includes(network));
     await ports.entrances.apply();
-    await setForwarding(all.length > 0);
     await ports.routes.follow();
-    let isIncomplete = false;
-    for (const network of new Set(all.map((one) => one.network)))
-      if (await addAddresses(bridgeOf(network), heldIn(network))) isIncomplete = true;
+    await declare(held());
+    await translate();
+    isApplied = true;
+  }
+
+  async function translate(): Promise<void> {
     const entering = distinctSubnets(heldBy(exposed).map(({ cidr }) => cidr));
     const leaving = distinctSubnets([...entering, ...masqueraded.values()]);
-    if (leaving.length === 0 && !translates) return isIncomplete;
+    if (leaving.length === 0 && !translates) return;
     translates = leaving.length > 0;
     const translated = async (subnet: Cidr): Promise<TranslatedSubnet> => ({
       ipv4: subnet,
@@ -168,7 +167,6 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       entering: await Promise.all(entering.map(translated)),
     });
     await ports.kernel.set("address translation", { tables: [table] });
-    return isIncomplete;
   }
 
   /** There the guard keeps containers from the host, and from using it as a router (datapath/kernel/routed-rules.ts). */
@@ -233,6 +231,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       if (known.has(formatCidr(address)) || !cidrContains(ports.settings().range, address.address)) continue;
       ports
         .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
+        .then(() => inTurn(apply).catch(notBegun))
         .catch((error: Error) =>
           ports.event(
             event("warn", "claim-refused", {
@@ -245,17 +244,17 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     }
   }
 
-  async function sweep({ interfaces }: KernelChanges): Promise<void> {
-    if (isRouted() || !interfaces) return;
+  /** The host may have begun or ceased to forward IPv6. */
+  async function settingsChanged(): Promise<void> {
+    if (isRouted() || (isApplied && hasIpv6 === (await forwardsIpv6(options.mtu)))) return;
     ready.clear();
-    if (await inTurn(apply)) ports.event(event("warn", "exposure-restored", {}));
+    await inTurn(apply);
   }
 
-  ports.networks.watch(async () => void (await inTurn(apply)));
+  ports.networks.watch(() => inTurn(apply));
 
   return {
     name: "exposure",
-    tasks: [{ everyMs: sweepEveryMs, run: sweep }],
 
     update: () =>
       void releaseOrphanedGateways().catch(({ message }: Error) =>
@@ -295,15 +294,14 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
         ({ network, cidr }) => network === (only?.number ?? network) && isMeant(cidr),
       );
       await inTurn(async () => {
+        const isHidden = ({ cidr }: Held) => hidden.some((one) => one.cidr.address === cidr.address);
+        await declare(held().filter((one) => !isHidden(one)));
         for (const { owner, network, cidr } of hidden) {
-          const isLast = heldIn(network).length === 1;
-          const addresses = [formatCidr(cidr), ...(await ipv6For([cidr])), ...(isLast ? [linkLocal] : [])];
-          if (ports.networks.here().includes(network)) await removeBridgeAddresses(owner.interface, addresses);
+          if (ports.networks.here().includes(network)) await closeWithoutAddress(owner.interface);
           await ports.request({ kind: "release", owner, address: cidr.address });
           if (!heldBy(exposed).some((one) => one.network === network)) ports.entrances.setOrigins(owner.interface, []);
         }
         await apply();
-        await ports.dnsAddress.restore();
         // Without an address here the host is no way out any more.
         for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
       });
@@ -313,9 +311,9 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
     async gateway(requested, masquerade, name) {
       const network = ports.networks.get(name ?? defaultNetworkName);
-      // The kernel does not report that the host began to forward IPv6.
-      const hasIpv6 = await forwardsIpv6(options.mtu);
-      const key = JSON.stringify([requested, masquerade, hasIpv6, network.number, network.subnet]);
+      // `settingsChanged` may be a moment late.
+      const withIpv6 = await forwardsIpv6(options.mtu);
+      const key = JSON.stringify([requested, masquerade, withIpv6, network.number, network.subnet]);
       const known = ready.get(key) ?? standing(requested, masquerade, network);
       ready.set(key, known);
       // The next caller tries again.
@@ -328,7 +326,10 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       return [...own.map(formatCidr), ...(await ipv6For(own))];
     },
 
-    begin: (attached) => restore(attached).catch(notBegun),
+    async begin(attached) {
+      await restore(attached).catch(notBegun);
+      ports.kernel.watch(settingsChanged);
+    },
   };
 }
 

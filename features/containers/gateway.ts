@@ -11,15 +11,13 @@
  */
 
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { closeWithoutAddress } from "../../host/bridge.ts";
-import { sameAddress } from "../../host/inside.ts";
-import type { TableSpec } from "../../host/kernel/state.ts";
-import { addAddresses, listAddresses } from "../../host/netlink/address.ts";
+import { familyOf } from "../../base/ip.ts";
+import type { KernelState, TableSpec } from "../../host/kernel/state.ts";
+import type { Address } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
-import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
-import { carriesIpv6, readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
+import { carriesIpv6, readSysctl } from "../../host/sysctl.ts";
 
 /** A subnet in both families. */
 export interface TranslatedSubnet {
@@ -37,49 +35,25 @@ export interface Translation {
 
 const table: Table = { family: "inet", name: "weave_nat" };
 
-const forwarding = "net/ipv4/ip_forward";
-
 /**
- * Lets the host forward IPv4, for as long as the bridge has addresses. The host's IPv6 forwarding is its owner's: switched
- * on, it makes the host ignore the routers of its own network (accept_ra).
+ * Gives bridges these addresses besides those that they have, and lets the host forward IPv4 while there are any. IPv6 forwarding is
+ * the host's owner's: switched on, it makes the host ignore the routers of its own network (accept_ra).
  */
-export async function setForwarding(isWanted: boolean, netns?: string): Promise<void> {
-  if (isWanted) await writeSysctls({ [forwarding]: "1" }, netns);
-  else releaseSysctls([forwarding]);
+export function gatewayState(addresses: readonly Address[]): KernelState {
+  const sysctls: Record<string, string> = {};
+  for (const { device, address } of addresses) {
+    sysctls["net/ipv4/ip_forward"] = "1";
+    sysctls[`net/ipv4/conf/${device}/arp_notify`] = "1";
+    // Hosts that have IPv6 switched off for new interfaces refuse addresses otherwise.
+    if (familyOf(address) === "IPv6") sysctls[`net/ipv6/conf/${device}/disable_ipv6`] = "0";
+  }
+  return { sysctls, addresses };
 }
 
-/** Gives the bridge these addresses besides those that it has. */
-export async function addBridgeAddresses(
-  bridge: string,
-  addresses: readonly Cidr[],
-  ipv6: readonly string[],
-  netns?: string,
-): Promise<void> {
-  if (addresses.length + ipv6.length === 0) return;
-  await writeSysctls({ [`net/ipv4/conf/${bridge}/arp_notify`]: "1" }, netns);
-  // Hosts that have IPv6 switched off for new interfaces refuse addresses otherwise.
-  if (ipv6.length > 0) await writeSysctls({ [`net/ipv6/conf/${bridge}/disable_ipv6`]: "0" }, netns);
-  const link = await getLink(bridge, netns);
-  await addAddresses(
-    [...addresses.map(formatCidr), ...ipv6].map((address) => ({ device: bridge, address })),
-    netns,
-  );
-  // Setting the MAC, also to the same value, announces the addresses: another host may have had them before.
-  if (link !== undefined) await setLink(bridge, { mac: link.mac }, netns);
-}
-
-/** Succeeds when they are gone already. */
-export async function removeBridgeAddresses(
-  bridge: string,
-  addresses: readonly string[],
-  netns?: string,
-): Promise<void> {
-  const present = await listAddresses(bridge, netns);
-  await deleteListed(
-    present.filter((one) => addresses.some((address) => sameAddress(one.address, address))),
-    netns,
-  );
-  await closeWithoutAddress(bridge, netns);
+/** Setting the MAC, also to the same value, announces the addresses: another host may have had them before. */
+export async function announceAddresses(bridge: string): Promise<void> {
+  const link = await getLink(bridge);
+  if (link !== undefined) await setLink(bridge, { mac: link.mac });
 }
 
 /** Whether containers may be given this host as their way out in IPv6. */

@@ -3,7 +3,7 @@ import { withReading } from "../../base/metric.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { DnsAddress } from "./dns-address.ts";
+import { dnsAddressState } from "./dns-address.ts";
 import { type NamesParts, namesHandlers } from "./handlers.ts";
 import { HostNames, type NamesOptions } from "./host-names.ts";
 import { namesMetrics } from "./metrics.ts";
@@ -27,12 +27,24 @@ export function dnsAddressFeature(
   context: FeatureContext,
   { listenAt }: NamesOptions,
   { networks, machines }: { readonly networks: Networks; readonly machines: { interfaces(): readonly unknown[] } },
-): DnsAddress & Feature {
-  const address = new DnsAddress(() =>
-    listenAt.length > 0 || machines.interfaces().length > 0
-      ? [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()]
-      : [],
-  );
-  networks.watch(() => address.follow());
-  return Object.assign(address, { beforeAttach: () => address.follow() });
+): Feature {
+  // Before that the segments are incomplete, and routes of the earlier router would be removed.
+  let hasBegun = false;
+  const declare = async () => {
+    if (!hasBegun) return;
+    const isNeeded = listenAt.length > 0 || machines.interfaces().length > 0;
+    const segments = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
+    await context.kernel.set("DNS address", dnsAddressState(isNeeded ? segments : []));
+  };
+  networks.watch(declare);
+  // A host that joins learns the range with the owners. The reconciler reports a failure.
+  return {
+    name: "DNS address",
+    begin() {
+      hasBegun = true;
+      return declare();
+    },
+    beforeAttach: declare,
+    ownersChanged: () => void declare().catch(() => {}),
+  };
 }

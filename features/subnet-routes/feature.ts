@@ -2,12 +2,12 @@
 import type { Entrances } from "../containers/entrances.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { routesHandlers } from "./handlers.ts";
-import { MeshRoutes, type MeshRoutesPorts } from "./mesh-routes.ts";
+import { MeshRoutes } from "./mesh-routes.ts";
 import { probeByTcp } from "./probes.ts";
 
 export function routesFeature(
   context: FeatureContext,
-  others: Pick<MeshRoutesPorts, "dnsAddress"> & { readonly entrances: Pick<Entrances, "apply" | "routes"> },
+  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> },
   probe = probeByTcp,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, probe });

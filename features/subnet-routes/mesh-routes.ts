@@ -9,6 +9,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { overlayBridge } from "../../host/bridge.ts";
+import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { ownNetworks } from "../../host/route.ts";
@@ -28,8 +29,6 @@ import { hasRouteGuard, removeRouteGuard, routedRouteGuard, setRouteGuard } from
 export interface MeshRoutesPorts extends FeatureContext {
   /** Its guard reads `destinations`. */
   readonly entrances: { apply(): Promise<void> };
-  /** Its routes go with the last address of the bridge. */
-  readonly dnsAddress: { restore(): Promise<void> };
   readonly probe: Probe;
 }
 
@@ -37,7 +36,8 @@ type Container = Pick<Attachment, "containerId" | "interface">;
 type RoutedContainer = Container & Pick<Attachment, "addresses" | "allowed" | "usesRoutes">;
 
 const owner: AddressOwner = { container: `${hostsPrefix}routes`, interface: overlayBridge };
-const sweepEveryMs = 5_000;
+/** The plan avoids the underlay addresses of peers. */
+const peersEveryMs = 5_000;
 /** A gateway that was cut off hears some hosts before others. It claims a route only after so many rounds of probes. */
 const claimAfterRounds = 6;
 /** Each probed gateway costs every host two packets a second. */
@@ -49,13 +49,10 @@ export class MeshRoutes {
   readonly name = "routes";
   readonly tasks: readonly Task[] = [
     {
-      everyMs: sweepEveryMs,
-      run: async ({ interfaces, routes, rules }) => {
-        if (this.#isUsed === false) return;
-        if (interfaces || routes || rules) this.#applied = undefined;
-        if (interfaces || routes) this.#networks = undefined;
+      everyMs: peersEveryMs,
+      run: async () => {
         this.#peers = undefined;
-        await this.follow();
+        if (this.#isUsed !== false) await this.follow();
       },
     },
   ];
@@ -79,6 +76,7 @@ export class MeshRoutes {
   /** By network, the consecutive rounds in which this host could have claimed it. */
   #claimRounds: ReadonlyMap<string, number> = new Map();
   #failure: string | undefined;
+  #isRouter: boolean | undefined;
 
   constructor(ports: MeshRoutesPorts) {
     this.#ports = ports;
@@ -86,7 +84,7 @@ export class MeshRoutes {
     this.announcements = new Announcements(ports);
   }
 
-  /** Brings the kernel up to date. @throws HOST_COMMAND_FAILED, HOST_NFTABLES_REFUSED, the errors of an allocation */
+  /** Brings the kernel up to date. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation */
   readonly apply = sharedTurns(async () => {
     const { range, mode } = this.#ports.ipam();
     if (!this.#isRunning || range === undefined) return;
@@ -95,7 +93,7 @@ export class MeshRoutes {
     this.#failure = undefined;
   });
 
-  /** The same, but reports a failure. The next sweep tries again. */
+  /** The same, but reports a failure. The task tries again. */
   follow(): Promise<void> {
     return this.apply().catch(({ message }: Error) => {
       if (message !== this.#failure) this.#ports.event(event("warn", "routes-not-applied", { reason: message }));
@@ -109,6 +107,18 @@ export class MeshRoutes {
     for (const container of attached) this.#note(container);
     this.#isRunning = true;
     void this.follow();
+    this.#ports.kernel.watch((changed) => this.#hostChanged(changed));
+  }
+
+  /** The plan depends on the host's own networks, and on whether it forwards. */
+  async #hostChanged({ host, rules }: KernelChanges): Promise<void> {
+    if (this.#isUsed === false) return;
+    const wasRouter = this.#isRouter;
+    this.#isRouter = await forwardsEverywhere();
+    if (!host && !rules && this.#isRouter === wasRouter) return;
+    this.#applied = undefined;
+    this.#networks = undefined;
+    await this.follow();
   }
 
   update(names: ReadonlySet<string>): void {
@@ -187,10 +197,9 @@ export class MeshRoutes {
       exposed: this.#exposedSubnets(),
       containers: [...this.#containers.values()].flat(),
     });
-    // The kernel does not report a change of this setting.
-    await this.#change([plan, await forwardsEverywhere()], async () => {
+    await this.#change(plan, async () => {
       await this.#ports.entrances.apply();
-      await setGatewayRoutes(plan);
+      await setGatewayRoutes(this.#ports.kernel, plan);
     });
     await this.#useAddress(address);
     this.#reportGateways(elections);
@@ -201,9 +210,9 @@ export class MeshRoutes {
   async #removeBridged(): Promise<void> {
     if (this.#isUsed !== true) return;
     this.#applied = undefined;
-    await removeGatewayRoutes();
+    await removeGatewayRoutes(this.#ports.kernel);
     this.#address = undefined;
-    await this.#addressChanged();
+    await this.#ports.allowForwarding();
     await this.#ports.request({ kind: "release", owner, address: undefined });
     await this.#ports.entrances.apply();
     this.#reportGateways([]);
@@ -254,13 +263,8 @@ export class MeshRoutes {
   }
 
   async #useAddress(address: Ipv4): Promise<void> {
-    if (address !== this.#address) await this.#addressChanged();
+    if (address !== this.#address) await this.#ports.allowForwarding();
     this.#address = address;
-  }
-
-  /** The bridge got its address for routes, or lost it and perhaps all its routes. */
-  async #addressChanged(): Promise<void> {
-    await Promise.all([this.#ports.dnsAddress.restore(), this.#ports.allowForwarding()]);
   }
 
   #hearsPeers(): boolean {

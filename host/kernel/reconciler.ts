@@ -9,7 +9,9 @@ import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { recordProtection } from "../protections.ts";
 import { sharedTurns } from "../turns.ts";
+import { Routing } from "./routing.ts";
 import type { Kernel, KernelState, TableSpec } from "./state.ts";
+import { reconcileSysctls } from "./sysctls.ts";
 import { tableId, writeTable } from "./tables.ts";
 import { announceUnknownChanges, everythingChanged, type KernelChanges, watchKernel } from "./watch.ts";
 
@@ -45,7 +47,9 @@ export class Reconciler implements Kernel {
     this.#report = report;
     const watch = watchKernel();
     this.#restore = sharedTurns(() => this.restore(watch.take()));
-    this.watch(() => {});
+    this.watch(async () => {
+      if (!(await reconcileSysctls(report))) throw new Error("the kernel refuses a setting");
+    });
     setInterval(announceUnknownChanges, unannouncedEveryMs).unref();
   }
 
@@ -59,6 +63,11 @@ export class Reconciler implements Kernel {
     this.#owners.set(name, owner);
     owner.want(wanted);
     await this.#reconcile(name, owner);
+    if (!owner.hasRemovedAddress) return;
+    owner.hasRemovedAddress = false;
+    // With an address the kernel removes others of its subnet, and with a device's last one all its routes.
+    for (const [other, one] of this.#owners)
+      if (one.routing.doubt({ interfaces: false, routes: true })) await this.#reconcile(other, one).catch(() => {});
   }
 
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs = defaultPauseMs): void {
@@ -90,7 +99,8 @@ export class Reconciler implements Kernel {
   async restore(changed: KernelChanges): Promise<void> {
     for (const [name, owner] of this.#owners) {
       if (this.#isClosed || !owner.doubt(changed)) continue;
-      const restored = () => this.#report(event("warn", "kernel-restored", { owner: name }));
+      const { changes } = owner;
+      const restored = () => owner.changes > changes && this.#report(event("warn", "kernel-restored", { owner: name }));
       await this.#reconcile(name, owner).then(restored, () => {});
     }
   }
@@ -118,6 +128,10 @@ export class Reconciler implements Kernel {
 class Owner {
   failure: string | undefined;
   retry: NodeJS.Timeout | undefined;
+  /** Counts the writes that changed something. */
+  changes = 0;
+  hasRemovedAddress = false;
+  readonly routing: Routing;
   readonly reconcile = sharedTurns(() => this.#write());
   readonly #netns: string | undefined;
   #protection: string | undefined;
@@ -130,9 +144,11 @@ class Owner {
 
   constructor(netns: string | undefined) {
     this.#netns = netns;
+    this.routing = new Routing(netns);
   }
 
-  want({ protection, tables = [] }: KernelState): void {
+  want({ protection, tables = [], ...routing }: KernelState): void {
+    this.routing.want(routing);
     this.#protection = protection ?? this.#protection;
     this.#isProtecting = protection !== undefined;
     for (const [id, { family, name }] of this.#wanted) this.#wanted.set(id, { family, name, chains: [] });
@@ -143,17 +159,28 @@ class Owner {
   doubt(changed: KernelChanges): boolean {
     for (const [id, { name, chains }] of this.#wanted)
       if (chains.length > 0 && changed.table(name)) this.#doubted.add(id);
-    return this.#doubted.size > 0;
+    return this.routing.doubt(changed) || this.#doubted.size > 0;
   }
 
   async #write(): Promise<void> {
+    if (this.#doubted.size > 0) this.changes++;
     for (const id of this.#doubted) this.#written.delete(id);
     this.#doubted.clear();
+    // Tables guard routes, so they come first and go last.
+    const tables = [...this.#wanted];
+    const failure =
+      (await this.#writeTables(tables.filter(([, { chains }]) => chains.length > 0))) ??
+      (await this.#writeRouting()) ??
+      (await this.#writeTables(tables.filter(([, { chains }]) => chains.length === 0)));
+    if (this.#protection !== undefined)
+      recordProtection(this.#protection, this.#isProtecting ? failure?.message : undefined);
+    if (failure !== undefined) throw failure;
+  }
+
+  /** Returns the first failure. */
+  async #writeTables(tables: readonly (readonly [string, TableSpec])[]): Promise<Error | undefined> {
     let failure: Error | undefined;
-    // New rules come before old ones go.
-    for (const [id, table] of [...this.#wanted].toSorted(
-      ([, a], [, b]) => Number(!a.chains[0]) - Number(!b.chains[0]),
-    )) {
+    for (const [id, table] of tables) {
       const known = this.#written.get(id);
       this.#written.delete(id);
       try {
@@ -163,8 +190,14 @@ class Owner {
         failure ??= error as Error;
       }
     }
-    if (this.#protection !== undefined)
-      recordProtection(this.#protection, this.#isProtecting ? failure?.message : undefined);
-    if (failure !== undefined) throw failure;
+    return failure;
+  }
+
+  async #writeRouting(): Promise<Error | undefined> {
+    const outcome = await this.routing.write().catch((error: Error) => error);
+    if (outcome instanceof Error) return outcome;
+    if (outcome !== "unchanged") this.changes++;
+    this.hasRemovedAddress ||= outcome === "removed-address";
+    return undefined;
   }
 }

@@ -1,5 +1,9 @@
 /** The state that an owner wants in the kernel, as plain data, and the interface by which it declares that (decision 0066). */
 import type { Millis } from "../../base/time.ts";
+import type { Address } from "../netlink/address.ts";
+import type { MacEntry } from "../netlink/neighbour.ts";
+import type { Route } from "../netlink/route.ts";
+import type { RoutingRule } from "../netlink/routing-rule.ts";
 import type { Element, NamedSet, Rule } from "../nftables/rules.ts";
 import type { Hook, Table } from "../nftables/transaction.ts";
 import type { KernelChanges } from "./watch.ts";
@@ -8,7 +12,7 @@ export interface Kernel {
   /**
    * Makes the kernel hold `wanted`, and keeps it so. It replaces what `owner` declared before; `{}` removes that. Resolves when the
    * state is in force. After a failure the reconciler tries again by itself, until the owner declares something else.
-   * @throws HOST_NFTABLES_REFUSED
+   * @throws HOST_NFTABLES_REFUSED, HOST_NETLINK_REFUSED
    */
   set(owner: string, wanted: KernelState): Promise<void>;
   /**
@@ -19,10 +23,41 @@ export interface Kernel {
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs?: Millis): void;
 }
 
-export interface KernelState {
+export interface KernelState extends RoutingState {
   /** A name for users, such as "the anti-spoofing rules". With it, the host is not ready while the kernel refuses this state. */
   readonly protection?: string;
   readonly tables?: readonly TableSpec[];
+}
+
+/** The numbers of our routing tables, and the priorities of our routing rules. They surround the control port's, 6783. */
+export const routingNumbers: readonly number[] = Array.from({ length: 12 }, (_, at) => 6780 + at);
+
+/** Written in this order, after the tables. Whatever names a device that is missing or down waits for it, without an error. */
+export interface RoutingState {
+  /** What belongs to this owner alone. Everything in it that is not declared is removed, also if an earlier router left it. */
+  readonly claims?:
+    | {
+        /** From `routingNumbers`: the tables with these numbers, and the rules with these priorities. */
+        readonly routingNumbers?: readonly number[];
+        /** The label of an IPv4 address is by default the name of its device. */
+        readonly addressLabels?: readonly string[];
+      }
+    | undefined;
+  /** By path below /proc/sys. A setting that is not declared any more keeps its value. */
+  readonly sysctls?: Readonly<Record<string, string>> | undefined;
+  /** In the spelling of base/ip.ts. */
+  readonly addresses?: readonly Address[] | undefined;
+  /** The MACs of next hops. They are removed only with their device. */
+  readonly macEntries?: readonly MacEntry[] | undefined;
+  /** IPv4. Outside the claimed tables a route is removed only with its device or its source address. */
+  readonly routes?: readonly Route[] | undefined;
+  readonly routingRules?: readonly RoutingRule[] | undefined;
+}
+
+/** The objects to add, and those of the kernel's to delete. */
+export interface Difference<Wanted, Present> {
+  readonly missing: readonly Wanted[];
+  readonly stale: readonly Present[];
 }
 
 /**

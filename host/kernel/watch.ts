@@ -16,6 +16,8 @@ export interface KernelChanges {
   readonly ports: boolean;
   /** All other interfaces, and all addresses and routes. */
   readonly host: boolean;
+  /** The sysctls for forwarding and the reverse-path filter, also those of a new interface. The kernel announces few others. */
+  readonly settings: boolean;
   /** Whether another program changed a table of ours with this name. */
   table(name: string): boolean;
 }
@@ -27,7 +29,7 @@ export interface KernelWatch {
 }
 
 /** As `native/kernel_watch.cc` sets them. */
-const bits = { interfaces: 1, routes: 2, rules: 4, allTables: 8, ports: 16, host: 32 } as const;
+const bits = { interfaces: 1, routes: 2, rules: 4, allTables: 8, ports: 16, host: 32, settings: 64 } as const;
 /** A program's changes often come in a burst. */
 const burstMs: Millis = 50;
 
@@ -100,6 +102,7 @@ function changesOf(changed: number, tables: ReadonlySet<string>): KernelChanges 
     rules: has("rules"),
     ports: has("ports"),
     host: has("host"),
+    settings: has("settings"),
     table: (name) => has("allTables") || tables.has(name),
   };
 }

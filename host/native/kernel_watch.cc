@@ -37,7 +37,8 @@ constexpr uint32_t rules = 4;
 constexpr uint32_t allTables = 8;
 constexpr uint32_t ports = 16;
 constexpr uint32_t host = 32;
-constexpr uint32_t anyOfRouteSocket = interfaces | routes | ports | host;
+constexpr uint32_t settings = 64;
+constexpr uint32_t anyOfRouteSocket = interfaces | routes | ports | host | settings;
 
 // How the names of containers' ports (attachment.ts) and of our bridges (network-devices.ts) begin.
 constexpr std::string_view portPrefix = "vethwepl";
@@ -86,6 +87,10 @@ uint32_t drainRoutes(int descriptor) {
       continue;
     }
     if (length < 0) return errno == EAGAIN ? changed : anyOfRouteSocket;
+    if (message.header.nlmsg_type == RTM_NEWNETCONF || message.header.nlmsg_type == RTM_DELNETCONF) {
+      changed |= settings;
+      continue;
+    }
     const bool isLink = message.header.nlmsg_type == RTM_NEWLINK || message.header.nlmsg_type == RTM_DELLINK;
     changed |= (isLink ? interfaces : routes) | (isLink && message.isAboutPort() ? ports : host);
   }
@@ -173,8 +178,8 @@ napi_value openWatch(napi_env env, napi_callback_info info) {
   size_t count = 1;
   napi_value function = nullptr, name = nullptr;
   napi_get_cb_info(env, info, &count, &function, nullptr, nullptr);
-  routeSocket =
-      listenTo(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_RULE});
+  routeSocket = listenTo(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_ROUTE,
+                                         RTNLGRP_IPV6_RULE, RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF});
   if (routeSocket < 0) return integer(env, errno);
   ruleSocket = listenTo(NETLINK_NETFILTER, {NFNLGRP_NFTABLES});
   if (ruleSocket < 0) return integer(env, errno);

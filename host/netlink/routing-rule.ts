@@ -15,7 +15,16 @@ import {
 
 const RTM = { NEWRULE: 32, GETRULE: 34 };
 const FRA = { DST: 1, SRC: 2, IIFNAME: 3, PRIORITY: 6, SUPPRESS_PREFIXLEN: 14, TABLE: 15, PROTOCOL: 21 };
+const otherSelectors = Object.values({
+  FWMARK: 10,
+  OIFNAME: 17,
+  UID_RANGE: 20,
+  IP_PROTO: 22,
+  SPORT_RANGE: 23,
+  DPORT_RANGE: 24,
+});
 const FR_ACT_TO_TBL = 1;
+const FIB_RULE_INVERT = 2;
 /** systemd-networkd deletes the rules of every other protocol. */
 const RTPROT_KERNEL = 2;
 const fibRuleHdrBytes = 12;
@@ -31,6 +40,8 @@ export interface RoutingRule {
   readonly inputDevice?: string | undefined;
   /** Routes with a prefix up to this length are ignored. */
   readonly suppressPrefixLength?: number | undefined;
+  /** Only in a listed rule: it has a selector or an action that these fields do not show. */
+  readonly isOther?: boolean;
 }
 
 /** @throws HOST_NETLINK_REFUSED */
@@ -38,9 +49,10 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
   const header = struct(fibRuleHdrBytes, [AF_INET]);
   const messages = await dump({ what: "list routing rules", type: RTM.GETRULE, header }, netns);
   return messages.map((message) => {
-    const [, toLength, fromLength] = message.body;
+    const [, toLength, fromLength, tos, , , , action, flags = 0] = message.body;
     const attributes = attributesOf(message, fibRuleHdrBytes);
-    const prefix = (type: number, length = 0) => (length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined);
+    const prefix = (type: number, length = 0) =>
+      length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined;
     const priority = attributes.hostU32(FRA.PRIORITY) ?? 0;
     const suppressed = attributes.hostU32(FRA.SUPPRESS_PREFIXLEN);
     return {
@@ -50,6 +62,11 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
       to: prefix(FRA.DST, toLength),
       inputDevice: attributes.text(FRA.IIFNAME),
       suppressPrefixLength: suppressed === noSuppression ? undefined : suppressed,
+      isOther:
+        tos !== 0 ||
+        action !== FR_ACT_TO_TBL ||
+        (flags & FIB_RULE_INVERT) !== 0 ||
+        otherSelectors.some((type) => attributes.bytes(type) !== undefined),
       deletion: deletionOf(message, `the routing rule ${priority}`),
     };
   });

@@ -12,6 +12,7 @@ import type { MembersView } from "../../api/members.ts";
 import type { IpamView, StatusView } from "../../api/status.ts";
 import type { ConfigMap, Node } from "../../kube/objects.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
+import { startsPrograms } from "./started-programs.ts";
 
 const hosts = ["h1", "h2", "h3"] as const;
 const lab = meshLab({ hosts: 3, containers: 1 });
@@ -151,6 +152,10 @@ test("hosts with a Node join the mesh, find each other, and admit pods", { timeo
 /** As the API server calls webhooks: from the host's own network. */
 const reaches = async (host: string, address: string) =>
   (await lab.exec(host, "ping", "-c1", "-W2", address)).status === 0;
+
+test("an idle router starts no program, although its agent keeps asking it", async () => {
+  expect(await startsPrograms(lab, "h1", 6_000)).toBe(false);
+});
 
 test("a node reaches pods though no runtime ever made one on it, and still does after a restart of its router", {
   timeout: patienceMs,

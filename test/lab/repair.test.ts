@@ -5,6 +5,7 @@
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
+import { startsPrograms } from "./started-programs.ts";
 
 /** Far less than the period of the reconciler's timer, so only a netlink event leads to a repair in time. */
 const timeoutMs = 15_000;
@@ -55,8 +56,49 @@ async function damageTables(lab: MeshLab, expected: readonly string[]): Promise<
   console.log(`${tables.length} tables, the slowest repair after ${Math.round(slowestMs)} ms`);
 }
 
+/** The words after `ip` that delete each of our routing rules and routes, and each IPv4 address of our interfaces. */
+async function routingOf(lab: MeshLab): Promise<readonly string[]> {
+  const script = "ip -4 rule; ip -4 route show table all proto 87; ip -4 -o address";
+  return (await lab.ok("h1", "sh", "-c", script)).split("\n").flatMap((line) => {
+    const [, priority, selectors] = /^(67\d\d):\s(.*)/.exec(line) ?? [];
+    const [, device, address] = /^\d+: (weave\S*) +inet (\S+)/.exec(line) ?? [];
+    if (priority !== undefined) return `rule del pref ${priority} ${selectors}`;
+    if (device !== undefined) return `address del ${address} dev ${device}`;
+    return /^\d+:|^$/.test(line) ? [] : `route del ${line.replace(" linkdown", "").trim()}`;
+  });
+}
+
+/** Deletes each routing rule, route and address, and then takes the bridge down. */
+async function damageRouting(lab: MeshLab, expected: readonly RegExp[]): Promise<void> {
+  const present = async () => (await routingOf(lab)).toSorted();
+  await expect
+    .poll(present, { timeout: 60_000 })
+    .toEqual(expect.arrayContaining(expected.map((one) => expect.stringMatching(one))));
+  const intact = await present();
+  let slowestMs = 0;
+  const damageAll = async () => {
+    for (const command of [...intact, "link set weave down"]) {
+      await lab.ok("h1", "sh", "-c", `ip ${command}`);
+      const began = performance.now();
+      await expect.poll(present, { message: command, timeout: timeoutMs, interval: 100 }).toEqual(intact);
+      slowestMs = Math.max(slowestMs, performance.now() - began);
+    }
+  };
+  expect(await startsPrograms(lab, "h1", 0, damageAll)).toBe(false);
+  console.log(
+    `${intact.length} routing rules, routes and addresses, the slowest repair after ${Math.round(slowestMs)} ms`,
+  );
+  await until(pings(lab, "h2c1", "h1c1"), { what: "containers to reach each other" });
+}
+
 const pings = (lab: MeshLab, from: string, to: string) => async () =>
   (await lab.exec(from, "ping", "-c1", "-W1", lab.address(to))).status === 0;
+
+async function expectCleanReset(lab: MeshLab): Promise<void> {
+  await lab.ok("h1", "weave", "reset");
+  expect(await lab.ok("h1", "sh", "-c", "nft list tables; ip link")).not.toMatch(/weave|vethwe/);
+  expect(await routingOf(lab)).toEqual([]);
+}
 
 describe("a bridged mesh with all features", () => {
   const lab = meshLab({ hosts: 2, containers: 2 });
@@ -78,10 +120,18 @@ describe("a bridged mesh with all features", () => {
     expect(await pings(lab, "h2c1", "h1c2")()).toBe(false);
   });
 
-  test("weave reset leaves no table", async () => {
-    await lab.ok("h1", "weave", "reset");
-    expect(await lab.ok("h1", "nft", "list", "tables")).not.toContain("weave");
+  test("every routing rule, route and address is back after it was deleted, and no program runs for that", async () => {
+    await lab.ok("h2", "weave", "route", "add", "192.168.6.0/24");
+    await damageRouting(lab, [
+      /pref 6780/,
+      /pref 6791/,
+      /weavenet.* table 6784/,
+      /192.168.6.0.* table 6791/,
+      /^address .*weavenet/,
+    ]);
   });
+
+  test("weave reset leaves nothing", () => expectCleanReset(lab));
 });
 
 describe("a routed mesh", () => {
@@ -94,4 +144,12 @@ describe("a routed mesh", () => {
     await damageTables(lab, ["inet weave_routed"]);
     await until(pings(lab, "h2c1", "h1c1"), { what: "containers to reach each other" });
   });
+
+  test("every routing rule, route and address is back after it was deleted, and no program runs for that", async () => {
+    const isDirect = async () => (await lab.ok("h1", "ip", "route", "get", lab.address("h2c1"))).includes("dev eth0");
+    await until(isDirect, { what: "the direct route" });
+    await damageRouting(lab, [/pref 6781/, /pref 6782/, /dev weave-rt-vxlan table 6783/, /^address .*weave-tap/]);
+  });
+
+  test("weave reset leaves nothing", () => expectCleanReset(lab));
 });

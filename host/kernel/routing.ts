@@ -1,0 +1,145 @@
+/**
+ * Writes one owner's sysctls, addresses, routes and routing rules. It reads the kernel's state each time, and writes the difference.
+ * Each kind is added after those that it needs, and removed before them.
+ */
+import { type Address, addAddresses, listAddresses } from "../netlink/address.ts";
+import { getLink } from "../netlink/link.ts";
+import { type MacEntry, replaceMacEntries } from "../netlink/neighbour.ts";
+import { listRoutes, ownProtocol, replaceRoutes } from "../netlink/route.ts";
+import { addRoutingRules, listRoutingRules } from "../netlink/routing-rule.ts";
+import { deleteListed } from "../netlink/rtnetlink.ts";
+import { readSysctl, releaseSysctls, writeSysctls } from "../sysctl.ts";
+import { addressChanges } from "./addresses.ts";
+import { routeChanges } from "./routes.ts";
+import { ruleChanges } from "./routing-rules.ts";
+import { type RoutingState, routingNumbers } from "./state.ts";
+import type { KernelChanges } from "./watch.ts";
+
+/** `removed-address`: the kernel may have removed other addresses and routes with it, also those of other owners. */
+export type RoutingOutcome = "unchanged" | "changed" | "removed-address";
+
+export class Routing {
+  readonly #netns: string | undefined;
+  #wanted: RoutingState = {};
+  /** The wanted state as JSON. */
+  #text = "{}";
+  #isDue = false;
+  /** Everything that the owner has claimed so far. */
+  readonly #numbers = new Set<number>();
+  readonly #labels = new Set<string>();
+  /** The declared addresses that the kernel may have. */
+  #former: readonly Address[] = [];
+  /** The entries that the kernel has, as JSON. They are not read back. */
+  #macEntries: ReadonlySet<string> = new Set();
+
+  constructor(netns: string | undefined) {
+    this.#netns = netns;
+  }
+
+  want({ claims, sysctls, addresses, macEntries, routes, routingRules }: RoutingState): void {
+    const wanted = { claims, sysctls, addresses, macEntries, routes, routingRules };
+    const text = JSON.stringify(wanted);
+    if (text === this.#text) return;
+    releaseSysctls(Object.keys(this.#wanted.sysctls ?? {}).filter((name) => sysctls?.[name] === undefined));
+    for (const number of claims?.routingNumbers ?? []) this.#numbers.add(number);
+    for (const label of claims?.addressLabels ?? []) this.#labels.add(label);
+    [this.#wanted, this.#text, this.#isDue] = [wanted, text, true];
+  }
+
+  /** True if the state must be compared again. A link that goes down loses its routes, and one with a new MAC its neighbours. */
+  doubt({ interfaces, routes }: Pick<KernelChanges, "interfaces" | "routes">): boolean {
+    if (this.#text === "{}" || !(interfaces || routes)) return false;
+    if (interfaces) this.#macEntries = new Set();
+    this.#isDue = true;
+    return true;
+  }
+
+  /** One call at a time. @throws HOST_NETLINK_REFUSED */
+  async write(): Promise<RoutingOutcome> {
+    if (!this.#isDue) return "unchanged";
+    this.#isDue = false;
+    try {
+      return await this.#write(this.#wanted);
+    } catch (error) {
+      this.#isDue = true;
+      throw error;
+    }
+  }
+
+  async #write(wanted: RoutingState): Promise<RoutingOutcome> {
+    const netns = this.#netns;
+    const numbers = [...this.#numbers];
+    await this.#writeSysctls(wanted.sysctls ?? {});
+    const addresses = await this.#addressChanges(wanted.addresses ?? []);
+    const newAddresses = await this.#onUsableDevices(addresses.missing);
+    await addAddresses(newAddresses, netns);
+    await this.#writeMacEntries(wanted.macEntries ?? []);
+    const routes = routeChanges(await this.#presentRoutes(wanted), wanted.routes ?? [], numbers);
+    const newRoutes = await this.#onUsableDevices(routes.missing, { mustBeUp: true });
+    // A route that the kernel refuses must not keep the rules or stale routes from changing.
+    const refusal = await replaceRoutes(newRoutes, netns).catch((error: Error) => error);
+    const hasRules = numbers.length > 0 || wanted.routingRules !== undefined;
+    const rules = ruleChanges(hasRules ? await listRoutingRules(netns) : [], wanted.routingRules ?? [], numbers);
+    await addRoutingRules(rules.missing, netns);
+    const stale = [...rules.stale, ...routes.stale, ...addresses.stale];
+    await deleteListed(stale, netns);
+    this.#former = wanted.addresses ?? [];
+    if (refusal instanceof Error) throw refusal;
+    if (addresses.stale.length > 0) return "removed-address";
+    return [newAddresses, newRoutes, rules.missing, stale].some(({ length }) => length > 0) ? "changed" : "unchanged";
+  }
+
+  async #writeSysctls(sysctls: Readonly<Record<string, string>>): Promise<void> {
+    for (const [name, value] of Object.entries(sysctls))
+      if (this.#netns !== undefined || (await readSysctl(name)) !== undefined)
+        await writeSysctls({ [name]: value }, this.#netns);
+  }
+
+  async #addressChanges(wanted: readonly Address[]) {
+    const former = this.#former;
+    this.#former = [...new Set([...former, ...wanted])];
+    const present = this.#former.length + this.#labels.size === 0 ? [] : await listAddresses(undefined, this.#netns);
+    return addressChanges(present, wanted, { former, labels: [...this.#labels] });
+  }
+
+  async #writeMacEntries(wanted: readonly MacEntry[]): Promise<void> {
+    const known = this.#macEntries;
+    const entries = new Map(wanted.map((entry) => [JSON.stringify(entry), entry]));
+    await replaceMacEntries(
+      [...entries].flatMap(([text, entry]) => (known.has(text) ? [] : entry)),
+      this.#netns,
+    );
+    // Unless an interface changed meanwhile.
+    if (this.#macEntries === known) this.#macEntries = new Set(entries.keys());
+  }
+
+  /** In a table that other programs use too, only the routes that we added. */
+  async #presentRoutes({ routes = [] }: RoutingState) {
+    const tables = new Set([...this.#numbers, ...routes.map(({ table }) => table)]);
+    const selections = [...tables].map((table) => ({
+      table,
+      ...(!this.#numbers.has(table) && { protocol: ownProtocol }),
+    }));
+    return (await Promise.all(selections.map((one) => listRoutes({ family: 4, ...one }, this.#netns)))).flat();
+  }
+
+  /** The kernel announces a device when it is back, and then the rest is written. */
+  async #onUsableDevices<T extends { readonly device?: string | undefined }>(
+    objects: readonly T[],
+    { mustBeUp = false } = {},
+  ): Promise<readonly T[]> {
+    const unusable = new Set<string | undefined>();
+    for (const name of new Set(objects.flatMap(({ device }) => device ?? []))) {
+      const link = await getLink(name, this.#netns);
+      if (link === undefined || (mustBeUp && !link.isUp)) unusable.add(name);
+    }
+    return objects.filter(({ device }) => !unusable.has(device));
+  }
+}
+
+/** Removes the routing rules and tables that have our numbers, whoever wrote them. Our other routes go with our interfaces. */
+export async function removeAllRouting(netns?: string): Promise<void> {
+  const routing = new Routing(netns);
+  routing.want({ claims: { routingNumbers } });
+  await routing.write();
+}
