@@ -115,7 +115,7 @@ export class SharedValueMap<Name extends string, Value> {
     return stored && bytes ? bytesEqual(stored, bytes) : stored === bytes;
   }
 
-  /** Resolves when the value is durable; undefined withdraws it. @throws as `SharingPorts.share` */
+  /** Sends the value to all hosts, also an unchanged one; undefined withdraws it. Resolves when it is durable. @throws as `SharingPorts.share` */
   set(key: KeyOf<Name>, value: Value | undefined): Promise<unknown> {
     return this.#ports.share(this.#kind.nameOf(key), this.#kind.write(value));
   }

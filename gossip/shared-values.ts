@@ -83,13 +83,13 @@ export interface Authors {
 export type Confinement = (name: string, value: Uint8Array) => boolean;
 
 /** A name with its value; undefined: withdrawn. */
-export type SharedValue = readonly [name: string, value: Uint8Array | undefined];
+export type NamedValue = readonly [name: string, value: Uint8Array | undefined];
 
 export interface SharedValuesView {
   /** Undefined: the name never had a value, or it was withdrawn. */
   get(name: string): Uint8Array | undefined;
   /** Withdrawn ones too. */
-  all(): Iterable<SharedValue>;
+  all(): Iterable<NamedValue>;
 }
 
 /** Letters, digits and the few that names of Kubernetes' objects have; at most 512. */
@@ -175,7 +175,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return this.#newest(name)?.value.value;
   }
 
-  *all(): Iterable<SharedValue> {
+  *all(): Iterable<NamedValue> {
     for (const name of this.#byName.keys()) yield [name, this.get(name)];
   }
 

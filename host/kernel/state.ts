@@ -66,7 +66,7 @@ export interface Difference<Wanted, Present> {
  */
 export interface TableSpec extends Table {
   readonly sets?: readonly SetSpec[];
-  /** They keep their values. */
+  /** They keep their values when the table is written again. */
   readonly counters?: readonly string[];
   readonly chains: readonly ChainSpec[];
   /** The whole table is written again when this changes: to renew elements with a timeout, or to hook a device that is new. */
