@@ -5,6 +5,7 @@
  * no container reaches the host through it unasked: the addresses of a gateway come from the router (gateway.ts). All
  * functions may be repeated; what is right is left alone.
  */
+import { familyOf } from "../base/ip.ts";
 import { hostError } from "./error.ts";
 import { listAddresses } from "./netlink/address.ts";
 import { addLink, deleteLink, getLink, type Link, setLink } from "./netlink/link.ts";
@@ -93,7 +94,7 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
 export async function closeWithoutAddress(name: string, netns?: string): Promise<void> {
   await writeSysctls({ [`net/ipv4/conf/${name}/rp_filter`]: "1" }, netns);
   const { mtu } = (await getLink(name, netns)) as Link;
-  const hasIpv6Address = (await listAddresses(name, netns)).some(({ address }) => address.includes(":"));
+  const hasIpv6Address = (await listAddresses(name, netns)).some(({ address }) => familyOf(address) === "IPv6");
   if (carriesIpv6(mtu) && !hasIpv6Address) await writeSysctls({ [`net/ipv6/conf/${name}/disable_ipv6`]: "1" }, netns);
 }
 

@@ -1,5 +1,5 @@
 /** Reads a container's network configuration in its namespace, to check that it is as it was created. */
-import { parseIpOrPrefix } from "../base/ip.ts";
+import { ipFamilies, parseIpOrPrefix } from "../base/ip.ts";
 import { listAddresses } from "./netlink/address.ts";
 import { getLink } from "./netlink/link.ts";
 import { type ListedRoute, listRoutes, mainTable } from "./netlink/route.ts";
@@ -24,7 +24,7 @@ export async function lookInside(netns: string, name: string): Promise<Interface
 
 /** The main table's routes of both families through an interface. */
 export async function routesThrough(name: string, netns: string): Promise<readonly ListedRoute[]> {
-  const routes = await Promise.all(([4, 6] as const).map((family) => listRoutes({ family, table: mainTable }, netns)));
+  const routes = await Promise.all(ipFamilies.map((family) => listRoutes({ family, table: mainTable }, netns)));
   return routes.flat().filter(({ device }) => device === name);
 }
 

@@ -3,6 +3,7 @@
  * (docs/protocol-sleeve.md). Rules match the prefixes: `weave-*` are ports that lead to other hosts, and `weavenet*` are the bridges
  * of separate networks.
  */
+import type { IpFamily } from "../base/ip.ts";
 import { overlayBridge } from "./bridge.ts";
 import { listLinks } from "./netlink/link.ts";
 import { overlayTap } from "./tap.ts";
@@ -32,9 +33,9 @@ export function tapOf(network: number): string {
 }
 
 /** By the family of the underlay. */
-export function vxlanDevicesOf(network: number): { readonly ipv4: string; readonly ipv6: string } {
-  if (network === defaultNetwork) return { ipv4: "weave-vxlan", ipv6: "weave-vxlan6" };
-  return { ipv4: `weave-vx4-${hex(network)}`, ipv6: `weave-vx6-${hex(network)}` };
+export function vxlanDevicesOf(network: number): Readonly<Record<IpFamily, string>> {
+  if (network === defaultNetwork) return { IPv4: "weave-vxlan", IPv6: "weave-vxlan6" };
+  return { IPv4: `weave-vx4-${hex(network)}`, IPv6: `weave-vx6-${hex(network)}` };
 }
 
 /** Undefined for an interface that is not one of our VXLAN devices. */

@@ -42,7 +42,7 @@ interface Route {
 
 /** Of the local table only the host's addresses. */
 async function routesIn(table: number, netns: string | undefined): Promise<readonly Route[]> {
-  return (await listRoutes({ family: 4, table }, netns)).flatMap(({ destination, type, device = "none" }) => {
+  return (await listRoutes({ family: "IPv4", table }, netns)).flatMap(({ destination, type, device = "none" }) => {
     const to = table === localTable && type !== "local" ? undefined : parseAddressWithPrefix(destination);
     return to === undefined || to.prefixLength === 0 || isOurs(device) ? [] : [{ to, device }];
   });

@@ -2,8 +2,9 @@
  * The interfaces that lead to other hosts, those of the default routes and of the routes to given addresses, and their
  * MTUs.
  */
-import { isIP } from "node:net";
+
 import { networkInterfaces } from "node:os";
+import { ipFamilies, isIp } from "../base/ip.ts";
 import { getLink } from "./netlink/link.ts";
 import { listRoutes, mainTable, routeTo } from "./netlink/route.ts";
 
@@ -36,8 +37,8 @@ const addressesMax = 32;
 
 /** What is no address, and what has no route, is left out. */
 export async function underlayDevices(addresses: readonly string[]): Promise<readonly UnderlayDevice[]> {
-  const asked = addresses.slice(0, addressesMax).filter((text) => isIP(text) !== 0 && !text.includes("%"));
-  const main = await Promise.all(([4, 6] as const).map((family) => listRoutes({ family, table: mainTable })));
+  const asked = addresses.slice(0, addressesMax).filter(isIp);
+  const main = await Promise.all(ipFamilies.map((family) => listRoutes({ family, table: mainTable })));
   const defaults = main.flat().filter(({ destination }) => destination.endsWith("/0"));
   const routes = [...defaults, ...(await Promise.all(asked.map((address) => routeTo(address))))];
   const names = new Set(routes.flatMap((route) => route?.device ?? []).filter((name) => name !== "lo"));

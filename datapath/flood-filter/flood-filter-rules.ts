@@ -9,6 +9,7 @@
  * So nothing is dropped without a flood, and nothing that the host only forwards to another address.
  */
 
+import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
 import { chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
@@ -24,7 +25,7 @@ import {
   update,
 } from "../../host/nftables/rules.ts";
 import type { Hook, Table } from "../../host/nftables/transaction.ts";
-import { familyOf, type UnderlayFamily, underlayFamilies } from "../kernel/fast-path-rules.ts";
+import { addressType } from "../../host/nftables/types.ts";
 
 export const floodTable: Table = { family: "inet", name: "weave_flood" };
 /** `excess`: packets beyond `budgets.flood`. */
@@ -62,8 +63,8 @@ const floodedMs = 10_000;
 const sessions: NamedSet = { name: "sessions", key: "session_index" };
 const leasedPorts: NamedSet = { name: "leased_ports", key: "inet_service", flags: ["timeout"], timeoutMs: leaseMs };
 
-function setsOf(family: UnderlayFamily) {
-  const named = (name: string) => ({ name: family === "ipv4" ? name : `${name}6`, key: `${family}_addr` }) as const;
+function setsOf(family: IpFamily) {
+  const named = (name: string) => ({ name: family === "IPv4" ? name : `${name}6`, key: addressType[family] }) as const;
   return {
     peers: named("peers"),
     flooded: { ...named("flooded"), flags: ["dynamic", "timeout"], size: 256, timeoutMs: floodedMs },
@@ -72,8 +73,8 @@ function setsOf(family: UnderlayFamily) {
   } as const satisfies Record<string, NamedSet>;
 }
 
-const families = underlayFamilies.map(
-  (family) => ({ family, ip: family === "ipv4" ? "ip" : "ip6", ...setsOf(family) }) as const,
+const families = ipFamilies.map(
+  (family) => ({ family, ip: family === "IPv4" ? "ip" : "ip6", ...setsOf(family) }) as const,
 );
 export const floodedSets: readonly NamedSet[] = families.map(({ flooded }) => flooded);
 
@@ -104,7 +105,7 @@ function strangersTo(chain: string, { control, vxlan }: FloodPorts): readonly Ru
 
 function detectRules(): readonly Rule[] {
   return families.map(({ family, ip, flooded }) => [
-    match("meta nfproto", "==", family),
+    match("meta nfproto", "==", family.toLowerCase()),
     match("th dport", "==", set(leasedPorts.name)),
     over(budgets.flood),
     update(flooded.name, `${ip} daddr`),
@@ -134,7 +135,7 @@ export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean)
     early: numbersOf(ports).flatMap(toFlooded),
   };
   const rules = { detect: detectRules(), arriving: strangersTo("detect", ports), ...(isDropping && dropping) };
-  const peersOf = (family: UnderlayFamily) => [...known.peers].filter((address) => familyOf(address) === family);
+  const peersOf = (family: IpFamily) => [...known.peers].filter((address) => familyOf(address) === family);
   return {
     ...floodTable,
     counters: Object.values(floodCounters),

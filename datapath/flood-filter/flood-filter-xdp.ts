@@ -3,12 +3,13 @@
  * cannot know what the host forwards, so here the budgets always hold for packets to the host's own addresses. The program ends
  * with the process, and the rules remain.
  */
+
 import { closeSync } from "node:fs";
 import { WeaveError } from "../../base/error.ts";
+import { familyOf } from "../../base/ip.ts";
 import type { Limit } from "../../host/nftables/rules.ts";
 import { bytesOf } from "../../host/nftables/types.ts";
 import type { UnderlayDevice } from "../../host/underlay-devices.ts";
-import { familyOf } from "../kernel/fast-path-rules.ts";
 import { attachXdp, deleteElement, loadBpf, readElement, setElement } from "./bpf.ts";
 import { budgets, type FloodPorts, type Known } from "./flood-filter-rules.ts";
 
@@ -95,7 +96,7 @@ function mirror<Key>(map: number, encode: (key: Key) => Uint8Array): (keys: Read
 }
 
 function addressKey(address: string): Uint8Array {
-  if (familyOf(address) === "ipv6") return bytesOf("ipv6_addr", address);
+  if (familyOf(address) === "IPv6") return bytesOf("ipv6_addr", address);
   return Buffer.concat([Buffer.alloc(10), Buffer.from([0xff, 0xff]), bytesOf("ipv4_addr", address)]);
 }
 

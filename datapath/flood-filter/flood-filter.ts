@@ -3,8 +3,8 @@
  * that cannot be written is removed, because an outdated one would treat peers as strangers.
  */
 
-import { isIP } from "node:net";
 import type { FloodFilterView } from "../../api/status.ts";
+import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
@@ -204,7 +204,7 @@ export class FloodFilter {
     for (const [index, endsAt] of this.#sessions) if (endsAt < now) this.#sessions.delete(index);
     const fast = this.#fastPath?.peers.map(({ address }) => address) ?? [];
     const peers = [...this.#neighbours.values(), ...this.#formerNeighbours, ...fast, ...this.#guarded];
-    return { sessions: new Set(this.#sessions.keys()), peers: new Set(peers.filter((address) => isIP(address) !== 0)) };
+    return { sessions: new Set(this.#sessions.keys()), peers: new Set(peers.filter(isIp)) };
   }
 
   #writeXdp(known: Known): void {

@@ -7,6 +7,7 @@
  * network (network-mac.ts).
  */
 
+import { familyOf, ipFamilies } from "../../base/ip.ts";
 import {
   deleteMacEntries,
   listForwardingEntries,
@@ -24,16 +25,7 @@ import { commit } from "../../host/nftables/kernel.ts";
 import { type Counts, type ListedElement, listCounters, listElements } from "../../host/nftables/listing.ts";
 import type { Element, NamedSet } from "../../host/nftables/rules.ts";
 import { type Table, Transaction } from "../../host/nftables/transaction.ts";
-import {
-  droppedCounters,
-  familyOf,
-  guardTable,
-  live,
-  macsOf,
-  setsOf,
-  steeringTable,
-  underlayFamilies,
-} from "./fast-path-rules.ts";
+import { droppedCounters, guardTable, live, macsOf, setsOf, steeringTable } from "./fast-path-rules.ts";
 import { macIn, splitMac } from "./network-mac.ts";
 
 export interface FastPathEntries {
@@ -70,7 +62,7 @@ export async function listFastPathEntries(netns?: string): Promise<FastPathEntri
   }
   const steered = new Map<string, number>();
   for (const network of networks)
-    for (const family of underlayFamilies)
+    for (const family of ipFamilies)
       for (const { key, data } of (await listElements(steeringTable, macsOf(network, family), netns)) ?? [])
         steered.set(macIn(network, key[0] as string), data as number);
   return { addresses: new Set(addresses.map(({ key: [address] }) => address as string)), steered, forwarded };
@@ -128,12 +120,10 @@ function countsOf<Key>(elements: readonly ListedElement[]): ReadonlyMap<Key, Cou
 
 /** Of both families; empty while the table is not there. */
 async function guardElements(
-  name: keyof (typeof setsOf)["ipv4"],
+  name: keyof (typeof setsOf)["IPv4"],
   netns: string | undefined,
 ): Promise<readonly ListedElement[]> {
-  const lists = await Promise.all(
-    underlayFamilies.map((family) => listElements(guardTable, setsOf[family][name], netns)),
-  );
+  const lists = await Promise.all(ipFamilies.map((family) => listElements(guardTable, setsOf[family][name], netns)));
   return lists.flatMap((elements) => elements ?? []);
 }
 

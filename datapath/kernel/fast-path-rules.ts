@@ -7,6 +7,7 @@
  */
 
 import type { Endpoint } from "../../base/address.ts";
+import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
 import { overlayBridge, sleeveMark } from "../../host/bridge.ts";
 import { type ChainSpec, chainsFrom, setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { defaultNetwork, separateBridgePrefix, tapOf } from "../../host/network-devices.ts";
@@ -26,33 +27,31 @@ import {
   update,
 } from "../../host/nftables/rules.ts";
 import type { Hook, Table } from "../../host/nftables/transaction.ts";
+import { addressType } from "../../host/nftables/types.ts";
 
 export const guardTable: Table = { family: "inet", name: "weave_fast_path" };
 export const steeringTable: Table = { family: "netdev", name: "weave_fast_path" };
 /** In a bridged mesh. A routed mesh has its own guard (routed-rules.ts). */
 export const hostPortsTable: Table = { family: "inet", name: "weave_host_ports" };
 
-export const underlayFamilies = ["ipv4", "ipv6"] as const;
-export type UnderlayFamily = (typeof underlayFamilies)[number];
-
-const guarded = (name: string, family: UnderlayFamily): NamedSet => ({
+const guarded = (name: string, family: IpFamily): NamedSet => ({
   name,
-  key: `${family}_addr`,
+  key: addressType[family],
   size: 16_384,
   hasCounters: true,
 });
 
 /** By the family of the underlay. */
 export const setsOf = {
-  ipv4: { senders: guarded("senders", "ipv4"), receivers: guarded("receivers", "ipv4") },
-  ipv6: { senders: guarded("senders6", "ipv6"), receivers: guarded("receivers6", "ipv6") },
+  IPv4: { senders: guarded("senders", "IPv4"), receivers: guarded("receivers", "IPv4") },
+  IPv6: { senders: guarded("senders6", "IPv6"), receivers: guarded("receivers6", "IPv6") },
 } as const;
 
 const suffixOf = (network: number) => (network === defaultNetwork ? "" : `_${network}`);
 
 /** The marks of the peers that a network's remote MACs are behind. */
-export function macsOf(network: number, family: UnderlayFamily): NamedSet {
-  const name = `${family === "ipv4" ? "macs" : "macs6"}${suffixOf(network)}`;
+export function macsOf(network: number, family: IpFamily): NamedSet {
+  const name = `${family === "IPv4" ? "macs" : "macs6"}${suffixOf(network)}`;
   return { name, key: "ether_addr", data: "mark", size: 65_536 };
 }
 
@@ -67,10 +66,6 @@ export const live: NamedSet = {
 
 /** Counters of the VXLAN datagrams that the guard dropped, by direction. */
 export const droppedCounters = { arriving: "strangers", leaving: "unconsented" } as const;
-
-export function familyOf(address: string): UnderlayFamily {
-  return address.includes(":") ? "ipv6" : "ipv4";
-}
 
 /** EtherType of the frames by which the datapath process changes `live`. */
 const flipEtherType = 0x88b6;
@@ -129,11 +124,11 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
     forwarded: filter("forward", -300),
     translated: filter("postrouting", 200),
   };
-  const elementsOf = (family: UnderlayFamily) =>
+  const elementsOf = (family: IpFamily) =>
     others?.filter(({ host }) => familyOf(host) === family).map(({ host, port }) => ({ key: [host, port] }));
   const sets = [
-    { ...otherControlPorts.ip, elements: elementsOf("ipv4") },
-    { ...otherControlPorts.ip6, elements: elementsOf("ipv6") },
+    { ...otherControlPorts.ip, elements: elementsOf("IPv4") },
+    { ...otherControlPorts.ip6, elements: elementsOf("IPv6") },
   ];
   return { ...hostPortsTable, sets, chains: chainsFrom(rules, hooks) };
 }
@@ -146,7 +141,7 @@ export function hostPortsRules(controlPort: number, vxlanPort: number, others?: 
  */
 export function guardRules(port: number, forgetPeers: boolean, hasDevices: boolean): TableSpec {
   const isVxlan = match("udp dport", "==", port);
-  const { ipv4, ipv6 } = setsOf;
+  const { IPv4: ipv4, IPv6: ipv6 } = setsOf;
   const hasNoWayBack = match("fib saddr . iif oif", "==", 0);
   const isOfUser = [match("meta priority", "!=", steeredPriority), match("meta skuid", "!=", 0)];
   const rules = {
@@ -173,7 +168,7 @@ export function guardRules(port: number, forgetPeers: boolean, hasDevices: boole
 }
 
 /** A network's interface indexes; 0: there is no VXLAN device for this family. */
-export type SteeredNetwork = Readonly<Record<"network" | "tap" | UnderlayFamily, number>>;
+export type SteeredNetwork = Readonly<Record<"network" | "tap" | IpFamily, number>>;
 
 /**
  * The datapath process changes the set `live` with special frames ("flips"). Source 02:…:01 adds or renews a peer's mark, 02:…:02 removes
@@ -200,7 +195,7 @@ export function steeringRules(networks: readonly SteeredNetwork[]): TableSpec {
   };
 }
 
-const familiesOf = (devices: SteeredNetwork) => underlayFamilies.filter((family) => devices[family] !== 0);
+const familiesOf = (devices: SteeredNetwork) => ipFamilies.filter((family) => devices[family] !== 0);
 
 function steeringChain(devices: SteeredNetwork): ChainSpec {
   const { network } = devices;

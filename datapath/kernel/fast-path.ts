@@ -16,6 +16,7 @@
  * Each separate network has VXLAN devices with a network identifier of its own, and its own chain and maps in the steering.
  */
 import type { Endpoint } from "../../base/address.ts";
+import { type IpFamily, ipFamilies } from "../../base/ip.ts";
 import { hostError } from "../../host/error.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
@@ -32,8 +33,6 @@ import {
   hostPortsTable,
   steeringRules,
   steeringTable,
-  type UnderlayFamily,
-  underlayFamilies,
 } from "./fast-path-rules.ts";
 
 /** The VXLAN network identifier of all meshes; hosts of different meshes are kept apart by the guard. */
@@ -123,7 +122,7 @@ async function guard(settings: FastPathSettings, netns: string | undefined): Pro
     await remove(guardTable, netns);
     return;
   }
-  const found = await getLink(vxlanDevices.ipv4, netns);
+  const found = await getLink(vxlanDevices.IPv4, netns);
   const isAsBefore = found?.alias === aliasOf(mode) && found.options.IFLA_VXLAN_PORT === port;
   if (mode === "guarded" || !isAsBefore) await removeDevices(netns);
   if (!isAsBefore && (await isUdpPortTaken(port, netns))) {
@@ -161,8 +160,8 @@ export async function removeFastPath(netns?: string): Promise<void> {
 export async function hasDevices(devices: FastPathDevices, netns?: string): Promise<boolean> {
   // A device that was made anew is another one for the rules.
   const wanted = [
-    [vxlanDevices.ipv4, devices.vxlan],
-    [vxlanDevices.ipv6, devices.vxlan6],
+    [vxlanDevices.IPv4, devices.vxlan],
+    [vxlanDevices.IPv6, devices.vxlan6],
   ] as const;
   const found = await Promise.all(wanted.map(async ([name]) => (await getLink(name, netns))?.index ?? 0));
   return wanted.every(([, index], at) => index === 0 || found[at] === index);
@@ -178,7 +177,7 @@ export async function damagedNetworks(
   const masters = new Map(
     (await listLinks("vxlan", netns)).filter(({ isUp }) => isUp).map((link) => [link.name, link.master]),
   );
-  const families = devices.vxlan6 === 0 ? (["ipv4"] as const) : underlayFamilies;
+  const families = devices.vxlan6 === 0 ? (["IPv4"] as const) : ipFamilies;
   return networks.filter((network) =>
     families.some((family) => masters.get(vxlanDevicesOf(network)[family]) !== bridgeOf(network)),
   );
@@ -199,14 +198,14 @@ export async function ensureNetworkDevices(
   settings: FastPathSettings,
   netns?: string,
 ): Promise<FastPathDevices> {
-  await ensureDevice(network, "ipv4", settings, netns);
+  await ensureDevice(network, "IPv4", settings, netns);
   const second = await ensureIpv6Device(network, settings, netns);
   const index = async (name: string) => {
     const link = await getLink(name, netns);
     if (link !== undefined) return link.index;
     throw hostError("HOST_REQUIREMENT_MISSING", `interface ${name} is missing; restart the router`, { missing: name });
   };
-  const { ipv4, ipv6 } = vxlanDevicesOf(network);
+  const { IPv4: ipv4, IPv6: ipv6 } = vxlanDevicesOf(network);
   const names = [ipv4, tapOf(network), ...(second ? [ipv6] : [])];
   const [vxlan = 0, tap = 0, vxlan6 = 0] = await Promise.all(names.map(index));
   await steer(undefined, netns);
@@ -218,8 +217,8 @@ async function steer(except: number | undefined, netns?: string): Promise<void> 
   const links = [...(await listLinks("vxlan", netns)), ...(await listLinks("tun", netns))];
   const indexOf = (name: string) => links.find((link) => link.name === name)?.index ?? 0;
   const networks = [...new Set(links.flatMap(({ name }) => networkOfVxlanDevice(name) ?? []))].map((network) => {
-    const { ipv4, ipv6 } = vxlanDevicesOf(network);
-    return { network, tap: indexOf(tapOf(network)), ipv4: indexOf(ipv4), ipv6: indexOf(ipv6) };
+    const { IPv4: ipv4, IPv6: ipv6 } = vxlanDevicesOf(network);
+    return { network, tap: indexOf(tapOf(network)), IPv4: indexOf(ipv4), IPv6: indexOf(ipv6) };
   });
   await declare(steeringRules(networks.filter(({ network, tap }) => network !== except && tap !== 0)), netns);
 }
@@ -228,17 +227,17 @@ async function steer(except: number | undefined, netns?: string): Promise<void> 
 async function ensureIpv6Device(network: number, settings: FastPathSettings, netns?: string): Promise<boolean> {
   if (!hasIpv6) return false;
   try {
-    await ensureDevice(network, "ipv6", settings, netns);
+    await ensureDevice(network, "IPv6", settings, netns);
     return true;
   } catch {
-    await removeDevice(vxlanDevicesOf(network).ipv6, netns);
+    await removeDevice(vxlanDevicesOf(network).IPv6, netns);
     return false;
   }
 }
 
 async function ensureDevice(
   network: number,
-  family: UnderlayFamily,
+  family: IpFamily,
   settings: FastPathSettings,
   netns?: string,
 ): Promise<void> {
@@ -251,7 +250,7 @@ async function ensureDevice(
     });
   }
   // A device is of the family of the address that it was made with.
-  const options = { ...vxlanOptions(vniOf(network), port), ...(family === "ipv6" && { IFLA_VXLAN_LOCAL6: "::" }) };
+  const options = { ...vxlanOptions(vniOf(network), port), ...(family === "IPv6" && { IFLA_VXLAN_LOCAL6: "::" }) };
   if (found === undefined) await addLink(name, { kind: "vxlan", options }, netns);
   await setLink(name, { mtu, alias: aliasOf(mode) }, netns);
   await switchOffIpv6([name], netns);

@@ -5,6 +5,7 @@
  */
 
 import { formatIpv4 } from "../../base/address.ts";
+import { ipOf } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { PeerName } from "../../base/peer-name.ts";
 import { overlayBridge } from "../../host/bridge.ts";
@@ -96,7 +97,7 @@ export class HostRoutes {
     await this.#work;
     const stays = [overlayBridge, overlayTap, undefined];
     await declareRoutes(
-      (await listRoutes({ family: 4, table: routeTable })).filter(({ device }) => stays.includes(device)),
+      (await listRoutes({ family: "IPv4", table: routeTable })).filter(({ device }) => stays.includes(device)),
     );
     await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined);
   }
@@ -164,7 +165,7 @@ export function routeOf(block: string, way: Way, mtu: number): HostRoute {
     case "unreachable":
       return { ...route, type: "unreachable" };
     case "sleeve":
-      return { ...route, gateway: block.split("/")[0], device: overlayTap, isOnLink: true, mac: way.owner };
+      return { ...route, gateway: ipOf(block), device: overlayTap, isOnLink: true, mac: way.owner };
     case "direct": {
       const isTunnel = tunnelNames.includes(way.device);
       // A tunnel reports a small MTU of the underlay to this host, which would then send its probes in fragments.

@@ -2,7 +2,7 @@
  * Whether the host can send containers' packets straight to an address of the underlay, and take them from there: it must be
  * on a segment of ours, and the host's own settings must let them pass. Changes nothing.
  */
-import { isIPv4 } from "node:net";
+import { familyOf, isIp } from "../../base/ip.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 import { readSysctl } from "../../host/sysctl.ts";
 
@@ -17,7 +17,9 @@ export interface Segment {
 }
 
 export async function segmentsOf(addresses: readonly string[]): Promise<ReadonlyMap<string, Segment>> {
-  const routes = await Promise.all(addresses.map((address) => (isIPv4(address) ? routeTo(address) : undefined)));
+  const routes = await Promise.all(
+    addresses.map(async (address) => (familyOf(address) === "IPv4" && isIp(address) ? routeTo(address) : undefined)),
+  );
   const devices = [...new Set(routes.flatMap((route) => route?.device ?? []))];
   const troubles = new Map(
     await Promise.all(devices.map(async (device) => [device, await troubleOf(device)] as const)),

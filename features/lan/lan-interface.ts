@@ -4,6 +4,7 @@
  */
 
 import { readFile } from "node:fs/promises";
+import { ipFamilies } from "../../base/ip.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
@@ -53,7 +54,7 @@ async function isWireless(name: string): Promise<boolean> {
 
 /** The destination of a route, other than those that come with a link-local address. Without address and route it carries no underlay. */
 async function routeThrough(name: string): Promise<string | undefined> {
-  for (const family of [4, 6] as const) {
+  for (const family of ipFamilies) {
     const routes = await listRoutes({ family });
     const found = routes.find(
       ({ destination, devices }) => devices.includes(name) && !/^(fe80|ff00):/.test(destination),

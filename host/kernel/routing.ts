@@ -120,7 +120,7 @@ export class Routing {
       table,
       ...(!this.#numbers.has(table) && { protocol: ownProtocol }),
     }));
-    return (await Promise.all(selections.map((one) => listRoutes({ family: 4, ...one }, this.#netns)))).flat();
+    return (await Promise.all(selections.map((one) => listRoutes({ family: "IPv4", ...one }, this.#netns)))).flat();
   }
 
   /** The kernel announces a device when it is back, and then the rest is written. */

@@ -1,4 +1,5 @@
 /** The routes of all routing tables. */
+import type { IpFamily } from "../../base/ip.ts";
 import { indexesOf, namesOf } from "./link.ts";
 import type { Message } from "./message.ts";
 import {
@@ -56,7 +57,7 @@ export interface ListedRoute extends Route, Listed {
 }
 
 export interface RouteSelection {
-  readonly family: 4 | 6;
+  readonly family: IpFamily;
   readonly table?: number;
   readonly protocol?: number;
 }
@@ -66,7 +67,7 @@ export async function listRoutes(
   { family, table, protocol = 0 }: RouteSelection,
   netns?: string,
 ): Promise<readonly ListedRoute[]> {
-  const wanted = family === 4 ? AF_INET : AF_INET6;
+  const wanted = family === "IPv4" ? AF_INET : AF_INET6;
   const question: Request = {
     what: "list routes",
     type: RTM.GETROUTE,

@@ -60,7 +60,7 @@ test("addresses, routes and routing rules", async () => {
   expect(await shell(host, "ip route show table 6790")).toMatch(
     /throw default.*10.1.0.0\/16 via 10.9.9.9 dev br0 proto 87 src 192.0.2.1 metric 7 onlink.* mtu lock 1300/s,
   );
-  expect(await listRoutes({ family: 4, protocol: 87 }, host.path)).toMatchObject(routes);
+  expect(await listRoutes({ family: "IPv4", protocol: 87 }, host.path)).toMatchObject(routes);
   const rule = { priority: 6790, table: 6790, to: "10.0.0.0/8", inputDevice: "lo", suppressPrefixLength: 0 };
   await addRoutingRules([rule], host.path);
   expect(await shell(host, "ip rule")).toContain(
@@ -76,7 +76,7 @@ test("addresses, routes and routing rules", async () => {
   expect(rules).toMatchObject([rule]);
   const all = [
     ...rules,
-    ...(await listRoutes({ family: 4, table: 6790 }, host.path)),
+    ...(await listRoutes({ family: "IPv4", table: 6790 }, host.path)),
     ...(await listAddresses("br0", host.path)),
   ];
   await deleteListed([...all, ...all], host.path);
@@ -91,7 +91,7 @@ test("a refused request stops none of the others, however many they are", async 
     device: at % 2 === 0 ? "br0" : "none",
   }));
   await expect(replaceRoutes(routes, host.path)).rejects.toThrow(/10.0.0.1\/32.*ENODEV/);
-  expect(await listRoutes({ family: 4, protocol: 87 }, host.path)).toHaveLength(300);
+  expect(await listRoutes({ family: "IPv4", protocol: 87 }, host.path)).toHaveLength(300);
 });
 
 test("entries of bridges, and neighbours", async () => {

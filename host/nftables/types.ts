@@ -98,6 +98,9 @@ const table = {
 } as const satisfies Record<string, Type>;
 
 export type TypeName = keyof typeof table;
+
+/** The type of each family's addresses. */
+export const addressType = { IPv4: "ipv4_addr", IPv6: "ipv6_addr" } as const;
 export const types: Readonly<Record<TypeName, Type>> = table;
 
 /** Encodes a value as a register holds it. @throws HOST_INVALID_ARGUMENT */

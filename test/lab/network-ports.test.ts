@@ -12,7 +12,7 @@ import { startPing, stopPings } from "./ping-stream.ts";
 
 const lab = meshLab({ hosts: 3, containers: 2 });
 const network = numberOf("db");
-const vxlan = vxlanDevicesOf(network).ipv4;
+const vxlan = vxlanDevicesOf(network).IPv4;
 const joined = new Map<string, ContainerView>();
 const addressOf = (container: string) => joined.get(container)?.addresses[0]?.split("/")[0] ?? "";
 const netnsOf = (container: string) => lab.containers().find(({ name }) => name === container)?.netns ?? "";

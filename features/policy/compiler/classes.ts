@@ -6,7 +6,8 @@
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { counterNamed, decide, goto, match, set } from "../../../host/nftables/rules.ts";
-import { addressOf, addressType, version } from "../objects/ip.ts";
+import { addressType } from "../../../host/nftables/types.ts";
+import { addressOf, version } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import { unmatched } from "./frame.ts";
 import { nameOf } from "./names.ts";

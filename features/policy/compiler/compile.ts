@@ -7,8 +7,9 @@
  * one; on which ports. Later packets of a connection cost none.
  */
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
+import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { addressType, version } from "../objects/ip.ts";
+import { version } from "../objects/ip.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
 import { type Established, frameOf, toHost, toHostOf } from "./frame.ts";

@@ -5,8 +5,9 @@
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { decide, goto, set } from "../../../host/nftables/rules.ts";
+import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { addressOf, addressType, blockKey, version } from "../objects/ip.ts";
+import { addressOf, blockKey, version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import type { PodGroup } from "../objects/pod-group.ts";
 import type { PodGroups } from "../objects/pod-groups.ts";

@@ -19,8 +19,6 @@ export interface NumberedIp {
 }
 
 export const linkLocalBlock = rangeOf(linkLocalIpv6);
-/** The type of a set's key in nftables. */
-export const addressType = { IPv4: "ipv4_addr", IPv6: "ipv6_addr" } as const;
 /** Ends the names of sets. */
 export const version = { IPv4: 4, IPv6: 6 } as const;
 const headerName = { IPv4: "ip", IPv6: "ip6" } as const;
