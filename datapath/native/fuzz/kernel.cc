@@ -53,7 +53,7 @@ class Wire {
       const int fd = open(path.c_str(), O_WRONLY);
       if (fd >= 0 && write(fd, "1", 1) == 1) close(fd);
     }
-    x.open("x", true);
+    x.open("x");
     y_ = openPlain("y");
     control_ = socket(AF_INET, SOCK_DGRAM, 0);
     if (ioctl(control_, SIOCBRADDBR, "br") < 0) fail("make a bridge");
