@@ -1,4 +1,4 @@
-/** The native half of this module (`native/`), for what programs could only tell by being started again and again. */
+/** The native half of this module (`native/`): kernel interfaces that Node lacks. */
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 
@@ -9,11 +9,11 @@ interface Addon {
   takeChanges(): readonly [bits: number, ...tables: string[]];
   /** A descriptor, or a negative errno. */
   openLog(group: number): number;
-  /** Of each packet: the rule's prefix, its first bytes from the IP header on. */
+  /** For each packet: the rule's prefix, and its first bytes from the IP header on. */
   takeLogged(log: number): readonly (readonly [prefix: string, packet: Uint8Array])[];
   /**
-   * A descriptor, or a negative errno. `netns`: a path, empty for our own namespace. `isForChanges`: `takeChanges` does not tell what is
-   * changed through it.
+   * A descriptor, or a negative errno. `netns`: a path, empty for our own namespace. `isForChanges`: `takeChanges` does
+   * not report changes made through it.
    */
   openNetlink(netns: string, protocol: number, isForChanges: boolean): number;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
@@ -34,7 +34,7 @@ interface Addon {
 let loaded: Addon | undefined;
 
 export function loadAddon(): Addon {
-  // `require` takes a quarter of a millisecond to find what it loaded before.
+  // Cached, because `require` takes a quarter of a millisecond even for a loaded module.
   loaded ??= createRequire(import.meta.url)(fileURLToPath(new URL("../build/host.node", import.meta.url))) as Addon;
   return loaded;
 }

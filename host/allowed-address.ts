@@ -1,8 +1,8 @@
 /**
- * Addresses that a container may send from besides its own: a MAC (`00:00:5e:00:01:33`), an IP address, or a network. A
- * floating address has no container that owns it, so address management does not know it.
+ * Addresses that a container may send from besides its own: a MAC (`00:00:5e:00:01:33`), an IP address, or a network. A floating
+ * address has no container that owns it, so address management does not know it.
  *
- * What leads others to trust the sender passes only if its destination is allowed as well: DHCP servers' answers, router
+ * Packets that make others trust the sender pass only if their destination is allowed as well: DHCP servers' answers, router
  * advertisements and redirects. A container that may have all addresses (`0.0.0.0/0`, `::/0`) can be a router or DHCP server.
  */
 import {
@@ -18,10 +18,10 @@ import {
 
 export type AllowedAddress =
   | { readonly kind: "mac"; readonly mac: string }
-  /** First and last one. */
+  /** An inclusive range. */
   | { readonly kind: IpFamily; readonly from: Ip; readonly to: Ip };
 
-/** Of an interface: not a group's. */
+/** An interface's MAC, not a group address. */
 export const unicastMac = /^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$/i;
 
 /**

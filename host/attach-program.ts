@@ -12,14 +12,14 @@ const answerMsMax = 10_000;
 
 interface Running {
   readonly resident: Resident;
-  /** By id, who waits. */
+  /** The waiting callers, by id. */
   readonly waiting: Map<string, (answer: string) => void>;
 }
 
 const running = new Map<string, Running>();
 let asked = 0;
 
-/** Has the lines done, which `native/attach.cc` describes; returns what follows `done`. @throws HOST_COMMAND_FAILED */
+/** Executes the lines that `native/attach.cc` describes. Returns the text after `done`. @throws HOST_COMMAND_FAILED */
 export function carryOutAttach(lines: readonly string[], netns: string | undefined): Promise<string> {
   const { resident, waiting } = running.get(netns ?? "") ?? start(netns);
   const id = String(++asked);

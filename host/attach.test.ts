@@ -157,7 +157,7 @@ test("detaching removes the pair, and may be repeated, also after the container'
   await using host = await hostWithBridge();
   await using a = await scratchNamespace("a");
   const who = { containerId: a.name, interface: "ethwe" };
-  // Again, since the second time what the table holds is known and not read.
+  // Twice, because the second time the table's contents come from the cache.
   for (let time = 0; time < 2; time++) {
     const attached = await attachContainer(requestFor(a, 1), host.path);
     expect(await detachContainer(who, host.path)).toBe(true);

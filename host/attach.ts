@@ -30,9 +30,9 @@ import { learnsMacs, pinnedOf, portIdentityOf } from "./port.ts";
 import { allowPort, forgetPort, isPortAllowed, restorePorts } from "./spoof.ts";
 import { carriesIpv6, switchOffIpv6 } from "./sysctl.ts";
 
-/** What a CNI plugin asks for besides. */
+/** Additional options of a CNI plugin. */
 export interface AttachExtras {
-  /** Of its CNI network or Docker endpoint. */
+  /** The tag of its CNI network or Docker endpoint. */
   readonly tag?: string | undefined;
   /** The tag of the Kubernetes pod's id. */
   readonly pod?: string | undefined;
@@ -42,9 +42,9 @@ export interface AttachExtras {
   readonly hairpin?: boolean | undefined;
   /** Its IPv4 addresses are reserved and recorded, because its IPv6 addresses follow from them, but not configured. */
   readonly withoutIpv4?: boolean | undefined;
-  /** What it may send from besides (`allowed-address.ts`). */
+  /** Additional source addresses that it may use (`allowed-address.ts`). */
   readonly allowed?: readonly string[] | undefined;
-  /** In the container, through this interface; they replace those that an earlier attach set, which stay when absent. */
+  /** Routes in the container through this interface. They replace those of an earlier attach; if absent, those stay. */
   readonly routes?: readonly ContainerRoute[] | undefined;
   /** Only recorded here: `gateway-routes.ts` has the rules. */
   readonly usesRoutes?: boolean | undefined;
@@ -62,19 +62,19 @@ export interface AttachExtras {
 export interface AttachRequest extends AttachExtras {
   /** Path of the container's network namespace; where the inner end waits, the host's. */
   readonly netns: string;
-  /** Who is attached, as the runtime names it: at most 128 letters, digits and `_.:@/+-`. */
+  /** The container's id in its runtime: at most 128 letters, digits and `_.:@/+-`. */
   readonly containerId: string;
   /** Name inside the container, by default `ethwe`. */
   readonly interface: string;
   readonly addresses: readonly Cidr[];
   /** With prefix length: `fd00::a20:1/96`. */
   readonly ipv6: readonly string[];
-  /** When absent that of an earlier attach, or a random one, locally administered. */
+  /** Default: the MAC of an earlier attach, or a random, locally administered one. */
   readonly mac?: string | undefined;
   readonly mtu: number;
   /** The number of the network, whose bridge exists. */
   readonly network: number;
-  /** In a mesh that routes: the way to `range`, of which nothing is on the container's own segment. */
+  /** In a routed mesh: the gateway to `range`, no part of which is on the container's own segment. */
   readonly gateway?: { readonly address: string; readonly range: Cidr } | undefined;
 }
 
@@ -111,9 +111,9 @@ async function attachAgain(
     getLink(hostInterface, hostNetns),
     getLink(request.interface, request.netns),
   ]);
-  // What was allowed for a new port is no longer right, whatever follows.
+  // The addresses that were allowed for a new port are wrong now, whatever follows.
   await allowAsRecorded(hostInterface, outside, hostNetns);
-  // Nothing was seen inside when the path is gone, as a killed CNI plugin's is; the interface may be there all the same.
+  // The path may be gone, as a killed CNI plugin's is, while the interface still exists.
   if (inside === undefined) await netnsIdentity(request.netns);
   const existing = await existingPair(outside, inside, request, hostNetns);
   // Never the one that the interface has now: the container may have taken a neighbour's.
@@ -146,9 +146,8 @@ export async function detachContainer(
 }
 
 /**
- * For a router that starts: makes the anti-spoofing rules those of the attachments that are there, removes what interrupted
- * attaches left, puts back on the bridge what was there before the bridge was deleted, and returns the attachments, to be
- * claimed.
+ * For a router that starts: reconciles the anti-spoofing rules with the existing attachments, removes leftovers of
+ * interrupted attaches, and puts ports back on a bridge that was deleted. Returns the attachments, to be claimed.
  */
 export async function reconcileAttachments(hostNetns?: string): Promise<readonly Attachment[]> {
   const { complete, loose, halfMade } = await findAttachments(hostNetns);
@@ -203,7 +202,7 @@ export async function removeAttachments(hostNetns?: string): Promise<void> {
   for (const name of names) await deleteLink(name, hostNetns);
 }
 
-/** Tells the program what is to be (its source describes the lines), and has it done. */
+/** Sends the request to the attach program, whose source describes the lines. */
 async function carryOut(
   request: AttachRequest,
   attachment: Attachment,
@@ -252,7 +251,7 @@ function isTaken(error: unknown): boolean {
   return /make the pair: File exists/.test((error as Error).message);
 }
 
-/** Takes from an interface that was there what it is not to have any more. */
+/** Removes outdated settings from an existing interface. */
 async function prepareExisting(
   request: AttachRequest,
   attachment: Attachment,
@@ -277,7 +276,7 @@ async function prepareExisting(
   await deleteListed([...routes.filter(({ protocol }) => protocol === ownProtocol), ...stale], netns);
 }
 
-/** Before anything else is set: an interface that had no IPv6 for its small MTU gets it by this. */
+/** Call it before other settings: raising a small MTU enables IPv6 on the interface. */
 async function changeMtu(request: AttachRequest, attachment: Attachment, hostNetns: string | undefined): Promise<void> {
   const { hostInterface } = attachment;
   await setLink(hostInterface, { mtu: request.mtu }, hostNetns);
@@ -314,7 +313,7 @@ function arePair(outside: Link, inside: Link): boolean {
   return outside.parent?.index === inside.index && inside.parent?.index === outside.index;
 }
 
-/** By another program; or by us for another container in the same network namespace, as those of a pod are. */
+/** The name is taken by another program, or by us for another container in the same network namespace, as in a pod. */
 async function interfaceTaken(
   { containerId, interface: name }: AttachRequest,
   inside: Link,
@@ -336,7 +335,7 @@ async function removePair(hostInterface: string, hostNetns: string | undefined):
   return wasThere;
 }
 
-/** After an attach that failed half-way: another container may soon get what the record does not name. */
+/** After an attach that failed half-way, allows only the recorded addresses: another container may soon get the others. */
 async function allowAsRecorded(
   hostInterface: string,
   outside: Link | undefined,
@@ -372,7 +371,7 @@ export function randomMac(): string {
   return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join(":");
 }
 
-/** What goes into a batch is checked, since its lines are split at blanks and end at `#`. */
+/** Validates the request, because the program's lines are split at blanks. */
 function check(request: AttachRequest): void {
   const invalid = (text: string) =>
     hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(text)} is not valid here`, { text });

@@ -1,7 +1,7 @@
 /**
- * What the host's own interfaces tell about attachments. The alias of a container's host-side veth holds a record (who
- * is attached, with which MAC and addresses) that is written last, so a veth of ours without one is half-made: the
- * router or the machine ended in between. A restarted router claims what it finds here; nothing else is remembered.
+ * Reads attachments from the host's own interfaces. The alias of a container's host-side veth holds a record
+ * (container, MAC and addresses) that is written last, so a veth of ours without one is half-made: the router or the
+ * machine ended in between. A restarted router claims the addresses that it finds here; nothing else is remembered.
  *
  * Names of host-side veths: `vethwepl` and 7 characters of a hash of (container, interface): stable, 15 characters.
  */
@@ -22,17 +22,17 @@ export interface Attachment {
   readonly hostInterface: string;
   /** The number of its network (network-devices.ts). */
   readonly network: number;
-  /** Of the host's end; the container's is `mac`. */
+  /** The MAC of the host's end; the container's is `mac`. */
   readonly hostMac?: string | undefined;
   readonly mac: string;
   readonly addresses: readonly Cidr[];
   /** `fd00::a20:1/96`. */
   readonly ipv6: readonly string[];
-  /** What it may send from besides (`allowed-address.ts`); nothing when absent. */
+  /** Additional source addresses that it may use (`allowed-address.ts`). */
   readonly allowed?: readonly string[] | undefined;
-  /** Of its CNI network or Docker endpoint (`recordTag`); undefined when no runtime's plugin made it. */
+  /** The tag of its CNI network or Docker endpoint (`recordTag`); undefined if no runtime's plugin made it. */
   readonly tag?: string | undefined;
-  /** The tag of the Kubernetes pod's id; undefined when it is no pod, or a static one. */
+  /** The tag of the Kubernetes pod's id; undefined for other containers and for static pods. */
   readonly pod?: string | undefined;
   /** The pod runs a virtual machine, which holds its address and takes its MAC along to other hosts. */
   readonly isMachine?: boolean | undefined;
@@ -40,7 +40,7 @@ export interface Attachment {
   readonly sandbox?: string | undefined;
   /** Counts from 0, and differs between the interfaces of a sandbox. */
   readonly rank?: number | undefined;
-  /** What leaves the host from its subnet bears the host's address. */
+  /** Traffic that leaves the host from its subnet gets the host's address. */
   readonly masquerade?: boolean | undefined;
   /** Its host forwards its packets by announced routes (gateway-routes.ts). */
   readonly usesRoutes?: boolean | undefined;
@@ -58,7 +58,7 @@ export interface AttachmentsFound {
 
 type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y";
 
-/** Of host-side veths. */
+/** The prefix of the names of host-side veths. */
 export const namePrefix = "vethwepl";
 /** IFALIASZ less the closing zero. */
 const aliasBytesMax = 255;
@@ -84,7 +84,7 @@ export function countAttachedPackets(): number {
   }, 0);
 }
 
-/** Whether any container of this host hangs on the mesh, whatever the router knows. */
+/** Whether any container of this host is attached, according to the kernel. */
 export function hasAttachments(): boolean {
   return readFileSync("/proc/self/net/dev", "utf8").includes(namePrefix);
 }
@@ -94,10 +94,7 @@ export function recordTag(name: string): string {
   return createHash("sha256").update(name).digest("hex").slice(0, 8);
 }
 
-/**
- * The record as it stands in the alias.
- * @throws HOST_INVALID_ARGUMENT, HOST_TOO_MANY_ADDRESSES
- */
+/** Encodes the record for the alias. @throws HOST_INVALID_ARGUMENT, HOST_TOO_MANY_ADDRESSES */
 export function encodeAlias(attachment: Omit<Attachment, "hostInterface">): string {
   if (!containerIdPattern.test(attachment.containerId)) {
     throw hostError("HOST_INVALID_ARGUMENT", `${JSON.stringify(attachment.containerId)} cannot be a container's id`, {
@@ -157,7 +154,7 @@ function recordText(record: {
   return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, q: masquerade === true ? 1 : undefined });
 }
 
-/** The 12 bytes that all IPv6 addresses begin with, when the IPv4 addresses tell the rest: one record holds more so. */
+/** The common 12 bytes of the IPv6 addresses, if the rest follows from the IPv4 addresses. That saves room in the record. */
 function commonPrefix({ addresses, ipv6 }: Pick<Attachment, "addresses" | "ipv6">): string | undefined {
   const first = parseIp(ipOf(ipv6[0] ?? ""));
   if (first === undefined) return undefined;
@@ -178,7 +175,7 @@ function tooManyAddresses(containerId: string, interfaceName: string, bytes: num
   );
 }
 
-/** Undefined when the text is no record of ours. */
+/** Undefined if the text is not a record of ours. */
 export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostInterface"> | undefined {
   if (alias === undefined || !alias.startsWith("{")) return undefined;
   try {
@@ -211,7 +208,7 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
   }
 }
 
-/** The attachments of all networks, and what is left of interrupted ones. Reads the kernel's list once: O(veths). */
+/** The attachments of all networks, and the leftovers of interrupted ones. Reads the kernel's list once: O(veths). */
 export async function findAttachments(netns?: string): Promise<AttachmentsFound> {
   const complete: Attachment[] = [];
   const loose: string[] = [];
@@ -236,7 +233,7 @@ export async function listAttached(netns?: string): Promise<readonly Attachment[
   return (await findAttachments(netns)).complete;
 }
 
-/** One attachment, by what it is named after; undefined when there is none, or a half-made one. */
+/** One attachment, by container and interface; undefined if there is none, or a half-made one. */
 export async function findAttachment(
   container: { readonly containerId: string; readonly interface: string },
   netns?: string,

@@ -97,7 +97,7 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again;
   await allowForwarding("weave", host.path);
   expect(await rules()).toEqual([ours, listed, end]);
   for (const rule of [drop, end]) await host.run("iptables", ...rule.replace("-A", "-D").split(" "));
-  // Where the mesh routes, what passes the bridge comes from and goes to other interfaces as well.
+  // In a routed mesh, packets on the bridge also come from and go to other interfaces.
   expect(await allowForwarding("weave", host.path, true)).toEqual({ allowedIn: ["docker"], blockedBy: [] });
   expect(await rules()).toContain("-A DOCKER-USER -o weave -j ACCEPT");
   await withdrawForwarding("weave", host.path);

@@ -70,7 +70,7 @@ export function linkPodmanPlugin(): string {
   return podmanPlugin;
 }
 
-/** @returns what was there */
+/** @returns the removed files */
 export function unlinkPodmanPlugin(): readonly string[] {
   if (lstatSync(podmanPlugin, { throwIfNoEntry: false }) === undefined) return [];
   unlinkSync(podmanPlugin);
@@ -122,7 +122,7 @@ export function putNetworkAside(folders: CniFolders): boolean {
   return true;
 }
 
-/** @returns what was there */
+/** @returns the removed files */
 export function removeCniFiles(folders: CniFolders): readonly string[] {
   const file = networkFile(folders);
   const all = [file, file + asideSuffix, ...plugins.map((name) => join(folders.binDir, name))];
@@ -141,7 +141,7 @@ function configurationText(plugins: readonly object[], versions: readonly string
   return `${JSON.stringify(network, null, 2)}\n`;
 }
 
-/** A runtime speaks the newest version of the list with every plugin, also with one that is older. */
+/** A runtime uses the newest version of the list with every plugin, even with an older plugin. */
 async function versionsOfAll(executables: readonly string[]): Promise<readonly string[]> {
   const spoken = await Promise.all(executables.map(versionsOf));
   return cniVersions.filter((version) => spoken.every((versions) => versions.includes(version)));
@@ -153,7 +153,7 @@ async function versionsOf(plugin: string): Promise<readonly string[]> {
   return (JSON.parse(stdout) as { readonly supportedVersions?: readonly string[] }).supportedVersions ?? [];
 }
 
-/** Those that are there as Weave Net wrote them: with them pods would have no default route now. */
+/** The files that are still as Weave Net wrote them. With them pods would have no default route now. */
 export function weaveNetsFiles({ confDir }: Pick<CniFolders, "confDir">): readonly string[] {
   return [configurationName, olderName].map((name) => join(confDir, name)).filter(isWeaveNets);
 }
@@ -167,7 +167,7 @@ function isWeaveNets(file: string): boolean {
   }
 }
 
-/** Its environment variable HAIRPIN_MODE made the difference. */
+/** Weave Net wrote two variants, depending on its environment variable HAIRPIN_MODE. */
 const weaveNets = [true, false].flatMap((hairpinMode) => {
   const plugin = { name: "weave", type: "weave-net", hairpinMode };
   const portmap = { type: "portmap", capabilities: { portMappings: true }, snat: true };

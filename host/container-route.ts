@@ -1,7 +1,7 @@
 /**
- * A container's own routes through an interface of ours. They carry a protocol number of ours, so
- * that an attach that is repeated replaces them and touches no other. A default route never displaces one that the
- * container has through another interface: in IPv4 it stands behind it (`append`), in IPv6 its metric is higher.
+ * A container's own routes through an interface of ours. They carry a protocol number of ours, so that an attach that
+ * is repeated replaces them and touches no other. A default route never displaces one that the container has through
+ * another interface: in IPv4 it comes after it (`append`), in IPv6 its metric is higher.
  */
 import { familyOf, parseIpOrPrefix } from "../base/ip.ts";
 import { hostError } from "./error.ts";

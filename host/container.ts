@@ -1,8 +1,8 @@
 /**
- * Which network namespace a user means by CONTAINER: a namespace's path, its name under /run/netns, a process id, or the
- * id (or its beginning) or name of a container in podman, Docker or containerd. All are asked, since a guess may attach
- * the wrong one: several different answers are an error, which a prefix settles (`podman:web`, `docker:web`,
- * `containerd:web`, `pid:42`, `netns:web`). Cost: what the runtimes' own programs take, 50 to 100 ms each.
+ * Which network namespace a user means by CONTAINER: a namespace's path, its name under /run/netns, a process id, or
+ * the id (or its beginning) or name of a container in podman, Docker or containerd. All are asked, because a guess may
+ * attach the wrong one: several different answers are an error, which a prefix settles (`podman:web`, `docker:web`,
+ * `containerd:web`, `pid:42`, `netns:web`). Cost: that of the runtimes' programs, 50 to 100 ms each.
  */
 import { existsSync } from "node:fs";
 import { askDocker } from "./docker.ts";
@@ -13,17 +13,17 @@ import { run } from "./run.ts";
 export type ContainerRuntime = "netns" | "process" | "podman" | "docker" | "containerd";
 
 export interface Container {
-  /** What attachments are recorded under: the runtime's full id, the namespace's name or path, `pid-PID-INODE`. */
+  /** The id in attachments' records: the runtime's full id, the namespace's name or path, `pid-PID-INODE`. */
   readonly id: string;
-  /** As people call it, for messages. */
+  /** The display name, for messages. */
   readonly name: string;
   /** Path of its network namespace. */
   readonly netns: string;
-  /** Device and inode of the namespace: tells whether the path still means the same. */
+  /** Device and inode of the namespace, to detect that the path now means another one. */
   readonly identity: string;
   readonly pid: number | undefined;
   readonly runtime: ContainerRuntime;
-  /** What it calls itself, where its runtime tells. */
+  /** Its host name, if its runtime reports one. */
   readonly hostname?: string | undefined;
 }
 
@@ -58,7 +58,7 @@ export async function resolveContainer(text: string): Promise<Container> {
   });
 }
 
-/** What a runtime knows: no namespace means that the container does not run. */
+/** A container as a runtime reports it. No namespace means that it does not run. */
 interface Candidate extends Omit<Container, "netns" | "identity"> {
   readonly netns: string | undefined;
 }
@@ -102,7 +102,7 @@ async function processById(text: string): Promise<readonly Candidate[]> {
   return identity === undefined ? [] : [{ ...fromProcess(Number(text), identity), netns }];
 }
 
-/** The inode is part of the id, since the number will be another process's one day. */
+/** The inode is part of the id, because process ids are reused. */
 function fromProcess(pid: number, identity: string): Omit<Container, "netns" | "identity"> {
   return { id: `pid-${pid}-${identity.split(":")[1]}`, name: `process ${pid}`, pid, runtime: "process" };
 }
@@ -115,7 +115,7 @@ async function podmanContainer(text: string): Promise<readonly Candidate[]> {
   return (JSON.parse(stdout) as Inspected[]).map((inspected) => fromInspection(inspected, "podman"));
 }
 
-/** What podman and Docker both answer, as far as we read it. */
+/** The fields that we read from the answers of podman and Docker. */
 interface Inspected {
   readonly Id: string;
   readonly Name: string;

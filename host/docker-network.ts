@@ -8,15 +8,15 @@ import { placeFile } from "./place-file.ts";
 const weave = "weave";
 /** Not under /run: at boot Docker may look for it before the router has started. */
 const pluginFile = `/etc/docker/plugins/${weave}.spec`;
-/** Docker waits so long for a plugin that does not answer yet. */
+/** Docker waits this long for a plugin that does not answer yet. */
 const dockerMs = 60_000;
 
-/** `absent`: no Docker answers. `refused`: `why` starts with "Docker", and says what to do. */
+/** `absent`: no Docker answers. `refused`: `why` starts with "Docker", and includes the remedy. */
 export type DockerNetwork =
   | { readonly state: "there" | "made" | "absent" }
   | { readonly state: "refused"; readonly why: string };
 
-/** What we read of one of Docker's networks. */
+/** The fields that we read from one of Docker's networks. */
 interface InspectedNetwork {
   readonly Driver: string;
   readonly IPAM: { readonly Config: readonly { readonly Subnet: string }[] | null };
@@ -50,7 +50,7 @@ export async function ensureDockerNetwork(subnet: string): Promise<DockerNetwork
     const removed = await deleteNetwork();
     if (removed?.status !== 204) return refusal(`replace the network ${weave} of the old subnet ${present}`, removed);
   }
-  // The subnet is named here, since Docker lets users choose addresses (`--ip`) only in a subnet that was named.
+  // Name the subnet here, because Docker lets users choose addresses (`--ip`) only in a subnet that was named.
   const IPAM = { Driver: weave, Config: [{ Subnet: subnet }] };
   const body = { Name: weave, CheckDuplicate: true, Driver: weave, IPAM };
   const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: dockerMs });

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { type Fields, isFields } from "../base/fields.ts";
 import { netnsOfProcess } from "./netns.ts";
 
-// Not by `import`, which would load all that the module could ever need: 13 MB and 50 ms (decision 0007).
+// Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
 const { request } = process.getBuiltinModule("node:http");
 
 const dockerSocket = "/var/run/docker.sock";

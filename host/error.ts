@@ -1,6 +1,6 @@
 /**
- * What can go wrong when the host's network is read or changed. Every code is stable; the message says what happened
- * and, where the user can do something, what to do next. Matched by `code`, never by message.
+ * Errors in reading or changing the host's network. Every code is stable; the message describes the failure and, if
+ * there is one, the remedy. Match by `code`, never by message.
  */
 import { type Facts, WeaveError } from "../base/error.ts";
 
@@ -25,7 +25,7 @@ export type HostErrorCode =
   | "HOST_BRIDGE_MISSING"
   /** An attachment's record does not fit into the interface's alias (255 bytes). Facts: container, bytes. */
   | "HOST_TOO_MANY_ADDRESSES"
-  /** A name, address or MAC that is no such thing. Facts: text. */
+  /** An invalid name, address or MAC. Facts: text. */
   | "HOST_INVALID_ARGUMENT"
   /** A file that must be a network namespace is none, or is gone. Facts: path. */
   | "HOST_NAMESPACE_INVALID"

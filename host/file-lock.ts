@@ -10,8 +10,8 @@ import { DatabaseSync } from "node:sqlite";
 const busy = 5;
 
 /**
- * Undefined when another process holds it after `waitMs`, for which this process does nothing else. Throws what SQLite and
- * the file system say when the file cannot be used.
+ * Undefined if another process still holds it after `waitMs`, which blocks this process. Throws the error of SQLite or
+ * the file system if the file cannot be used.
  */
 export function takeFileLock(file: string, waitMs = 0): Disposable | undefined {
   // SQLite would create the file readable for all users, and a reader's lock would block ours. An existing file is not

@@ -12,7 +12,7 @@ export function hasHardwareAes(cpuinfo: string): boolean {
   return features.has("aes") && ["pclmulqdq", "vpclmulqdq", "pmull"].some((name) => features.has(name));
 }
 
-/** Of this machine; false when it does not tell. */
+/** Checks this machine; false if /proc/cpuinfo cannot be read. */
 export function readHardwareAes(): boolean {
   try {
     return hasHardwareAes(readFileSync("/proc/cpuinfo", "utf8"));

@@ -16,7 +16,7 @@ export const ownNetnsIdentity: NetnsIdentity = identityOf(ownFile);
 /** Where `ip netns` keeps named namespaces. */
 export const namedNamespaces = "/run/netns";
 
-/** @throws HOST_NAMESPACE_INVALID when the path is no namespace, or no longer one. */
+/** @throws HOST_NAMESPACE_INVALID if the path is not a namespace, or no longer one. */
 export async function netnsIdentity(path: string): Promise<NetnsIdentity> {
   const identity = await netnsIdentityIfAny(path);
   if (identity === undefined) {
@@ -27,10 +27,10 @@ export async function netnsIdentity(path: string): Promise<NetnsIdentity> {
   return identity;
 }
 
-/** Undefined when the path is no network namespace. */
+/** Undefined if the path is not a network namespace. */
 export async function netnsIdentityIfAny(path: string): Promise<NetnsIdentity | undefined> {
   try {
-    // A leftover file of a namespace that is gone lies on tmpfs; a living one on nsfs, where all share one device.
+    // A leftover file of a deleted namespace is on tmpfs. Living namespaces are on nsfs, where all share one device.
     const file = await stat(path, { bigint: true });
     return file.dev === ownFile.dev ? identityOf(file) : undefined;
   } catch {

@@ -1,6 +1,6 @@
 /**
- * Whether this host can run a router: root, the TAP device, settings of the kernel, the programs that we start. Each thing missing says what to
- * do about it, with the name of Debian's package.
+ * Whether this host can run a router: root, the TAP device, settings of the kernel, the programs that we start. Each
+ * missing requirement has a remedy, with the name of Debian's package.
  */
 import { access, constants } from "node:fs/promises";
 import { hostError } from "./error.ts";
@@ -9,7 +9,7 @@ import { isInstalled } from "./run.ts";
 export interface Requirement {
   readonly name: string;
   readonly met: boolean;
-  /** What to do when it is not met. */
+  /** The advice if it is not met. */
   readonly remedy: string;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Our own programs, by name: `router/main` is TypeScript in a clone and JavaScript in a package, whose bundler puts files
- * together but keeps programs, and what is beside them, one folder below the root.
+ * Our own programs, by name: `router/main` is TypeScript in a clone and JavaScript in a package, whose bundler puts
+ * files together but keeps programs, and the files beside them, one folder below the root.
  */
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Where the installation is that this process runs from, without a slash at the end. */
+/** The root of the installation that this process runs from, without a slash at the end. */
 export const installation = fileURLToPath(new URL("..", import.meta.url)).replace(/\/$/, "");
 
 /** The path of a program of this installation. */

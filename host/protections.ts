@@ -8,10 +8,9 @@ import { hostError } from "./error.ts";
 const failures = new Map<string, string>();
 
 /**
- * Runs `write`, and counts the protection as missing from a failure until the next success. So the caller must retry, and must also
- * use this function to remove a protection that is no longer needed.
- * @param protection its name for users, such as "the anti-spoofing rules"
- * @throws what `write` throws
+ * Runs `write`, and counts the protection as missing from a failure until the next success. So the caller must retry,
+ * and must also use this function to remove a protection that is no longer needed. @param protection its name for
+ * users, such as "the anti-spoofing rules" @throws the errors of `write`
  */
 export async function protecting<T>(protection: string, write: () => Promise<T>): Promise<T> {
   try {

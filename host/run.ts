@@ -1,7 +1,7 @@
 /**
  * The only place that starts a program. Arguments are arrays, never a shell's words; every run has a time limit and a
- * limit on its output; a failure is a `WeaveError` with code `HOST_COMMAND_FAILED` that names the command and what it
- * wrote to standard error. Cost: 2 to 3 ms a program. Secrets go through `input` or a file, never through arguments.
+ * limit on its output; a failure is a `WeaveError` with code `HOST_COMMAND_FAILED` that names the command and its
+ * standard error. Cost: 2 to 3 ms a program. Secrets go through `input` or a file, never through arguments.
  *
  * A program is run inside another network namespace with `nsenter --net`, not with `ip netns exec`: the latter mounts a
  * new /sys, which hides the cgroups from container runtimes.
@@ -17,7 +17,7 @@ export interface RunOptions {
   /** Text for standard input; empty when absent. */
   readonly input?: string | undefined;
   readonly timeoutMs?: number | undefined;
-  /** Exit statuses that are no failure; 0 only when absent. */
+  /** Exit statuses that count as success. Default: 0. */
   readonly acceptStatus?: readonly number[] | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
 }
@@ -48,14 +48,11 @@ const packageOf: Readonly<Record<string, string>> = {
   ip6tables: "iptables",
 };
 
-/**
- * Runs a program to its end and returns what it printed.
- * @throws HOST_COMMAND_FAILED, HOST_COMMAND_MISSING
- */
+/** Runs a program to its end and returns its output. @throws HOST_COMMAND_FAILED, HOST_COMMAND_MISSING */
 export async function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const [program, ...words] = inNamespace(options.netns, command, args);
   const child = spawn(program, words, {
-    // In a session of its own: Ctrl-C at a terminal reaches us, who decide, and not half of what we are doing.
+    // In a session of its own, so that Ctrl-C at a terminal reaches only us and does not kill it half-way.
     detached: true,
     stdio: ["pipe", "pipe", "pipe"],
     env: { ...process.env, LC_ALL: "C", ...options.environment },
@@ -84,7 +81,7 @@ export interface BackgroundOptions {
   readonly logFile?: string | undefined;
   readonly workingDirectory?: string | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
-  /** For a program of Node's, which gets it as its first message: it goes on listening where we do, whatever its namespace. */
+  /** A Node program gets this as its first message, and keeps listening in our namespace, whatever its own. */
   readonly server?: Server | undefined;
 }
 
@@ -131,7 +128,7 @@ export interface Resident {
   write(text: string): void;
 }
 
-/** Starts one. `onLine` gets each line of its output; `onEnd` is told once, also when it does not start. */
+/** Starts a resident program. `onLine` gets each line of its output; `onEnd` is called once, also if it does not start. */
 export function runResident(
   command: string,
   netns: string | undefined,
@@ -168,10 +165,10 @@ export async function runInForeground(
   let child: ChildProcess | undefined;
   const passed = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
   const pass = (signal: NodeJS.Signals) => {
-    // A terminal sends its signals to the whole group, the child included: only what came to us alone is passed on.
+    // A terminal sends its signals to the whole group, the child included, so pass on only those that reached us alone.
     if (!(process.stdin.isTTY && (signal === "SIGINT" || signal === "SIGQUIT"))) child?.kill(signal);
   };
-  // Before the start: what the program prints first may be the cue for a signal.
+  // Listen before the start: the program's first output may trigger a signal.
   for (const signal of passed) process.on(signal, pass);
   try {
     const started = spawn(command, args, { stdio: "inherit", env: { ...process.env, ...environment } });

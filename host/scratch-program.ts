@@ -1,13 +1,13 @@
 /**
- * For tests of what belongs to a process in its network namespace, as sockets do: a program in a scratch namespace that
- * evaluates what it is asked. `using log = scratchProgram(host, 'import ...; const log = ...;')`.
+ * For tests of a process's own resources in a network namespace, such as sockets: a program in a scratch namespace that
+ * evaluates expressions. `using log = scratchProgram(host, 'import ...; const log = ...;')`.
  */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { ScratchNamespace } from "./scratch-namespace.ts";
 
 export interface ScratchProgram extends Disposable {
-  /** The value of an expression of JavaScript, which sees what `setUp` declared; one question at a time. */
+  /** Evaluates a JavaScript expression in the scope of `setUp`; one at a time. */
   ask<Answer>(expression: string): Promise<Answer>;
 }
 

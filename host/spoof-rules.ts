@@ -29,12 +29,11 @@ import {
 import type { Selector } from "./nftables/selectors.ts";
 import type { Hook } from "./nftables/transaction.ts";
 
-/** Who may send what. */
 export const spoofTable = { family: "bridge", name: "weave" } as const;
 /** Keeps packets of ports from the host's IP stack, containers' from its loopback addresses, and all but DNS from its link-local one. */
 export const portTable = { family: "inet", name: "weave" } as const;
 
-/** What each port may send with. */
+/** The source addresses that each port may use. */
 export const identitySets = {
   macs: { name: "macs", key: ["ifname", "ether_addr"] },
   addresses4: { name: "addresses4", key: ["ifname", "ipv4_addr"] },
@@ -66,7 +65,7 @@ export const refusedMaps = {
 } as const satisfies Record<string, NamedSet>;
 
 const { macs, addresses4, addresses6, networks4, networks6, routers6 } = identitySets;
-/** The port that the frame came from has this in the set. */
+/** Matches if the set has this field's value for the frame's port. */
 const mayUse = (field: Selector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
 const overlayPorts = "weave-*";
 const fromOverlay = match("iifname", "==", overlayPorts);
@@ -146,7 +145,7 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
     [isRarp, match("meta pkttype", "==", "broadcast"), accept],
     [goto("refused")],
   ],
-  /** Duplicate address detection (RFC 4862), as with ARP, and what else a host sends before it has an address. */
+  /** Duplicate address detection (RFC 4862), as with ARP, and other packets that a host sends before it has an address. */
   unaddressed6: [
     [match("icmpv6 type", "==", ["nd-router-solicit", "mld-listener-report", "mld2-listener-report"]), accept],
     [match("icmpv6 type", "==", "nd-neighbor-solicit"), mayUse("@th,64,128", addresses6), accept],
@@ -170,7 +169,7 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
     [mayUse("ip daddr", networks4), accept],
     [goto("refused")],
   ],
-  /** All but claims to others' addresses, errors as above, and what only routers and DHCP servers send. */
+  /** Everything but claims to others' addresses, errors as above, and packets that only routers and DHCP servers send. */
   sent6: [
     // The bridge looks for MLD behind an authentication header, and these rules cannot.
     [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), counterNamed("spoofed"), drop],
@@ -235,7 +234,7 @@ const portRules: readonly Rule[] = [
 ];
 const isDns = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", 53)];
 const dnsClients: NamedSet = { name: "dns_clients", key: "ipv4_addr", timeoutMs: 10_000, ...filledByPackets };
-/** A third of what the server can answer. All clients share its socket, whose queue one flood would fill. */
+/** A third of the server's capacity. All clients share its socket, whose queue one flood would fill. */
 const dnsClientLimit = limitPerSecond({ packets: 12_000, burst: 128, isOver: true });
 const dnsRules: readonly Rule[] = [
   [match("iifname", "==", "lo"), accept],
@@ -246,7 +245,7 @@ const dnsRules: readonly Rule[] = [
     update(dnsClients.name, "ip saddr", dnsClientLimit),
     drop,
   ],
-  // Not from the underlay: the server forwards questions, and tells the mesh's names.
+  // Not from the underlay: the server forwards queries, and reveals the mesh's names.
   ...[overlayBridge, `${separateBridgePrefix}*`, "docker*", "podman*"].map((name) => [
     match("iifname", "==", name),
     ...isDns,

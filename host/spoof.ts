@@ -25,7 +25,7 @@ import { listCounters, listElements } from "./nftables/listing.ts";
 import type { Element, Value } from "./nftables/rules.ts";
 import { type identitySets, refusedMaps, spoofTable, spoofTables } from "./spoof-rules.ts";
 
-/** What a port may send with. */
+/** The source addresses that a port may use. */
 export interface PortIdentity {
   readonly mac: string;
   readonly addresses: readonly Ipv4[];
@@ -112,12 +112,12 @@ function withoutNested(allowed: readonly string[]): readonly string[] {
   }, []);
 }
 
-/** What containers sent in vain. */
+/** Counts of containers' dropped frames. */
 export interface PortDrops {
   /** Frames since the table was made. */
   readonly spoofed: number;
   readonly stormed: number;
-  /** Of each port that sent such frames within the last two minutes, the first one of each family. */
+  /** For each port that sent such frames within the last two minutes, the first one of each family. */
   readonly refused: readonly RefusedSender[];
 }
 

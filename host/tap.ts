@@ -17,8 +17,8 @@ export const overlayTap = "weave-tap";
 const framesPerQueue = 500;
 
 /**
- * Makes the device when there is none, with a queue for each container (datapath/native/tap_queues.h), and sets its MTU.
- * @throws HOST_INTERFACE_TAKEN when an interface of the name is no TAP device
+ * Makes the device when there is none, with a queue for each container (datapath/native/tap_queues.h), and sets its
+ * MTU. @throws HOST_INTERFACE_TAKEN if another kind of interface has the name
  */
 export async function ensureTap(name: string, mtu: number, netns?: string): Promise<void> {
   const found = await getLink(name, netns);
@@ -28,7 +28,7 @@ export async function ensureTap(name: string, mtu: number, netns?: string): Prom
     });
   }
   if (found === undefined) await addLink(name, { kind: "tun" }, netns);
-  // Never less than what is attached, or the kernel would cut each super-frame before the device.
+  // Never less than on the attached ports, or the kernel would cut each super-frame before the device.
   await setLink(name, { mtu, gsoMaxSize: gsoMaxSizes.kernel, txQueueLength: framesPerQueue }, netns);
   // Or the host would send neighbour discovery of its own over the overlay.
   await switchOffIpv6([name], netns);

@@ -1,14 +1,14 @@
-/** Works that wait for each other, in the order in which they came. */
+/** Queues for asynchronous jobs, which run in the order of their calls. */
 
 /**
- * One at a time: each begins when the earlier ones have ended, well or badly, and never within the call, so that the caller
- * may still add to what the work will find.
+ * Runs jobs one at a time. Each begins when the earlier ones have settled, and never within the call, so that the
+ * caller may still change the state that the job will read.
  */
 export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
     const mine = last.then(work);
-    // Its caller hears of a failure; the next one's turn comes all the same.
+    // Only its caller gets a failure; the next job runs regardless.
     last = mine.catch(() => {});
     return mine;
   };
@@ -46,7 +46,7 @@ export function sparingly(work: () => void, share = 20): () => void {
   };
 }
 
-/** Only so many are under way at a time. */
+/** Runs at most `count` jobs at a time. */
 export function atMost(count: number): <T>(work: () => Promise<T>) => Promise<T> {
   let free = count;
   const waiting: (() => void)[] = [];
@@ -63,7 +63,7 @@ export function atMost(count: number): <T>(work: () => Promise<T>) => Promise<T>
   };
 }
 
-/** Work under one name is done one after the other, in the order in which it came. */
+/** Jobs with the same name run one after the other, in the order of their calls. */
 export function queuesByName(): <T>(name: string, work: () => Promise<T>) => Promise<T> {
   const last = new Map<string, Promise<unknown>>();
   return async (name, work) => {

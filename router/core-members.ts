@@ -1,4 +1,4 @@
-/** What membership means for the router's other machines, and for requests on a host that is not a member. */
+/** The effects of membership on the router's other machines, and on requests to a host that is not a member. */
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { Machines } from "./core-machines.ts";
 import type { InnerMessage } from "./core-messages.ts";

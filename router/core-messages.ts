@@ -1,4 +1,4 @@
-/** What the router's machines send each other within a step, and which of them an input, a payload or a request is for. */
+/** The messages between the router's machines within a step, and the routing of inputs, payloads and requests to them. */
 import type { DatapathInput } from "../datapath/datapath-types.ts";
 import type { GossipInput, GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesInput } from "../gossip/shared-values.ts";
@@ -46,7 +46,7 @@ export function isAboutMembers(body: RouterRequest): body is MembersRequest {
   return ["replace-key", "accept-key", "invite", "cancel-invitation", "eject", "admit", "recover"].includes(body.kind);
 }
 
-/** Where an input from outside goes. */
+/** Routes an input from outside to its machines. */
 export function messagesOf(
   input: Exclude<RouterInput, { readonly kind: "wake" | "request" }>,
 ): readonly InnerMessage[] {
@@ -113,7 +113,7 @@ export function deliveryOf({
   }
 }
 
-/** What the datapath process says may show on the map; most of all it speaks of MACs. */
+/** Whether a message of the datapath process may change the map. Most are about MACs and do not. */
 function mayChangePaths(input: Extract<DatapathInput, { readonly kind: `process${string}` }>): boolean {
   return input.kind !== "process" || ["path", "fast-path", "counters"].includes(input.message.kind);
 }

@@ -1,8 +1,8 @@
 /**
- * What the datapath and address management need from the mesh's view of the topology: peers with hops and floods for
- * the one, who is present for the other. Present is whoever is reached, over however many links: control connections are
- * fewer than peers in a sparse mesh, and frames go directly all the same. What is flooded follows the links, so that no
- * host copies it more often than it has connections. Pure derivations; O(peers) hops and one broadcast tree a source.
+ * Derives from the topology the datapath's peers, hops and floods, and the present peers for address management. A peer
+ * is present if it is reachable over any number of links: a sparse mesh has fewer control connections than peers, and
+ * frames still go directly. Floods follow the links, so that no host sends more copies than it has connections. Pure;
+ * O(peers) hops and one broadcast tree a source.
  */
 
 import { type Endpoint, parseHostPort } from "../base/address.ts";
@@ -47,7 +47,7 @@ export function overlayOf(
   return { kind: "overlay", self: overlayPeer(self, []), peers, floods };
 }
 
-/** Who counts as present; ourselves always. */
+/** The present peers, always including this host. */
 export function peersOf(view: TopologyView): PeersInput {
   const present = new Set<PeerKey>([view.self]);
   const nicknames = new Map<PeerKey, string>();
@@ -58,7 +58,7 @@ export function peersOf(view: TopologyView): PeersInput {
   return { kind: "peers", present, nicknames };
 }
 
-/** Before there is a view. */
+/** Empty before there is a view. */
 export function presentIn(view: TopologyView | undefined): ReadonlySet<PeerKey> {
   return view === undefined ? new Set() : peersOf(view).present;
 }
@@ -70,8 +70,8 @@ export function standingOf(view: TopologyView | undefined, peer: PeerKey) {
 }
 
 /**
- * Where hosts listen for control connections: addresses that this host has connected to, or was called from. What other hosts
- * report is left out: a member could name any server.
+ * Where hosts listen for control connections: addresses that this host has connected to, or was called from. Addresses
+ * that other hosts report are left out: a member could name any server.
  */
 export function controlEndpoints(view: TopologyView): readonly Endpoint[] {
   return (view.peers.get(view.self)?.connections ?? []).flatMap(({ peer, remote }) => {
@@ -93,7 +93,7 @@ function isPresent(peer: PeerView): boolean {
   return peer.reachable || peer.stale;
 }
 
-/** `routes`: by links. Frames take the peer itself first, as soon as it answers where the topology says that it is. */
+/** `routes`: the next hops by links. Frames prefer the peer itself, as soon as it answers at its address in the topology. */
 function overlayPeer(peer: PeerView, routes: readonly PeerKey[], networks?: readonly number[]): OverlayPeer {
   const { key, name, shortId, underlay, stale } = peer;
   const isFirst = routes[0] === key;

@@ -1,4 +1,4 @@
-/** What the router without I/O takes and gives; the shell (`drive.ts`) and the simulator drive the same. */
+/** Inputs and outputs of the router without I/O, for the shell (`drive.ts`) and the simulator. */
 
 import type { Cidr } from "../base/address.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
@@ -38,13 +38,13 @@ export interface RouterOptions {
   readonly nickname: string;
   /** Ed25519 seed, 32 bytes, from the state directory. */
   readonly identitySeed: Uint8Array;
-  /** Random at each launch, 8 bytes: tells a twin from ourselves restarted. */
+  /** Random at each launch, 8 bytes: distinguishes a twin from our own restart. */
   readonly bootNonce: Uint8Array;
-  /** What sessions may be sealed with, best first (`suitePreference`). */
+  /** The allowed suites, best first (`suitePreference`). */
   readonly suites: readonly DataSuite[];
   /** MTU of bridge and containers' interfaces; undefined where frames have no length, in simulations. */
   readonly overlayMtu: number | undefined;
-  /** What is passed on of others' unicast, in kilobits a second; 0: nothing; undefined: all. */
+  /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
   readonly relayKbits?: number | undefined;
   /** How a host without a mesh gets into a closed one. Present: the mesh is encrypted. */
   readonly membership?: Pick<MembersOptions, "found" | "join" | "unixMs"> | undefined;

@@ -1,12 +1,12 @@
 /**
- * The router without I/O: its state machines composed into one (`docs/architecture.md`). The shell (`drive.ts`) and
- * the simulator drive exactly this file.
+ * The router without I/O: its state machines composed into one (`docs/architecture.md`). The shell (`drive.ts`) and the
+ * simulator drive exactly this file.
  *
- * Machines speak to each other through one queue, first in first out, that is worked off within the step; so an output
- * that follows from a `persist` stands behind it in the outputs, and the barrier holds across machines. Every step ends:
- * a chain of inner messages longer than `innerMessagesMax` is a programmer's error. What is dear and may wait a moment
- * (the datapath's tables after a change of topology) is done once for many changes. Cost: that of the machines, plus O(1)
- * an inner message.
+ * Machines communicate through one FIFO queue that is drained within the step; so an output that follows from a
+ * `persist` comes after it in the outputs, and the barrier holds across machines. Every step ends: a chain of inner
+ * messages longer than `innerMessagesMax` is a programmer's error. Expensive work that can wait a moment (the
+ * datapath's tables after a change of topology) is done once for many changes. Cost: that of the machines, plus O(1) an
+ * inner message.
  */
 import { formatCidr } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
@@ -39,19 +39,19 @@ import type { RouterInput, RouterOptions, RouterOutput, RouterPorts, RouterReque
 import type { RouterStatus } from "./status/router-status.ts";
 
 export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterStatus> {
-  /** Parts of the status, for who asks often. */
+  /** Parts of the status, for frequent callers. */
   ipamStatus(): RouterStatus["ipam"];
   topology(): RouterStatus["topology"];
   peerAddresses(): readonly string[];
   /** True for all hosts of a mesh without admins. */
   isAdmin(peer: PeerKey): boolean;
-  /** What hosts share with the whole mesh. */
+  /** The values that hosts share with the whole mesh. */
   readonly values: SharedValuesView;
-  /** Who owns which addresses, where the mesh routes; the same object while nothing changed. */
+  /** The owners of addresses in a routed mesh; the same object while nothing changed. */
   ownership(): Ownership | undefined;
   /** Which hosts may use which addresses; undefined without a ring. */
   addressUsers(): AddressUsers | undefined;
-  /** What other hosts said of themselves. */
+  /** Other hosts' descriptions of themselves. */
   survey(): SurveyStatus;
   /** Always true in a mesh without admins. */
   isMember(host: PeerKey): boolean;
@@ -66,7 +66,7 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
 
 /** Inner messages of one step; thousands of peers that come at once stay far below. */
 const innerMessagesMax = 1_000_000;
-/** Between two changes of the datapath's tables, which cost as much as there are peers; the first one goes at once. */
+/** Paces changes of the datapath's tables, which cost O(peers). The first one is immediate. */
 const overlayPacing = { leastMs: 250, leastPerPeerMs: 10, mostMs: 250, mostPerPeerMs: 5 };
 /** The same for the owners of addresses. A host's first frames from new space wait for it, and only for a second. */
 const ownershipPacing = { leastMs: 20, mostMs: 250 };
@@ -86,17 +86,17 @@ class Core implements RouterCore {
   readonly #overlayPacing = new Pacing(overlayPacing);
   #peers: PeersInput | undefined;
   #overlay: OverlayInput | undefined;
-  /** As the datapath has them. Undefined approvals: they changed. */
+  /** The values that the datapath has. `#approvals` is undefined after they changed. */
   #users: AddressUsers | undefined;
   #approvals: readonly Approval[] | undefined;
-  /** They may have changed. */
+  /** Whether the owners may have changed. */
   #ownershipDue = false;
   readonly #ownershipPacing = new Pacing(ownershipPacing);
   /** A twin of ours was seen: no address is given any more. */
   #fenced = false;
   #steps = 0;
   #innerMost = 0;
-  /** When each machine wants to be woken: changes by its steps only, and is dear to ask after each of all. */
+  /** Caches each machine's wakeAt(). Only a step of that machine changes it. */
   readonly #wakeAts = { members: 0, mesh: 0, gossip: 0, ipam: 0, survey: 0, datapath: 0 };
 
   constructor(machines: Machines) {
@@ -455,7 +455,7 @@ class Core implements RouterCore {
     this.#post({ to: "datapath", input: { kind: "ownership", ...users, blocks, approvals: this.#approvals } });
   }
 
-  /** Once a step at most, when everything else has been worked off: who is there, and the datapath's tables. */
+  /** Updates the present peers and the datapath's tables. At most once a step, after the queue is drained. */
   #refreshOverlay(now: Millis): void {
     const view = this.#view;
     if (!view || !this.#overlayDue) return;

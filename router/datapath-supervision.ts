@@ -22,15 +22,15 @@ export interface ProcessEvents {
 
 export interface SupervisionPorts {
   /**
-   * What it must be started with: one that runs with other flags is replaced, which interrupts traffic for a moment; but
-   * the MTU it can be told.
+   * The required flags. A process with other flags is replaced, which interrupts traffic for a moment; only the MTU can
+   * be changed while it runs.
    */
   readonly wanted: {
     readonly port: number;
     readonly underlayMtu: number;
     readonly fastPath: boolean;
   };
-  /** Makes sure that a process runs, and connects to it. `started` tells whether it had to be started. */
+  /** Makes sure that a process runs, and connects to it. `started` is true if it had to be started. */
   open(events: ProcessEvents): Promise<{ readonly connection: ProcessConnection; readonly started: boolean }>;
   feed(input: RouterInput): void;
   event(event: EventOutput): void;
@@ -38,8 +38,8 @@ export interface SupervisionPorts {
 
 export interface DatapathSupervision {
   /**
-   * Resolves when the first connection stands.
-   * @throws what `open` threw: at launch a datapath that does not start is the launch's failure
+   * Resolves when the first connection is up. @throws the error of `open`, so that the launch fails if the datapath
+   * does not start
    */
   start(): Promise<void>;
   /** Dropped while there is no process: the machine sends everything again after `process-up`. */
@@ -48,7 +48,7 @@ export interface DatapathSupervision {
   setUnderlay(mtu: number, addresses: readonly string[]): void;
   /** How many processes were started. */
   starts(): number;
-  /** No supervision any more; `stopProcess` asks the process to end. */
+  /** Ends the supervision. `stopProcess` also asks the process to end. */
   end(stopProcess: boolean): void;
 }
 
@@ -56,7 +56,7 @@ type State = Extract<FromProcess, { readonly kind: "state" }>;
 
 const retryMsFirst = 50;
 const retryMsMax = 2_000;
-/** As many addresses of this host as a process takes. */
+/** The most addresses of this host that a process accepts. */
 const addressesMax = 16;
 /** A process that ran for this time counts as started successfully. */
 const settledMs = 10_000;
@@ -143,7 +143,7 @@ class Supervision implements DatapathSupervision {
     return port === wanted.port && fastPath === wanted.fastPath;
   }
 
-  /** It ends, the connection with it, and the next attempt starts another. */
+  /** Stops the process. Its connection ends, and the next attempt starts another. */
   #replace({ port, fastPath }: State): void {
     const { wanted } = this.#ports;
     const facts = {

@@ -1,6 +1,6 @@
 /**
- * Drives the router without I/O (`core.ts`) on a real host: feeds it what sockets, the datapath process, callers and the
- * clock bring, one input at a time, and carries out the outputs in their order. There is one timer, for `wakeAt`, on the
+ * Drives the router without I/O (`core.ts`) on a real host: feeds it inputs from sockets, the datapath process, callers
+ * and the clock, one at a time, and carries out the outputs in their order. There is one timer, for `wakeAt`, on the
  * monotonic clock.
  *
  * `persist` is written and synced before the outputs behind it are carried out. All writes of one turn of the event
@@ -23,7 +23,7 @@ type Listener<Kind> = (output: Extract<Output, { readonly kind: Kind }>) => void
 
 export const transportKinds = ["dial", "resolve", "write", "close"] as const;
 
-/** What the driver needs of the machine; `Status` is `RouterStatus` in the product. */
+/** The machine that is driven. `Status` is `RouterStatus` in the product. */
 export type DrivenCore<Status> = Machine<RouterInput, RouterOutput, Status>;
 
 export interface DrivePorts {
@@ -33,7 +33,7 @@ export interface DrivePorts {
   persist(writes: PersistOutput["writes"]): void;
   /** How long a caller waited for an address of the mesh, until it was durable. */
   allocated(ms: Millis): void;
-  /** How long a step, with what it brought about, held the process up. */
+  /** How long a step and its outputs blocked the process. */
   took(ms: Millis): void;
   /** A step threw, or a write did not become durable. Does not return to the caller's work. */
   crash(error: unknown, lastInputs: readonly RememberedInput[]): void;
@@ -58,7 +58,7 @@ export interface Drive<Status> {
    */
   request<R extends RouterRequest>(body: R, timeoutMs?: Millis, signal?: AbortSignal): Promise<ReplyOf<R>>;
   status(): Status;
-  /** No timer, no inputs any more; callers that wait get API_ROUTER_ENDING. */
+  /** Stops the timer and ignores further inputs. Waiting callers get API_ROUTER_ENDING. */
   end(): void;
 }
 
@@ -87,9 +87,9 @@ class Driver<Status> implements Drive<Status> {
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Map<Output["kind"], readonly ((output: Output) => void)[]>();
   readonly #last: RememberedInput[] = [];
-  /** The one under way, and those that came meanwhile. */
+  /** The current job, and those that arrived meanwhile. */
   #works: ((now: Millis) => void)[] = [];
-  /** From the first `persist` on that is not durable yet. */
+  /** The outputs from the first `persist` that is not durable yet. */
   #held: RouterOutput[] = [];
   #ended = false;
   #timer: NodeJS.Timeout | undefined;
@@ -133,7 +133,7 @@ class Driver<Status> implements Drive<Status> {
     return new Promise<Granted>((resolve, reject) => {
       const giveUp = (error: Error) => {
         const isAnswered = this.#held.some((output) => output.kind === "reply" && output.request === request);
-        // Reply even while the data waits for the disk, so that the caller can release what it got.
+        // Reply even while the data waits for the disk, so that the caller can release its addresses.
         if (isAnswered || !this.#waiting.has(request)) return;
         settled();
         this.feed({ kind: "cancel", request });
@@ -173,7 +173,7 @@ class Driver<Status> implements Drive<Status> {
     for (const waiting of Array.from(this.#waiting.values())) waiting.reject(endingError());
   }
 
-  /** At once, or after the work that is under way. */
+  /** Runs a job at once, or after the current one. */
   #do(work: (now: Millis) => void): void {
     if (this.#ended) return;
     this.#works.push(work);
@@ -208,7 +208,7 @@ class Driver<Status> implements Drive<Status> {
     setImmediate(() => this.#do(() => this.#release()));
   }
 
-  /** One transaction of all that waits to be durable, and everything behind. */
+  /** Writes all waiting `persist` outputs in one transaction, then carries out the outputs behind them. */
   #release(): void {
     const outputs = this.#held;
     this.#held = [];
@@ -223,7 +223,7 @@ class Driver<Status> implements Drive<Status> {
 
   #reply(request: number, reply: IpamReply): void {
     const waiting = this.#waiting.get(request);
-    if (waiting === undefined) return; // given up, and the machine was told
+    if (waiting === undefined) return; // the caller gave up, and the machine knows
     if (reply.ok) waiting.resolve(reply);
     else waiting.reject(new WeaveError(reply.code, reply.message));
   }

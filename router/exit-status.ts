@@ -3,7 +3,7 @@
 export const exitStatus = {
   /** Stopped as asked. */
   done: 0,
-  /** A failure that a new start may mend. */
+  /** A failure that a new start may fix. */
   failed: 1,
   /** A flag or the configuration file is wrong, or a range must be chosen. */
   usage: 64,
@@ -24,7 +24,7 @@ export const permanentStatuses: readonly number[] = [
   exitStatus.identity,
 ];
 
-/** What passes by itself: space is freed, another process ends. */
+/** Temporary failures: space may be freed, the other process may end. */
 const passing: readonly string[] = ["STORE_FULL", "STORE_LOCKED"];
 
 /** The exit status for an error that ended the router. */

@@ -46,10 +46,10 @@ interface HandlersParts {
   readonly features: Features;
   readonly ends: Ends;
   survey(): SurveyStatus;
-  /** Of the interfaces that lead to other hosts. */
+  /** The addresses of the interfaces that lead to other hosts. */
   underlayAddresses(): readonly string[];
   datapathStarts(): number;
-  /** Of the kernel's own path; undefined without a guard. */
+  /** The counters of the kernel's own path; undefined without a guard. */
   fastPath(): Promise<FastPathCounters | undefined>;
   floodFilter(): Promise<FloodFilterView>;
   /** Of the last ten minutes. */

@@ -13,7 +13,7 @@ export interface Heap {
 }
 
 export interface HeapKeeper {
-  /** Now and then. */
+  /** Call it regularly. */
   readonly look: () => void;
   /** Call this after work for a caller, before the next. */
   readonly rest: () => void;

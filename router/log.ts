@@ -21,13 +21,13 @@ export interface RouterLog {
   counters(): Readonly<Record<string, number>>;
   /** Until the router ends. */
   setLevel(level: LogLevel): void;
-  /** Tells every event, however many; returns how to stop. */
+  /** Calls `take` for every event, without a rate limit. Returns a function that unsubscribes. */
   subscribe(take: (event: EventView) => void): () => void;
-  /** Those of the last hour, oldest first. */
+  /** The events of the last hour, oldest first. */
   past(): readonly EventView[];
 }
 
-/** Ten megabytes are a month of a quiet mesh; six files bound what a noisy one takes. */
+/** Ten megabytes are a month of a quiet mesh; six files bound the space of a noisy one. */
 const fileBytesMax = 10 * 1024 * 1024;
 const oldFiles = 5;
 const linesPerWindow = 20;
@@ -39,7 +39,7 @@ export interface LogOptions {
   /** Undefined: standard error only. */
   readonly file: string | undefined;
   readonly level: LogLevel;
-  /** Also writes text to standard error, for a person. */
+  /** Also writes text to standard error. */
   readonly echo: boolean;
 }
 

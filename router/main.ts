@@ -1,8 +1,8 @@
 /**
  * The router's process: `node router/main.ts [FLAGS] [PEER...]`, flags as in `weave launch`. SIGTERM and SIGINT end the
  * router alone, as for an upgrade: the datapath process and containers' traffic go on. Exit statuses are those of
- * `exit-status.ts`: 0 as asked, 1 a failure that a new start may mend, 64 a flag, 69 the host, 70 a broken assertion (the last
- * inputs are dumped next to the log), 73 the state directory, 78 the identity.
+ * `exit-status.ts`: 0 as asked, 1 a failure that a new start may fix, 64 a flag, 69 the host, 70 a broken assertion
+ * (the last inputs are dumped next to the log), 73 the state directory, 78 the identity.
  */
 
 import { writeFileSync } from "node:fs";
@@ -28,7 +28,7 @@ async function main(): Promise<void> {
   delete process.env["WEAVE_PASSWORD"];
   const log = openLogOf(config);
   const crash = (error: unknown, lastInputs: readonly RememberedInput[]) => {
-    // A full or failing disk is no fault of ours: nothing may leave that is not durable, so we end, and a start tells more.
+    // A full or failing disk is not a bug. Nothing may be sent that is not durable, so exit; the next start reports details.
     if (error instanceof WeaveError && error.code.startsWith("STORE_")) {
       log.logger.error({ code: error.code, reason: error.message }, "store-failed");
       announceFailure(paths, error);

@@ -9,7 +9,7 @@ import { newRecoveryPhrase } from "../mesh/members/recovery-phrase.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 
-/** @throws CONFIG_INVALID when the options do not say how to get into a mesh */
+/** @throws CONFIG_INVALID if the options give no way to found or join a mesh */
 export function membershipOf(
   { open, password, join, joinSetting, targets, stateDirectory }: RouterConfig,
   store: DurableState,

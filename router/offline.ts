@@ -1,7 +1,7 @@
 /**
- * Ending and removing what a router leaves when none runs: `node router/offline.ts stop` ends a datapath process that
- * outlived its router; `reset` also removes bridge, containers' interfaces, rules and state. For `weave stop` and
- * `weave reset --force`. The state directory is the configured one.
+ * Cleans up while no router runs: `node router/offline.ts stop` ends a datapath process that outlived its router;
+ * `reset` also removes bridge, containers' interfaces, rules and state. For `weave stop` and `weave reset --force`. The
+ * state directory is the configured one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runPaths } from "../api/paths.ts";

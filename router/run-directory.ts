@@ -1,6 +1,6 @@
 /**
- * What a running router leaves for the command to find, in the run directory: its process id, and why the last start
- * failed. Both are hints for people and scripts; whether a router runs is asked of its socket.
+ * The files that a router leaves in the run directory for the command: its process id, and why the last start failed.
+ * Both are only hints; its socket shows whether a router runs.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { problemOf } from "../api/error.ts";
@@ -18,14 +18,14 @@ export function announceReady(paths: RunPaths): void {
 }
 
 /**
- * For a router that ends. Its socket is gone since its server closed; one that is there belongs to the next router, which
- * may be up already, and so may the process id.
+ * Removes the process id of a router that ends, unless it is the next router's. Leaves the socket: ours vanished when
+ * its server closed, so any socket there is the next router's.
  */
 export function withdraw(paths: RunPaths): void {
   if (readPid(paths.routerPid) === process.pid) rmSync(paths.routerPid, { force: true });
 }
 
-/** When no router runs: what a killed one left. */
+/** Removes the files of a killed router. Call it only when no router runs. */
 export function clearLeftOver(paths: RunPaths): void {
   for (const file of [paths.routerPid, paths.socket]) rmSync(file, { force: true });
 }

@@ -1,8 +1,8 @@
 /**
- * The ends of a router. *Stop*: say goodbye, end the datapath process, leave bridge, containers and state. *Leave*: hand
- * the addresses over first and remove everything afterwards. *Signal* (SIGTERM, SIGINT): the router alone ends, as for an
- * upgrade; the datapath process goes on and peers keep us as stale. Whatever happens, the process is gone `endMsMax`
- * later at most.
+ * The ends of a router. *Stop*: notify the peers, end the datapath process, leave bridge, containers and state.
+ * *Leave*: hand the addresses over first and remove everything afterwards. *Signal* (SIGTERM, SIGINT): the router alone
+ * ends, as for an upgrade; the datapath process goes on and peers keep us as stale. Whatever happens, the process is
+ * gone `endMsMax` later at most.
  */
 import type { RunPaths } from "../api/paths.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
@@ -21,7 +21,7 @@ export interface Running {
   closeFastPath(): Promise<void>;
   /** Flushes and closes control connections. */
   closeTransport(): Promise<void>;
-  /** Stops answering the API; what is being answered is answered. */
+  /** Stops accepting API requests, and finishes those under way. */
   closeApi(): Promise<void>;
   /** Closes store and lock. */
   closeState(): void;
@@ -84,7 +84,7 @@ export function endsOf(running: Running, exit: () => void): Ends {
       return once(async () => {
         await running.leaveDocker().catch(() => {});
         await running.drive.request({ kind: "stop", leave: true });
-        // Close it first, so that it does not restore what is removed below. Its failure does not matter.
+        // Close it first, so that it does not restore the state that is removed below. Its failure does not matter.
         await running.closeFastPath().catch(() => {});
         await close(true);
         await takeDownNetwork();

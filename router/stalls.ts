@@ -28,7 +28,7 @@ export interface LoopDelay {
   reset(): void;
 }
 
-/** By default of this process's loop. */
+/** Watches this process's event loop by default. */
 export function watchStalls(now: () => Millis, loop: LoopDelay = eventLoopDelay()): Stalls {
   /** By minute. */
   const longest = new Map<number, Millis>();

@@ -2,8 +2,8 @@
  * The state directory, by default `/var/lib/weave`: `identity.json` (the secret seed and the facts of the machine that
  * made it, 0600), `weave.db` (the durable store: ring, addresses, targets, incarnation), and `lock`. Only one router
  * can use it at a time: the lock (`host/file-lock.ts`) ends with its process. On another machine the directory is
- * refused until the user says whether the host moved or was cloned. `twin-seen` exists when the last router was fenced:
- * with it a clone gets a new identity even if its machine looks the same.
+ * refused until the user declares whether the host moved or was cloned. `twin-seen` exists when the last router was
+ * fenced: with it a clone gets a new identity even if its machine looks the same.
  */
 
 import { randomBytes } from "node:crypto";
@@ -28,8 +28,8 @@ export interface OpenStateOptions {
   readonly path: string;
   readonly machine: MachineFacts;
   /**
-   * What to do when the machine changed; undefined refuses. `new` has its way as well when the last router was fenced,
-   * once: a router that is started again with the same flags keeps the identity that it made.
+   * The identity to use if the machine changed; undefined refuses to launch. `new` also applies once after the last
+   * router was fenced: a router that is started again with the same flags keeps the identity that it made.
    */
   readonly identity: "keep" | "new" | undefined;
 }
@@ -54,7 +54,7 @@ export function openStateDirectory(options: OpenStateOptions): StateDirectory {
   }
 }
 
-/** The router is fenced: the next one may be told to take a new identity, whatever the machine says. */
+/** Records that the router is fenced, so that the next launch may take a new identity even on the same machine. */
 export function noteTwin(path: string): void {
   usable(path, () => writeFileSync(`${path}/${twinFile}`, "", { mode: 0o600 }));
 }
@@ -75,7 +75,7 @@ const identityFile = "identity.json";
 const twinFile = "twin-seen";
 const storeFile = "weave.db";
 const lockFile = "lock";
-/** Of the Kubernetes agent: what it remembers means another router. */
+/** The prefix of the Kubernetes agent's files, which are valid only for the router that they were written for. */
 const kubeFiles = "kube-";
 const lockPidFile = "lock.pid";
 const identityVersion = 1;
@@ -92,7 +92,7 @@ export function storeIn(path: string): string {
   return `${path}/${storeFile}`;
 }
 
-/** Changes nothing. @throws STATE_UNUSABLE, STATE_CORRUPT, IDENTITY_MACHINE_CHANGED: what a launch would without `identity` */
+/** Changes nothing. @throws STATE_UNUSABLE, STATE_CORRUPT, IDENTITY_MACHINE_CHANGED, as a launch without `identity` would */
 export function checkIdentity(path: string, machine: MachineFacts): void {
   const found = identityIn(path);
   const changed = found ? changedFacts(found.record.machine, machine) : [];
@@ -110,7 +110,7 @@ function openIdentity({ path, machine, identity }: OpenStateOptions): {
   const twinSeen = existsSync(`${path}/${twinFile}`);
   rmSync(`${path}/${twinFile}`, { force: true });
   if (changed.length === 0 && !(twinSeen && identity === "new")) {
-    // A fact that the machine did not tell before is remembered from now on.
+    // A fact that was unavailable before is remembered from now on.
     if (Object.keys(machine).some((name) => found.record.machine[name] === undefined))
       writeIdentity(file, { ...found.record, machine: { ...found.record.machine, ...machine } });
     return { seed: found.seed, fresh: false };
@@ -235,7 +235,7 @@ function usable<T>(file: string, change: () => T): T {
   }
 }
 
-/** By name; a fact that the machine does not tell is left out. */
+/** By name. Unavailable facts are left out. */
 export type MachineFacts = Readonly<Record<string, string>>;
 
 export function readMachineFacts(environment: Readonly<Record<string, string | undefined>>): MachineFacts {
@@ -248,7 +248,7 @@ export function readMachineFacts(environment: Readonly<Record<string, string | u
   });
 }
 
-/** The names of facts that both know and that differ; what only one of them knows says nothing. */
+/** The names of facts that both have and that differ. A fact that only one of them has is ignored. */
 export function changedFacts(remembered: MachineFacts, found: MachineFacts): readonly string[] {
   return Object.keys(remembered).filter((name) => found[name] !== undefined && found[name] !== remembered[name]);
 }
@@ -262,7 +262,7 @@ function readLine(path: string): string | undefined {
   }
 }
 
-/** The UUID of the root file system, when it lies on a disk of its own. */
+/** The UUID of the root file system, if it is on a disk of its own. */
 function bootDisk(): string | undefined {
   const folder = "/dev/disk/by-uuid";
   try {

@@ -1,7 +1,7 @@
 /**
- * The small parent that keeps a router alive where no service manager does: `node supervisor.ts FLAGS…` runs `main.ts`
- * with the same flags, and again with back-off when it fails. It ends when the router stopped as asked, or failed in a way
- * that a new start cannot mend (`permanentStatuses`), and passes signals on. Its own end does not take the router with it.
+ * The small parent that keeps a router alive where no service manager does: `node supervisor.ts FLAGS…` runs `main.ts` with the
+ * same flags, and again with back-off when it fails. It ends when the router stopped as asked, or failed in a way that a new
+ * start cannot fix (`permanentStatuses`), and passes signals on. Its own end does not take the router with it.
  */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -89,7 +89,7 @@ export function storedNetwork(input: Fields, { name, subnet }: PodmanNetwork): F
   return { ...input, subnets: [], ipam_options: {}, options };
 }
 
-/** All that `teardown` needs: it must succeed also for a container that `setup` refused. @throws FIELD_INVALID */
+/** Reads only what `teardown` needs, which must succeed even if `setup` refused the container. @throws FIELD_INVALID */
 export function ownerOf(input: Fields): AddressOwner {
   const container = textAt(input, "container_id") ?? "";
   if (!containerId.test(container)) throw wrong("container_id", container, "64 hexadecimal digits");
@@ -123,7 +123,7 @@ export function setupOf(input: Fields): Setup {
   return { owner, network, names, ipv4, ipv6, mac };
 }
 
-/** Without repeats. */
+/** Removes duplicates. */
 function textsOf(flag: string, values: readonly unknown[]): readonly string[] {
   if (values.length > listLengthMax) throw wrong(`the number of ${flag}`, values.length, `at most ${listLengthMax}`);
   return [...new Set(values)].map((value) => {

@@ -62,7 +62,7 @@ export function deleteElement(map: number, key: Uint8Array): void {
   if (result !== -constants.errno.ENOENT) checked(result, "change a BPF map");
 }
 
-/** Of linux/bpf.h and linux/if_link.h. */
+/** From linux/bpf.h and linux/if_link.h. */
 const xdp = { attachType: 37, driverMode: 4 };
 
 /**

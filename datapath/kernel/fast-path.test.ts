@@ -154,7 +154,7 @@ test("frames take the device only between a flip that renews and one that ends, 
   await using host = await ground("h");
   const path = host.path;
   await ipBatch(["link add u0 type veth peer name u1"], path);
-  // What the kernel says of itself by IPv6 would be counted with what is sent here.
+  // The kernel's own IPv6 announcements would be counted with the test's packets.
   await host.run("sysctl", "-qw", "net.ipv6.conf.u0.disable_ipv6=1");
   await ipBatch(["link set dev u1 up", "link set dev u0 up", "addr add 10.99.0.1/24 dev u0"], path);
   await ipBatch(["neigh add 10.99.0.2 lladdr 02:00:00:00:00:99 dev u0"], path);

@@ -67,7 +67,7 @@ export class HostTunnels {
     this.#lacking = lacking;
   }
 
-  /** A device goes before its guard, and comes after it. */
+  /** A device is removed before its guard, and created after it. */
   async #keepAllBut(lacking: ReadonlyMap<Tunnel, string>): Promise<void> {
     const kept = tunnels.filter((tunnel) => !lacking.has(tunnel));
     for (const tunnel of lacking.keys()) await removeTunnel(tunnel);

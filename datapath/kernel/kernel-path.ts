@@ -48,7 +48,7 @@ export function routedSettingsOf(
     range,
     port: settings.port,
     consent: `${settings.mode}-${networks}`,
-    // While a router is away it does not hear that a peer trusts the underlay no more.
+    // While a router is down it cannot learn that a peer no longer trusts the underlay.
     consentMs: open ? undefined : restartWindowMs,
   };
 }
@@ -109,7 +109,7 @@ export class KernelPath {
     await guardRouted(settings);
     await this.#vxlan.retire();
     await ensureRouted(settings);
-    // The periodic check in router/network.ts reports what still blocks the traffic.
+    // The periodic check in router/network.ts reports firewalls that still block the traffic.
     await allowForwarding(overlayBridge, undefined, true);
     this.#route();
   }

@@ -54,7 +54,7 @@ export class RangeSocket {
     this.#socket.close();
   }
 
-  /** What cannot be sent is as good as lost. */
+  /** A failed send counts as a lost probe. */
   #send(message: Buffer, to: string): void {
     this.#socket.send(message, this.#port, to, () => {});
   }
@@ -69,7 +69,7 @@ function bound(address: string, port: number): Promise<Socket> {
     });
     socket.bind(port, address, () => {
       socket.removeAllListeners("error");
-      // Of a path that ended: the next probe tells.
+      // Errors come from a failed path, which the next probe detects.
       socket.on("error", () => {});
       socket.unref();
       resolve(socket);

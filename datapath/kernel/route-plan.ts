@@ -1,17 +1,17 @@
 /**
  * The routes of a host in a mesh that routes: a pure function of the ring (which host owns which addresses), and of the
  * peers whose direct path works. Each block that another host owns has one route: to that host's address on the common
- * segment or by a tunnel, or into the sleeve. A block of a host that is gone has none, so that containers get an error at once and the
- * sleeve does not search for the host. All other addresses of the range are routed to this host's own bridge, so that
- * its containers stay reachable whatever the ring says. Packets cannot loop: the owner of a block sends its packets
- * only to its own bridge.
+ * segment or by a tunnel, or into the sleeve. A block of a host that is gone has none, so that containers get an error
+ * at once and the sleeve does not search for the host. All other addresses of the range are routed to this host's own
+ * bridge, so that its containers stay reachable regardless of the ring. Packets cannot loop: the owner of a block sends
+ * its packets only to its own bridge.
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 
-/** A host that shares its space out by single addresses has some twenty blocks for each; more than so many cost others too much. */
+/** A host that gives away single addresses gains about twenty blocks for each. More than this would burden other hosts. */
 export const blocksPerOwnerMax = 1_024;
 /** As many as the guard has room for, with some for probes. */
 const blocksMax = 60_000;
@@ -31,13 +31,13 @@ export type Way =
   | { readonly kind: "unreachable" }
   /** To the TAP device of the owner, whose MAC is its name. */
   | { readonly kind: "sleeve"; readonly owner: PeerName }
-  /** `isProbe`: for probes alone, which tell whether the owner's blocks may go the same way. */
+  /** `isProbe`: only for probes, which test whether the owner's blocks may go the same way. */
   | ({ readonly kind: "direct"; readonly isProbe: boolean } & NextHop);
 
-/** By block, as `10.32.64.0/18`; the longest that has an address counts. */
+/** By block, as `10.32.64.0/18`. The longest prefix wins. */
 export type Plan = ReadonlyMap<string, Way>;
 
-/** Of each other owner the blocks that have routes, the largest first, and how many have none. */
+/** For each other owner: the blocks that get routes, the largest first, and how many get none. */
 function* routedBlocks({ self, owned }: Pick<Ownership, "self" | "owned">): Generator<RoutedBlocks> {
   let room = blocksMax;
   for (const [owner, ranges] of owned) {
@@ -55,7 +55,7 @@ interface RoutedBlocks {
   readonly leftOut: number;
 }
 
-/** What an operator should know: containers with addresses in blocks without a route are not reached. O(blocks). */
+/** A warning that containers in blocks without a route are not reached. O(blocks). */
 export function unroutedText(ownership: Ownership): string | undefined {
   const missing = [...routedBlocks(ownership)].filter(({ leftOut }) => leftOut > 0);
   if (missing.length === 0) return undefined;

@@ -1,21 +1,21 @@
 /**
- * Whether the direct way to a peer works, in both directions: full-size packets between the two hosts' own addresses in
- * the range, which pass only where packets of containers do. Without clock and socket: the shell sends what is `due` and
- * hands in what was answered.
+ * Whether the direct way to a peer works, in both directions: full-size packets between the two hosts' own addresses in the
+ * range, which pass only where packets of containers do. Without clock and socket: the shell sends the probes that are `due` and
+ * reports the answers.
  *
- * A way is taken after `answersMin` answers in a row, and left when three probes stayed unanswered, a second after the first
- * of them. Flaps are damped as in RFC 2439: each death adds one to a penalty that halves in a minute, and what it is above
- * one doubles the answers that are asked. native/fast_path.cc has the same formula for VXLAN, which must fail over while
- * no router runs: change both together.
+ * A way is taken after `answersMin` answers in a row, and left when three probes stayed unanswered, a second after the first of
+ * them. Flaps are damped as in RFC 2439: each death adds one to a penalty that halves in a minute, and each unit above one
+ * doubles the required answers. native/fast_path.cc has the same formula for VXLAN, which must fail over while no router runs:
+ * change both together.
  *
- * A host sends some 250 probes a second, to however many peers: beyond a hundred each is asked more seldom. Those that leave
- * a probe unanswered, and those that begin to answer, are asked quickly whatever their number, and before all others.
+ * A host sends some 250 probes a second, to however many peers: beyond a hundred each is asked less often. Those that leave a
+ * probe unanswered, and those that begin to answer, are asked quickly whatever their number, and before all others.
  */
 import { type Millis, never } from "../../base/time.ts";
 
 const quickMs: Millis = 400;
 const perPeerMs: Millis = 4;
-/** So many go at once, a few times a second: more would overrun the socket. */
+/** The limit for one batch, of which there are a few a second. More would overrun the socket. */
 const probesAtOnce = 100;
 /** Among them, so that ways that fail again and again do not hide those that fail now. */
 const urgentAtOnce = 75;
@@ -28,7 +28,7 @@ const penaltyHalfLife: Millis = 60_000;
 const awaitedMax = 8;
 
 export interface Probe {
-  /** Of the peer, in the range. */
+  /** The peer's address in the range. */
   readonly address: string;
   readonly nonce: string;
 }
@@ -56,7 +56,7 @@ export class RouteProbes {
     this.#nonce = nonce;
   }
 
-  /** The ways to probe, by any name, and the address at the end of each; what is known of others is forgotten. */
+  /** Sets the ways to probe, by any name, with the address at the end of each. Other ways are forgotten. */
   follow(now: Millis, ways: ReadonlyMap<string, string>): void {
     for (const [name, way] of this.#ways) if (ways.get(name) !== way.address) this.#ways.delete(name);
     for (const [name, address] of ways) {

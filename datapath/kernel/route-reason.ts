@@ -1,7 +1,7 @@
 /** The state of the kernel's path to a peer of a routed mesh, with the reason in one sentence. Pure. */
 import type { Carrier, RouteState } from "../fast-path-types.ts";
 
-/** What is known about one carrier to a peer. */
+/** The state of one carrier to a peer. */
 export type Attempt = { readonly carrier: Carrier } & (
   | { readonly state: "unavailable"; readonly why: string }
   /** `unaddressed`: the peer offers no address to probe. `recovering`: more answers in a row are needed. */
@@ -9,7 +9,7 @@ export type Attempt = { readonly carrier: Carrier } & (
 );
 
 export interface ReasonFacts {
-  /** Of the peer, in the underlay. */
+  /** The peer's underlay address. */
   readonly address: string;
   readonly encrypted: boolean;
   /** UDP. */

@@ -27,10 +27,10 @@ export type Tunnel = (typeof tunnels)[number];
 export const tunnelProtocols = { ipip: 4, vxlan: 17 } as const;
 
 export interface TunnelSettings {
-  /** Of the VXLAN device: the host's peer name. */
+  /** The VXLAN device's MAC: the host's peer name. */
   readonly mac: string;
   readonly range: Cidr;
-  /** Of containers. */
+  /** The MTU of containers' interfaces. */
   readonly mtu: number;
   /** UDP, of VXLAN. */
   readonly port: number;

@@ -1,7 +1,7 @@
 /**
- * The shell of the fast path: carries out in the host's kernel what the control machine asks for, mends it when other
- * programs flushed the host's rules, and tells the machine which peers the kernel sent frames to. One work at a time, the
- * newest desired state only; what fails is listed anew and tried again. What an earlier router left is kept if it is still desired.
+ * The shell of the fast path: applies the control machine's wanted state to the kernel, restores it when other programs flush the
+ * host's rules, and reports which peers the kernel sent frames to. One change runs at a time, with the newest state. After a
+ * failure it lists the kernel's state and retries. Entries of an earlier router are kept if they are still wanted.
  */
 
 import { cached } from "../../base/cached.ts";
@@ -39,10 +39,10 @@ import { splitMac } from "./network-mac.ts";
 /** Frames that renew an element are counted by it as well, one in five seconds. */
 const renewalsMax = 3;
 const retryMs = 1_000;
-/** Less than half a second: rates are made of two readings. */
+/** Less than half a second, because a rate needs two different readings. */
 const countersFreshMs = 400;
 
-/** What the datapath's control machine learns from the kernel's path. */
+/** Inputs from the kernel's path to the datapath's control machine. */
 export type KernelPathInput = Extract<
   DatapathInput,
   { readonly kind: "fast-path-kernel" | "fast-path-routes" | "fast-path-used" }
@@ -65,7 +65,7 @@ export interface FastPathParts {
   feed(input: KernelPathInput): void;
 }
 
-/** What the choice at launch means for the kernel and for the machine. */
+/** Derives the kernel's settings and the machine's options from the configuration. */
 export function fastPathOf(
   config: FastPathConfig,
   mtu: number,
@@ -89,16 +89,16 @@ export function fastPathOf(
   return of("guarded", { kind: "never", why });
 }
 
-/** The fast path's devices, or what this kernel lacks for them; undefined: it is switched off. */
+/** The fast path's devices, or the reason why this kernel cannot have them; undefined: it is switched off. */
 export type FastPathFound = FastPathDevices | FastPathUnusable | undefined;
 
 export class FastPathShell {
   readonly #parts: FastPathParts;
   #wanted: FastPathKernel | undefined;
-  /** What the kernel has; undefined: to be listed. */
+  /** The entries in the kernel; undefined: they must be listed first. */
   #present: FastPathEntries | undefined;
   #isChanging = false;
-  /** For work on the host's rules. */
+  /** Serializes changes of the host's rules. */
   readonly #inTurn = oneAtATime();
   #counted = new Map<number, number>();
   readonly #counters = cached(countersFreshMs, () => performance.now(), countFastPath);
@@ -113,7 +113,7 @@ export class FastPathShell {
     this.#parts = parts;
   }
 
-  /** What a launch brought up. The machine may answer with the desired state at once. */
+  /** Reports the devices that the launch created. The machine may answer with the desired state at once. */
   begin(found: FastPathFound): void {
     this.#tell(found);
   }
@@ -189,7 +189,7 @@ export class FastPathShell {
     return this.#inTurn(async () => changeFastPathEntries(await listFastPathEntries(), noFastPathEntries));
   }
 
-  /** For good: devices and rules are gone. */
+  /** Removes devices and rules permanently. */
   retire(): Promise<void> {
     this.#wanted = undefined;
     this.#isUnusable = true;
@@ -197,7 +197,7 @@ export class FastPathShell {
     return this.#inTurn(removeFastPath);
   }
 
-  /** What the kernel counts; undefined without a guard. */
+  /** The kernel's counters; undefined without a guard. */
   counters(): Promise<FastPathCounters | undefined> {
     return this.#parts.settings.mode === "off" ? Promise.resolve(undefined) : this.#counters();
   }
@@ -235,7 +235,7 @@ export class FastPathShell {
   }
 }
 
-/** What the kernel shall have next, given what it has. */
+/** Computes the kernel's next entries from its present ones. */
 export function entriesOf({ peers, macs, inherited }: FastPathKernel, present: FastPathEntries): FastPathEntries {
   const addressOf = new Map(peers.map(({ shortId, address }) => [shortId, address]));
   const addresses = new Set(peers.map(({ address }) => address));

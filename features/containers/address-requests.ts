@@ -1,6 +1,6 @@
 /**
- * Address requests: from their texts, how much room their answers take in an interface's record, which must be known
- * before any address is taken, and what address management grants.
+ * Address requests: parses them, executes them, and computes the room that their answers need in an interface's record,
+ * which must be known before any address is taken.
  */
 
 import { type AddressRequest, parseAddressRequest } from "../../api/address-notation.ts";
@@ -23,7 +23,7 @@ export function addressRequestsOf(texts: readonly string[]): readonly AddressReq
   });
 }
 
-/** One address or more, the owner's from now on; the same when asked again. */
+/** Returns the owner's addresses for a request. A repeated request gets the same ones. */
 export async function granted(
   request: RequestIpam,
   owner: AddressOwner,
@@ -38,7 +38,7 @@ export async function granted(
   return (await request({ kind: "allocate", owner, subnet }, undefined, signal)).addresses;
 }
 
-/** The texts of the addresses that the requests add to those that are there, as long as they may turn out. */
+/** The longest possible texts of the addresses that the requests add to the existing ones. */
 export function longestOf(
   addressRequests: readonly AddressRequest[],
   present: readonly Cidr[],
@@ -56,7 +56,7 @@ export function longestOf(
   });
 }
 
-/** Makes each request. When one fails, releases what the earlier ones took, except for addresses that were held `before`. */
+/** Makes each request. If one fails, releases the earlier addresses, except those that were held `before`. */
 export async function addressesFor(
   request: RequestIpam,
   { owner, before }: { readonly owner: AddressOwner; readonly before: readonly Cidr[] },
@@ -81,7 +81,7 @@ export async function heldBy(request: RequestIpam, owner: AddressOwner): Promise
   return (await request({ kind: "lookup", owner })).addresses;
 }
 
-/** After a failure. Errors are ignored: the failure is the one to report, and the sweep finds the same addresses again. */
+/** Releases addresses after a failure. Errors are ignored: the first failure is reported, and reconciliation frees them later. */
 export async function giveBack(request: RequestIpam, owner: AddressOwner, addresses: readonly Cidr[]): Promise<void> {
   for (const { address } of addresses) await request({ kind: "release", owner, address }).catch(() => {});
 }

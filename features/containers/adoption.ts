@@ -1,11 +1,11 @@
 /**
- * Adoption: addresses that containers of this host bear and that address management does not know as theirs. They are
- * there after a router lost its state, while its containers ran on; after a first boot that came later than they; after a
- * decision gave this host's space to another. Each is claimed at launch and again at every look until it is the
- * container's: its owner may be out of reach now, or gone and not removed yet, in which case the heir lets it rest long
- * enough (ipam-crdt/reconcile.ts). Meanwhile the container keeps what it bears and `weave status` says what is in the way.
+ * Adopts addresses that this host's containers have but that address management does not list as theirs. That happens
+ * if the router lost its state, if the containers are older than first boot, or if a decision gave this host's space to
+ * another. Each address is claimed at launch and at every reconciliation until the claim succeeds: its owner may be
+ * unreachable, or gone and not removed yet, in which case the heir lets it rest long enough (ipam-crdt/reconcile.ts).
+ * Meanwhile the container keeps the address, and `weave status` shows the conflict.
  *
- * At most `claimsAtOnce` claims are under way, so that callers find room in the driver. Cost of a look: O(addresses).
+ * At most `claimsAtOnce` claims run at a time, to leave room for other callers. Cost: O(addresses) a reconciliation.
  */
 
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
@@ -22,11 +22,11 @@ export interface AdoptionPorts {
 }
 
 export interface Adoption {
-  /** Claims what these bear and do not hold; does not wait for the claims, which may need a ring. */
+  /** Claims the addresses that these use but do not hold. Does not wait for the claims, which may need a ring. */
   look(attached: readonly Attachment[]): void;
-  /** It is detached, so its waiting claims must not succeed any more. */
+  /** Call it on a detach, so that the owner's waiting claims no longer succeed. */
   forget(owner: AddressOwner): void;
-  /** What is in the way of those that were refused, for people; all of them in a few sentences. */
+  /** The reasons for refused claims, summarized in a few sentences. */
   warnings(): readonly string[];
 }
 
@@ -111,8 +111,8 @@ export function adoptionOf(ports: AdoptionPorts): Adoption {
 }
 
 /**
- * Before a container is attached again: what it bears and does not hold, since this router lost its state, is claimed at
- * once, or it would be given another address besides. Where that is refused, the next looks go on with it.
+ * Before a container is attached again, claims the addresses that it uses but does not hold, or it would get another
+ * address as well. A refused claim is retried at the next reconciliation.
  */
 export async function claimBorne(
   { request }: Pick<AdoptionPorts, "request">,
@@ -128,7 +128,7 @@ export async function claimBorne(
   }
 }
 
-/** By name, what containers bear and do not hold. */
+/** The addresses that containers use but do not hold, by name. */
 function missingIn(
   attached: readonly Attachment[],
   allocations: IpamStatus["allocations"],

@@ -1,7 +1,7 @@
 /**
  * Attaching containers: addresses from address management first (durable before anything is visible), then the host's
- * interfaces. Both halves may be repeated, so that an attach interrupted anywhere is mended by the next one. What a failed
- * attach took it gives back. One attach or detach of a container at a time.
+ * interfaces. Both halves may be repeated, so that an attach interrupted anywhere is completed by the next one. A
+ * failed attach releases its addresses. One attach or detach of a container at a time.
  *
  * At launch the addresses found on containers' interfaces are claimed before new ones are assigned (adoption.ts). The
  * address of a container that is gone is released after `goneAfterMs`, unless another owner keeps it (`addressOwner`,
@@ -57,7 +57,7 @@ export interface Joining {
   /** The name of a network that exists; the default network when absent. */
   readonly network?: string | undefined;
   readonly addressRequests: readonly AddressRequest[];
-  /** With prefix length; those of the mesh that go with its IPv4 addresses when absent. */
+  /** With prefix length. Default: the mesh's IPv6 addresses for its IPv4 addresses. */
   readonly ipv6?: readonly string[] | undefined;
   /** The pod runs a virtual machine, which holds the address of the first request and decides the MAC. */
   readonly machine?: MachinePod | undefined;
@@ -65,7 +65,7 @@ export interface Joining {
   readonly mtu?: number | undefined;
   readonly extras?: AttachExtras & {
     readonly mac?: string | undefined;
-    /** For NetworkPolicy; a pod of Kubernetes' has its labels from there. */
+    /** For NetworkPolicy. A Kubernetes pod gets its labels from the API server. */
     readonly labelled?: Labelled | undefined;
   };
 }
@@ -83,7 +83,7 @@ export interface Containers extends Feature {
   detach(container: string, interfaceName: string | undefined, network?: string): Promise<DetachedView>;
   /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
-  /** Takes one interface of a container away, with its addresses; that nothing is there is no error. */
+  /** Removes one interface of a container, with its addresses. A missing interface is not an error. */
   leave(owner: AddressOwner): Promise<void>;
   /** The same, and the addresses stay the owner's. */
   unplug(owner: AddressOwner): Promise<void>;
@@ -97,7 +97,7 @@ export interface Containers extends Feature {
   sweep(changed: Pick<KernelChanges, "interfaces">): Promise<void>;
 }
 
-/** A container that restarts within so much time gets its address back. */
+/** A container that restarts within this time gets its address back. */
 export const goneAfterMs: Millis = 60_000;
 const sweepEveryMs: Millis = 20_000;
 /** Containers that are attached or detached at a time: more only make each other, and the router, wait. */
@@ -107,9 +107,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
   const inKernel = atMost(changesAtOnce);
   const missingSince = new Map<string, Millis>();
   const adoption = adoptionOf(ports);
-  /** By owner, the IPv6 addresses that we tried to give last; of those who are attached. */
+  /** The IPv6 addresses that we last tried to give to each attached owner. */
   const ipv6Tried = new Map<string, string>();
-  /** As the last sweep that read the kernel found them. */
+  /** The attachments at the last reading of the kernel. */
   let swept: readonly Attachment[] = [];
   /** Interfaces taken away so far. */
   let departures = 0;
@@ -119,7 +119,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const { containerId, interface: name, addresses, ipv6 } = attachment;
     const due = ipv6For(prefix, addresses).join();
     const owner = { container: containerId, interface: name };
-    // Who attached it by CNI said what it gets.
+    // The CNI configuration decides which addresses it gets.
     if (attachment.tag !== undefined) return;
     if (due === "" || due === ipv6.join() || ipv6Tried.get(nameOf(owner)) === due) return;
     ipv6Tried.set(nameOf(owner), due);
@@ -156,7 +156,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const isAbandoned = () => signal?.aborted === true;
     return oneAtATime(id, async () => {
       const known = await heldBy(ports.request, owner);
-      // Of most containers there is nothing yet, which the kernel need not be asked for.
+      // Most containers are new, so avoid asking the kernel about them.
       const isKnown = known.length > 0 || swept.some((one) => isOf(one, owner));
       const name = { containerId: id, interface: owner.interface };
       const existing = isKnown ? await findAttachment(name) : undefined;
@@ -175,7 +175,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       );
       const wanted = isMachine ? [] : await addressesFor(ports.request, { owner, before }, addressRequests, signal);
       try {
-        // A caller that went away would not know of it.
+        // A caller that went away would never learn of the attachment.
         if (isAbandoned()) throw apiError("API_TIMEOUT", "the caller went away");
         const { machine: pod } = joining;
         const [first = { kind: "default" }] = addressRequests;
@@ -189,7 +189,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           usesRoutes: existing?.usesRoutes,
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
-          // Here already, since the container's link-local address follows from it.
+          // Chosen here, because the container's link-local address follows from it.
           mac: joining.extras?.mac ?? existing?.mac ?? macFor(ports.ipam(), addresses),
           ...(isMachine && { isMachine }),
           netns,
@@ -201,7 +201,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         assertOwnMacs(ports.ipam(), request);
         await prepare(request, signal);
         const attachment = await inKernel(() => attachContainer(request));
-        // Still in the container's turn: what comes next for it is another's.
+        // Clean up within the container's turn, because the next operation belongs to another caller.
         if (isAbandoned() && existing === undefined) {
           await remove(owner);
           throw apiError("API_TIMEOUT", "the caller went away");
@@ -219,7 +219,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     });
   }
 
-  /** In the container's turn, as the next one. */
+  /** Call it in the container's turn, like the next function. */
   async function unplug(owner: AddressOwner): Promise<void> {
     adoption.forget(owner);
     const gone = { containerId: owner.container, interface: owner.interface };
@@ -309,7 +309,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     warnings: () => adoption.warnings(),
 
     async sweep(changed) {
-      // Again when one left meanwhile: its address would be claimed for a container that is gone.
+      // Read again if a container left meanwhile, or its address would be claimed for a container that is gone.
       for (let seen = -1, left = 5; changed.interfaces && seen !== departures && left > 0; left--) {
         seen = departures;
         swept = await listAttached();

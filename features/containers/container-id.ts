@@ -4,7 +4,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
-/** The id that a user's text means: as recorded, its unique beginning, or what the runtimes call it. */
+/** Resolves a user's text to an id: the recorded id, a unique prefix of it, or a name that a runtime knows. */
 export async function idOf(text: string, attached: readonly Attachment[], ipam: IpamStatus): Promise<string> {
   const ids = [
     ...new Set([...attached.map((one) => one.containerId), ...ipam.allocations.map(({ owner }) => owner.container)]),

@@ -75,7 +75,7 @@ function arrivingRules(guard: EntranceGuard): readonly Rule[] {
             [isFrom(range), hasNoWayBack, notrack],
           ],
     ),
-    // The mark tells the next chain that the packet came by its plugin's interface.
+    // The mark shows the next chain that the packet came by its plugin's interface.
     ...Array.from(Map.groupBy(guard.delegated, protocolOf), ([protocol, addresses]) => [
       match(`${protocol} saddr`, "==", addresses),
       match("fib saddr . iif oif", "!=", 0),

@@ -36,7 +36,7 @@ export class FloatingAddresses {
   readonly #containers = new Map<string, Container>();
   readonly #inTurn = oneAtATime();
   readonly #claims = atMost(claimsAtOnce);
-  /** As the ring has them from this host; undefined: not known since the launch. */
+  /** The borrowed addresses that this host last wrote to the ring; undefined: none since the launch. */
   #borrowed: string | undefined;
   #failure: string | undefined;
 

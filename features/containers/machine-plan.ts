@@ -1,6 +1,6 @@
 /**
- * What a host does about the addresses of virtual machines (decision 0049). One host at a time holds a machine's address, for
- * all its pods. Pure; O(pods of machines).
+ * Plans a host's actions for the addresses of virtual machines (decision 0049). One host at a time holds a machine's
+ * address, for all its pods. Pure; O(pods of machines).
  */
 import type { Cidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";

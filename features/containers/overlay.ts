@@ -1,4 +1,4 @@
-/** What the runtimes' plugins, here and in `features/docker/`, need of the router that answers for them. */
+/** The router's interface for the runtimes' plugins: CNI, netavark and Docker. */
 
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type { ReadyView } from "../../api/readiness.ts";
@@ -26,13 +26,13 @@ export interface DualAddress {
 export interface Overlay {
   readonly machines: Pick<VirtualMachines, "podOf">;
   readonly networks: Networks;
-  /** Of containers' interfaces when the network names none. */
+  /** The default MTU of containers' interfaces. */
   readonly mtu: number;
   /** The bridge's. */
   readonly mac: string;
-  /** Where addresses come from when the network names none. */
+  /** The default subnet for addresses. */
   subnet(): Cidr;
-  /** Of all addresses of the mesh. */
+  /** The range of all addresses of the mesh. */
   range(): Cidr;
   /**
    * Creates a separate network unless it exists, and returns its subnet. For the default network, which is also `undefined`, `subnet`
@@ -47,21 +47,21 @@ export interface Overlay {
   recordsChanged(): Promise<void>;
   /** The runtime gave the interface another MAC. One that another container of this host has is refused. */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
-  /** One interface and its addresses; that nothing is there is no error. */
+  /** Removes one interface and its addresses. A missing interface is not an error. */
   leave(owner: AddressOwner): Promise<void>;
   /** The interface only. */
   unplug(owner: AddressOwner): Promise<void>;
   /** Releases the addresses of a container that has no interface any more. */
   releaseIfGone(owner: AddressOwner): Promise<void>;
-  /** All that hangs on the bridge. */
+  /** All interfaces that are attached to a bridge. */
   attachments(): Promise<readonly Attachment[]>;
-  /** An address of the host's own; `masquerade`: what containers send beyond the mesh bears the host's address. */
+  /** An address of the host itself. `masquerade`: containers' traffic beyond the mesh gets the host's address. */
   gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<DualAddress>;
   /** Addresses without an interface. Repeats give the same. */
   allocate(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal): Promise<DualAddress>;
   release(owner: AddressOwner): Promise<void>;
   held(): readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
-  /** Has other people's firewalls let containers' frames pass now, instead of within seconds. */
+  /** Opens other programs' firewalls for containers' frames now, instead of within seconds. */
   assurePassage(): Promise<void>;
   ready(): Promise<ReadyView>;
 }

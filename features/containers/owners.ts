@@ -1,4 +1,4 @@
-/** Owners of addresses that are not a container's interface: a prefix of the container's id tells them apart. */
+/** Owners of addresses that are not a container's interface. A prefix of the container's id identifies each kind. */
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 
 export type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";

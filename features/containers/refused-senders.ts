@@ -23,12 +23,12 @@ const lookMs: Millis = 60_000;
 export interface Refusal {
   readonly container: string;
   readonly interface: string;
-  /** What it sent from. */
+  /** The source addresses that were refused. */
   readonly mac: string;
   readonly address: string;
   /** Its MAC is refused, so nothing that it sends arrives. */
   readonly isCutOff: boolean;
-  /** A sentence for people, with the remedy. */
+  /** A sentence for the user, with the remedy. */
   readonly text: string;
 }
 
@@ -81,12 +81,12 @@ export class RefusedSenders {
     this.#event = tell;
   }
 
-  /** For the log alone. */
+  /** Only logs the refusals. */
   async #look(): Promise<void> {
     await this.refusals((await readPortDrops()).refused);
   }
 
-  /** Reads the host's interfaces only when there is something to say. */
+  /** Reads the host's interfaces only if there are refusals. */
   async refusals(refused: readonly RefusedSender[]): Promise<readonly Refusal[]> {
     const refusals = refused.length === 0 ? [] : refusalsAmong(await listAttached(), refused);
     for (const { container, interface: name, mac, address, text } of refusals)

@@ -1,7 +1,7 @@
 /**
- * What the names of the mesh answer to a question, as records; or that other servers are to be asked. The mesh alone answers for names of
- * its domain and for addresses that have a name here. Other servers are asked for everything else, and for a name without a dot
- * that the mesh does not have.
+ * Answers a query from the names of the mesh, or decides to forward it. The mesh alone answers for names of its domain
+ * and for addresses that have a name here. Everything else is forwarded, and so is a name without a dot that the mesh
+ * does not have.
  */
 
 import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
@@ -20,13 +20,13 @@ export interface OwnAnswer {
   /** False: NXDOMAIN. */
   readonly isName: boolean;
   readonly answers: readonly Answer[];
-  /** Addresses of what the answers name. */
+  /** The addresses of the names in the answers. */
   readonly additionals: readonly Answer[];
   /** Other servers may have the name. */
   readonly mayBeElsewhere?: boolean;
 }
 
-/** Undefined: ask others. Several records come in any order, so that those who take the first share them. */
+/** Undefined: forward the query. Records are shuffled, to spread clients that take the first one. */
 export function answerTo(
   { name: asked, type }: Question,
   directory: Names,
@@ -40,7 +40,7 @@ export function answerTo(
     const answers = names.map((data): Answer => ({ type: "PTR", name: asked, ttl: zone.ttl, data }));
     return names.length === 0 ? undefined : { isName: true, answers, additionals: [] };
   }
-  // A resolver without a search list asks for what people typed.
+  // A resolver without a search list sends the short name as typed.
   const isShort = !name.includes(".") && name !== "" && (type === "A" || type === "AAAA");
   const whole = isShort ? `${name}.${zone.domain}` : name;
   if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) return undefined;
@@ -52,7 +52,7 @@ export function answerTo(
   return { isName: true, answers: isStart ? [authorityOf(zone)] : answers, additionals: [] };
 }
 
-/** What says for how long others may remember that there is nothing (RFC 2308). */
+/** The SOA record, which sets how long a negative answer may be cached (RFC 2308). */
 export function authorityOf({ domain, ttl }: Zone): Answer {
   const data = {
     mname: `ns.${domain}`,

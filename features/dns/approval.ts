@@ -8,7 +8,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import { SharedValue } from "../shared-value.ts";
 import { nameOf, type Registration } from "./registration.ts";
 
-/** What the mesh knows about the host that publishes a name. */
+/** Facts about the host that publishes a name. */
 export interface Publisher {
   /** Undefined: the address is outside the mesh. */
   owns(address: string): boolean | undefined;

@@ -9,7 +9,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { checkedAddress } from "./user-input.ts";
 
-/** Of a separate network, in one family: `10.44.0.0/24`. */
+/** A separate network's subnet in one family: `10.44.0.0/24`. */
 export interface Subnet {
   readonly network: number;
   readonly range: Prefix;

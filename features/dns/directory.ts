@@ -5,7 +5,7 @@
 import type { Registration } from "./registration.ts";
 
 export interface Holding extends Registration {
-  /** Its host is not reached now: it counts where no other container has the name. */
+  /** Its host is unreachable, so it counts only if no other container has the name. */
   readonly isAway: boolean;
 }
 
@@ -20,10 +20,10 @@ export interface Names {
   at(address: string): readonly string[];
 }
 
-/** Of a name or an address: an answer of 64 KiB has no room for more records. */
+/** The limit for one name or address: an answer of 64 KiB has no room for more records. */
 export const recordsMax = 2_048;
 
-/** Holdings by a key, those of hosts that are reached apart from the others. */
+/** Holdings by a key, kept separately for reachable and unreachable hosts. */
 class Index {
   readonly #here = new Map<string, Set<Holding>>();
   readonly #away = new Map<string, Set<Holding>>();
@@ -32,7 +32,7 @@ class Index {
     return this.#here.has(key) || this.#away.has(key);
   }
 
-  /** Of hosts that are reached, or else all. */
+  /** The holdings of reachable hosts, or of unreachable ones if there are no others. */
   find(key: string): readonly Holding[] {
     const found: Holding[] = [];
     for (const holding of this.#here.get(key) ?? this.#away.get(key) ?? []) {
@@ -67,15 +67,15 @@ export class Directory {
   /** How many names are below one. It exists for that reason, without addresses (RFC 8020). */
   readonly #below = new Map<string, number>();
   readonly #isOwn: (address: string) => boolean;
-  /** Of changes so far. */
+  /** Counts the changes. */
   revision = 0;
 
-  /** `isOwn`: whether an address is of the mesh's range. Names of other addresses are for their owners to tell. */
+  /** `isOwn`: whether an address is in the mesh's range. Reverse queries for other addresses are not ours to answer. */
   constructor(isOwn: (address: string) => boolean) {
     this.#isOwn = isOwn;
   }
 
-  /** In place of what the page had; without registrations it is gone. */
+  /** Replaces a page. An empty list removes it. */
   set(page: string, registrations: readonly Registration[], isAway: boolean): void {
     this.revision++;
     for (const holding of this.#pages.get(page) ?? []) this.#remove(holding);

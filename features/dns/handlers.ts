@@ -70,7 +70,7 @@ async function remove(
 
 interface Owner {
   readonly owner: string;
-  /** Of a container, as its runtime knows it. */
+  /** A container's id in its runtime. */
   readonly id?: string;
   readonly name: string | undefined;
 }

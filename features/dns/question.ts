@@ -26,7 +26,7 @@ export function isPlainQuery(query: Buffer): boolean {
   return end + optionsLength <= query.length && query[end] === 0 && query.readUInt16BE(end + 1) === optionsType;
 }
 
-/** Undefined: it is no question. */
+/** The query to forward; undefined if the message is not a valid query. */
 export function passedOn(query: Buffer): Buffer | undefined {
   if (!isPlainQuery(query)) return undefined;
   const end = questionEnd(query);

@@ -11,7 +11,7 @@ import { addressesMax, isService, nameOf, ownerPattern, type Registration, servi
 
 type Identity = Pick<Registration, "owner" | "name" | "network">;
 
-/** What a page is meant to hold: six kilobytes or so. */
+/** The target number of registrations in a page: about six kilobytes. */
 const pageSize = 64;
 
 const registrationsMax = 4 * pageSize;
@@ -69,16 +69,16 @@ export class RegistrationPages {
     if (this.#pages[page]?.delete(key) !== true) return;
     this.#changed.add(page);
     this.#size--;
-    // Not as soon as they would fit: a few that come and go are no reason to say all again.
+    // Shrink late, so that a few additions and removals do not republish all pages.
     if (4 * this.#size < pageSize * this.#pages.length && this.#pages.length > 1) this.#divide(this.#pages.length / 2);
   }
 
-  /** A page that was told before, and of which the next call shall say what has become. */
+  /** Marks a page that was published earlier as changed, so that it is published again or withdrawn. */
   recall(number: number): void {
     this.#changed.add(number);
   }
 
-  /** By number, those that changed since the last call; undefined: it is empty. */
+  /** The pages that changed since the last call, by number; undefined: the page is empty. */
   takeChanged(): ReadonlyMap<number, Uint8Array | undefined> {
     const changed = [...this.#changed].map((number): [number, Uint8Array | undefined] => {
       const page = [...(this.#pages[number]?.values() ?? [])];

@@ -3,11 +3,11 @@
 import { hashOf } from "../../base/bytes.ts";
 
 export interface Registration {
-  /** A container's id; or `weave:extern` and `weave:expose`, for what is not a container. */
+  /** A container's id; or `weave:extern` or `weave:expose` for other owners. */
   readonly owner: string;
   /** Whole and in lower case, without a dot at the end: `db.weave.local`, `*.shop.weave.local`. */
   readonly name: string;
-  /** Its number. Only containers on this network find the name. */
+  /** The network's number. Only containers on this network find the name. */
   readonly network: number;
   /** IPv4 and IPv6, as text; at most `addressesMax`. */
   readonly addresses: readonly string[];
@@ -27,7 +27,7 @@ const service = /^_[a-z0-9-]{1,62}\._(?:tcp|udp|sctp)$/;
 /** As `Attachment.containerId`. */
 export const ownerPattern = /^[A-Za-z0-9_.:@/+-]{1,128}$/;
 
-/** Of a whole name, which leaves the first label of a service room. */
+/** The limit for a full name (RFC 1035). */
 const nameLengthMax = 253;
 
 /** As `Registration.name`; undefined: not a valid name. */
@@ -38,8 +38,8 @@ export function nameOf(text: string): string | undefined {
 }
 
 /**
- * The name of a container in a domain, as `Registration.name`. If DNS cannot have what the container is called, it is what can be kept of
- * that, and a hash of the whole, so that `web-` and `web` remain two names.
+ * A container's name in a domain, as `Registration.name`. If it is not a valid DNS name, the result is its valid part
+ * plus a hash of the whole, so that `web-` and `web` remain two names.
  */
 export function nameFor(container: string, domain: string): string {
   const isWhole = container.toLowerCase().endsWith(`.${domain}`);

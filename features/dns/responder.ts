@@ -1,6 +1,6 @@
 /**
- * From a datagram to its answer. What the mesh's names answer is kept as bytes until a name changes, since the same few
- * questions come again and again; answers whose records are to be shuffled are made each time.
+ * Turns a datagram into its answer. Answers from the mesh's names are cached as bytes until a name changes, because the
+ * same few queries repeat. Answers with shuffled records are built each time.
  */
 import {
   type Answer,
@@ -22,15 +22,15 @@ import { isPlainQuery, numberedAs, questionEnd } from "./question.ts";
 
 export type Response =
   | { readonly kind: "answer"; readonly bytes: Uint8Array; readonly isName: boolean }
-  /** Other servers may know. `otherwise`: what to answer when none of them does. */
+  /** Other servers may know. `otherwise`: the answer if none of them does. */
   | { readonly kind: "forward"; readonly otherwise?: Uint8Array }
-  /** Nothing that asks for an answer. */
+  /** The message needs no answer. */
   | { readonly kind: "ignore" };
 
 const headerLength = 12;
-/** RFC 1035; a resolver that takes more says so (EDNS0, RFC 6891). */
+/** RFC 1035. A resolver that accepts more announces that (EDNS0, RFC 6891). */
 const plainBytesMax = 512;
-/** What every path carries in one piece; who wants more asks again by TCP. */
+/** The size that every path carries unfragmented. For larger answers the client retries by TCP. */
 const ednsBytesMax = 1_232;
 const keptMax = 16_384;
 const keptBytesMax = 256;

@@ -1,7 +1,4 @@
-/**
- * Where questions come in, by UDP and TCP, on addresses that come and go. An exception costs the question that caused it and nothing
- * else.
- */
+/** Receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -13,9 +10,9 @@ import { failure, type Responder } from "./responder.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, type Upstream } from "./upstream.ts";
 
-/** What became of questions. */
+/** Counts of queries by result. */
 export interface QuestionCounts {
-  /** By the mesh's names. */
+  /** Answered from the mesh's names. */
   answered: number;
   /** Names that do not exist. */
   unknown: number;
@@ -45,7 +42,7 @@ interface Asked {
 }
 
 const idleMs = 10_000;
-/** Of all clients. */
+/** The limit for all clients together. */
 const connectionsMax = 256;
 /** A client that asks and does not read its answers is cut off. */
 const unreadBytesMax = 256 * 1024;
@@ -59,7 +56,7 @@ export class DnsServer {
   readonly #open = new Map<string, Sockets>();
   readonly #connections = new ClientQuota(connectionsMax);
   readonly #isOfMesh: (address: string) => boolean;
-  /** For the questions of all TCP connections. */
+  /** Serializes the queries of all TCP connections. */
   readonly #inTurn = oneAtATime();
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -74,7 +71,7 @@ export class DnsServer {
     return this.#open.has(address);
   }
 
-  /** These addresses and no others. What fails may be tried again by another call. */
+  /** Listens on exactly these addresses. Another call retries those that failed. */
   listen(addresses: readonly string[]): Promise<Listening> {
     const listening = this.#turn.then(() => this.#listen(addresses));
     this.#turn = listening;

@@ -18,7 +18,7 @@ import { Upstream } from "./upstream.ts";
 export interface ThreadSettings {
   readonly zone: Zone;
   readonly port: number;
-  /** Who is asked what the mesh does not know. */
+  /** The file that lists the upstream servers. */
   readonly resolvConf: string;
 }
 
@@ -37,7 +37,7 @@ export interface FromThread extends Listening {
   readonly upstream: readonly string[];
 }
 
-/** For the order of records. Drawn in advance, since each draw costs. */
+/** Random bytes for shuffling records, drawn in advance because each draw is slow. */
 function systemOrder(): Random {
   let drawn = Buffer.alloc(0);
   const bytes = (length: number) => {

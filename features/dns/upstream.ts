@@ -1,7 +1,7 @@
 /**
- * Passes questions on to the servers of the host's resolv.conf, as they came and by the same transport. The same question goes out once
- * however many clients wait for it: so a server that asks us back what we ask it waits with the rest, and nothing runs in
- * circles.
+ * Passes questions on to the servers of the host's resolv.conf, as they came and by the same transport. The same
+ * question goes out once however many clients wait for it: so if a server forwards it back to us, that copy waits with
+ * the rest and does not loop.
  */
 
 import { randomInt } from "node:crypto";
@@ -29,7 +29,7 @@ export class Upstream {
   readonly #quota = new ClientQuota(questionsMax);
   #servers: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
-  /** Who answered last comes first. */
+  /** The server that answered last is asked first. */
   #first: string | undefined;
 
   /** `isOwn`: whether we are asked there. */
@@ -73,7 +73,7 @@ export class Upstream {
     const ask = isStream ? askByTcp : askByUdp;
     let refusal: Buffer | undefined;
     for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
-      // Without a socket left there is no answer either.
+      // A failure to open a socket counts as no answer.
       const answer = await ask(server, query).catch(() => undefined);
       if (answer === undefined) continue;
       if (!isRefusal(answer)) {
@@ -90,7 +90,7 @@ export function isRefusal(answer: Buffer): boolean {
   return refusals.includes((answer[3] as number) & 15);
 }
 
-/** From a port and with a number of its own, so that an attacker cannot guess what an answer must look like. */
+/** Uses a new port and a random id, so that an attacker cannot forge the answer. */
 function askByUdp(server: string, query: Buffer): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     const socket = createSocket(familyOf(server) === "IPv6" ? "udp6" : "udp4");
@@ -133,7 +133,7 @@ function askByTcp(server: string, query: Buffer): Promise<Buffer | undefined> {
   });
 }
 
-/** A response with the number and the question of what was asked; the question's letters may differ in case. */
+/** Whether the response has the query's id and question. The question's letters may differ in case. */
 function answers(answer: Buffer, asked: Buffer): boolean {
   if (answer.length < headerLength || ((answer[2] as number) & 0x80) === 0) return false;
   if (answer.readUInt16BE() !== asked.readUInt16BE()) return false;

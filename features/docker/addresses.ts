@@ -1,7 +1,7 @@
 /**
- * Docker's address plugin (libnetwork's remote IPAM driver): a pool is a subnet of the mesh's range, on all hosts the same,
- * and each host gives what it owns of it. Docker says of an address only that it wants one and that it is done with it, so an
- * owner is made up, under which the container's interface is recorded later. Networks with `--ipam-driver null` do not use it.
+ * Docker's address plugin (libnetwork's remote IPAM driver): a pool is a subnet of the mesh's range, on all hosts the
+ * same, and each host allocates from its own part. Docker's requests name no container, so an owner is made up, under
+ * which the container's interface is recorded later. Networks with `--ipam-driver null` do not use it.
  */
 import { randomBytes } from "node:crypto";
 import type { AddressRequest } from "../../api/address-notation.ts";
@@ -13,9 +13,9 @@ import { dockersPrefix, isDockers } from "../containers/owners.ts";
 import { unsupported, wrongIpam } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
-/** What Docker calls the addresses of a network that are ours. */
+/** The name of our address space in Docker. */
 export const addressSpace = "weave";
-/** With Docker's number behind it the interface's name in the container, as Weave Net had it. */
+/** Docker appends a number to get the interface's name in the container. The same as in Weave Net. */
 export const interfacePrefix = "ethwe";
 
 export function requestPool(request: Fields, overlay: Overlay): object {

@@ -1,6 +1,6 @@
 /**
- * What Docker asks of the plugin `weave` (libnetwork's remote drivers): `POST /NetworkDriver.Join` and the like, with a JSON
- * object, answered by one. What cannot be done is told under the key `Err` to Docker's networks, `Error` to its addresses.
+ * Handles Docker's calls of the plugin `weave` (libnetwork's remote drivers): `POST /NetworkDriver.Join` and the like, with JSON
+ * in both directions. Errors go under the key `Err` for the network driver, and `Error` for the address driver.
  */
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, isFields } from "../../base/fields.ts";
@@ -14,7 +14,7 @@ const nothing: Answer = () => ({});
 
 const answers: Readonly<Record<string, Answer>> = {
   "Plugin.Activate": () => ({ Implements: ["NetworkDriver", "IpamDriver"] }),
-  // Each Docker keeps its own list of networks; containers of other hosts are reached all the same.
+  // Each Docker keeps its own list of networks, but containers reach those of other hosts.
   "NetworkDriver.GetCapabilities": () => ({ Scope: "local", ConnectivityScope: "global" }),
   "NetworkDriver.CreateNetwork": createNetwork,
   // The mesh keeps the network: Docker on other hosts may use it.
@@ -40,7 +40,7 @@ const answers: Readonly<Record<string, Answer>> = {
   "IpamDriver.ReleaseAddress": releaseAddress,
 };
 
-/** Undefined when Docker has no such call, or a newer one. @throws what is no operating error */
+/** Undefined for an unknown call. Operating errors become answers; other errors are thrown. */
 export async function answerDocker(
   call: string,
   request: unknown,

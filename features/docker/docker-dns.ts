@@ -1,9 +1,9 @@
 /**
- * Redirects the DNS questions of Docker's containers to this host's DNS server, if they may be about the mesh: names without
- * a dot, and names of its domain. All other questions never depend on the router (decision 0038).
+ * Redirects the DNS questions of Docker's containers to this host's DNS server, if they may be about the mesh: names
+ * without a dot, and names of its domain. All other questions never depend on the router (decision 0038).
  *
- * Docker's resolver answers what it knows, and forwards the rest by UDP to the host's name servers. It does that from the
- * container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.
+ * Docker's resolver answers its own names, and forwards the rest by UDP to the host's name servers. It does that from
+ * the container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.
  */
 
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -73,7 +73,7 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
   return kernelOf().set("Docker's DNS", { tables: [{ ...table, chains }] });
 }
 
-/** nftables reads bytes at fixed offsets only, so there are rules for each length of what precedes the domain. */
+/** nftables reads bytes at fixed offsets only, so there are rules for each length of the first label. */
 function nameRules(domain: string): readonly Rule[] {
   const suffix = [...domain.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
   const redirect = translateTo(linkLocalAddress);

@@ -23,7 +23,7 @@ export async function answerDockersCall(
 /** Without an answer by then there are no names. */
 const dockerMsMax = 2_000;
 
-/** What we read of Docker's list of containers. */
+/** The fields that we read from Docker's list of containers. */
 interface Listed {
   readonly Id: string;
   /** `/web`, and `/other/alias` for each link to it. */
@@ -31,7 +31,7 @@ interface Listed {
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly MacAddress: string }>> };
 }
 
-/** With Docker's names, and its ids where we made some up: those that it attached, and that only it takes off again. */
+/** Adds Docker's names and real ids to the containers that Docker attached. Only Docker may detach those. */
 export function besideDocker(containers: Containers): Containers {
   const list = async () => named(await containers.list());
   return {
@@ -75,7 +75,7 @@ export async function includesDockers(ids: readonly string[]): Promise<boolean> 
   return (await listContainers())?.some(({ Id }) => ids.includes(Id)) ?? true;
 }
 
-/** Those that run. Undefined: Docker does not answer. */
+/** The running containers. Undefined: Docker does not answer. */
 async function listContainers(): Promise<readonly Listed[] | undefined> {
   const answer = await askDocker("/containers/json", { timeoutMs: dockerMsMax });
   return answer?.status === 200 ? (JSON.parse(answer.text) as readonly Listed[]) : undefined;

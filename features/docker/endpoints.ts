@@ -1,8 +1,8 @@
 /**
- * Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface: Docker has it made
- * before the container has a network namespace, and takes it there itself, with the addresses, when that is there.
- * Nothing is remembered here: an interface's record tells whose endpoint it is. A network has the same name in Docker and in the mesh
- * (decision 0043).
+ * Docker's network plugin (libnetwork's remote network driver). An endpoint is a container's interface: Docker has it
+ * made before the container has a network namespace, and takes it there itself, with the addresses, when that is there.
+ * Nothing is remembered here: an interface's record names its endpoint. A network has the same name in Docker and in
+ * the mesh (decision 0043).
  */
 import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, textAt, wrong } from "../../base/fields.ts";
@@ -16,9 +16,9 @@ import { addressSpace, interfacePrefix, ownerFor, ownerOf } from "./addresses.ts
 import { dockerError, unsupported, wrongIpam } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
-/** Also Weave Net's. */
+/** The same option as in Weave Net. */
 const multicastOption = "works.weave.multicast";
-/** Of `--ipam-driver null`. */
+/** The address space of `--ipam-driver null`. */
 const noAddressSpace = "null";
 /** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
@@ -69,7 +69,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
     signal,
   );
   const [[ipv4], [ipv6]] = [attachment.addresses, attachment.ipv6];
-  // Only what it did not say itself.
+  // Return only the values that Docker did not supply.
   return {
     Interface: {
       ...(mac === undefined && { MacAddress: attachment.mac }),
@@ -130,7 +130,7 @@ function onLinkRoutes(rank: number): readonly string[] {
   return [formatCidr(toServer), ...(rank === 0 ? ["224.0.0.0/4"] : [])];
 }
 
-/** An address of the address plugin stays until Docker releases it. A missing interface is no error: it ended with the container. */
+/** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */
 export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise<object> {
   const attachment = attachmentOf(request, await overlay.attachments());
   const own = ownerByEndpoint(request);
@@ -139,7 +139,7 @@ export async function deleteEndpoint(request: Fields, overlay: Overlay): Promise
   return {};
 }
 
-/** What `docker network inspect` shows of an endpoint beside its own. */
+/** Additional fields of an endpoint for `docker network inspect`. */
 export async function endpointInfo(request: Fields, overlay: Overlay): Promise<object> {
   const attachment = attachmentOf(request, await overlay.attachments());
   const addresses = attachment?.addresses.map(formatCidr).join(" ");
@@ -158,7 +158,7 @@ function endpointOf(request: Fields): string {
   return endpoint;
 }
 
-/** Of an address that the driver assigns. */
+/** The owner of an address that the network driver assigns. */
 const ownerByEndpoint = (request: Fields) => ownerFor(endpointOf(request).slice(0, 12));
 
 const ownerBy = ({ containerId, interface: name }: Attachment): AddressOwner => ({
@@ -166,7 +166,7 @@ const ownerBy = ({ containerId, interface: name }: Attachment): AddressOwner => 
   interface: name,
 });
 
-/** In the host's namespace, until Docker takes it: 15 characters at most, not like those of interfaces on the bridge. */
+/** The interface's name in the host's namespace until Docker moves it: at most 15 characters, unlike those of bridge ports. */
 function waitingName({ container }: AddressOwner): string {
   return `we${container.slice(-12)}`;
 }

@@ -31,7 +31,7 @@ export interface DockerOptions {
 }
 
 export interface DockerPorts {
-  /** Of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
+  /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   subnet(): string | undefined;
   /** Creates a separate network of the mesh, unless it exists. */
   createNetwork(name: string, subnet: Cidr | undefined): Promise<unknown>;
@@ -40,7 +40,7 @@ export interface DockerPorts {
   event(event: EventOutput): void;
 }
 
-/** `weave launch` waits for the network. Without Docker a look costs one system call. */
+/** `weave launch` waits for the network. Without Docker a check costs one system call. */
 const lookMs: Millis = 1_000;
 const sweepMs: Millis = 20_000;
 const followed = { type: ["container", "network"], event: ["start", "rename", "connect", "create", "destroy"] };
@@ -156,7 +156,7 @@ export class HostDocker {
       .catch(({ message: reason }: Error) => this.#ports.event(event("warn", "docker-network-missing", { reason })));
   }
 
-  /** After a failure the next look subscribes again, and reads all containers. */
+  /** After a failure the next check subscribes again, and reads all containers. */
   async #retrying(work: () => Promise<void>): Promise<void> {
     try {
       await work();

@@ -1,4 +1,4 @@
-/** The names of containers on weave's networks. Docker does not tell them to its plugins, so the router asks its API. */
+/** The names of containers on weave's networks. Docker does not pass them to its plugins, so the router asks its API. */
 import { type Fields, fieldsAt, isFields, listAt } from "../../base/fields.ts";
 import { type Attachment, hasAttachments, listAttached, recordTag } from "../../host/attachment.ts";
 import { askDocker } from "../../host/docker.ts";
@@ -8,7 +8,7 @@ export interface NamedEndpoint {
   readonly attachment: Attachment;
   /** The container's name, and its aliases on this network. */
   readonly names: readonly string[];
-  /** Of the container's `--dns`. */
+  /** The container's `--dns` servers. */
   readonly servers: readonly unknown[];
 }
 
@@ -16,7 +16,7 @@ export interface NamedEndpoint {
 const startMsMax = 60_000;
 const aliasesMax = 32;
 
-/** Of one container; empty if it is gone. */
+/** The endpoints of one container; empty if it is gone. */
 export async function namedEndpointsOf(id: string): Promise<readonly NamedEndpoint[]> {
   if (!hasAttachments()) return [];
   const container = await ask(`/containers/${encodeURIComponent(id)}/json`);
@@ -48,7 +48,7 @@ function endpointsOf(container: Fields, attached: readonly Attachment[]) {
   });
 }
 
-/** Undefined: there is no such thing. @throws when Docker does not answer */
+/** Undefined if the object does not exist. @throws when Docker does not answer */
 async function ask(path: string): Promise<unknown> {
   const answer = await askDocker(path, { timeoutMs: startMsMax });
   if (answer === undefined) throw new Error(`Docker did not answer ${path}`);

@@ -18,13 +18,13 @@ export interface DockerOverlay extends Overlay {
 export interface DockerNetwork {
   readonly id: string;
   readonly name: string;
-  /** Of `--subnet`; undefined: the mesh chooses it. */
+  /** From `--subnet`; undefined: the mesh chooses it. */
   readonly subnet: Cidr | undefined;
 }
 
 export type NamesStore = DurableState & { write(writes: readonly DurableWrite[]): void };
 
-/** For interfaces and for addresses. */
+/** The name of both the network driver and the address driver. */
 const driver = "weave";
 const keyPrefix = "docker/networks/";
 const listPath = `/networks?filters=${encodeURIComponent(JSON.stringify({ driver: { [driver]: true } }))}`;

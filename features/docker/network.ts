@@ -5,7 +5,7 @@ import { ensureDockerNetwork, installDockerPlugin } from "../../host/docker-netw
 const retryMs: Millis = 10_000;
 
 export class DockerNetworkKeeper {
-  /** What the user must do, as a sentence; undefined: nothing. */
+  /** A problem that the user must fix, as a sentence. */
   trouble: string | undefined;
   /** The subnet of the last attempt, and when another one is due. */
   #tried: { readonly subnet: string; readonly againAt: Millis } | undefined;

@@ -1,6 +1,6 @@
 /**
- * Bytes between this host and others, as flows tell: in a mesh that routes the kernel counts nothing by peer. Of IPv4, which alone
- * is routed. Cost: O(log parts) a flow, of which there may be tens of thousands.
+ * Bytes between this host and others, computed from flows, because in a routed mesh the kernel does not count by peer.
+ * IPv4 only, like the routes. Cost: O(log parts) a flow, of which there may be tens of thousands.
  */
 import { type Ipv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";

@@ -19,18 +19,18 @@ export interface FlowKey {
 export interface CountedFlow extends FlowKey {
   /** From server to client. */
   readonly isReturn: boolean;
-  /** Where it is counted: at each place by itself. */
+  /** The hook that counted it. Each hook counts separately. */
   readonly place: string;
-  /** Since the kernel counts this flow there. */
+  /** Counted since the kernel first saw this flow at that hook. */
   readonly packets: number;
   readonly bytes: number;
-  /** Since its last packet. */
+  /** The time since its last packet. */
   readonly idleMs: number;
 }
 
 export interface FlowCounts {
   readonly flows: readonly CountedFlow[];
-  /** Packets that were not counted, since a set was full. */
+  /** Packets that were not counted because a set was full. */
   readonly missed: number;
 }
 
@@ -58,7 +58,7 @@ export async function countFlows(netns?: string): Promise<FlowCounts | undefined
     `${client} ${server} ${protocol} ${port} ${isReturn}`;
   const arriving = new Set(counted.flatMap((flow) => (flow.place === "arriving" ? nameOf(flow) : [])));
   return {
-    // In a mesh that routes the host hands on what its own containers send each other.
+    // In a routed mesh the host forwards packets between its own containers, which would count twice.
     flows: counted.filter((flow) => flow.place === "arriving" || !arriving.has(nameOf(flow))),
     missed: counters.get("missed")?.packets ?? 0,
   };

@@ -17,23 +17,23 @@ export const flowTable = { family: "bridge", name: "weave_flows" } as const;
 
 /** Elements of each set; one takes about 200 bytes of the kernel's memory. */
 const size = 4_096;
-/** After a flow's last packet. */
+/** A flow expires this long after its last packet. */
 export const timeoutMs = 180_000;
 const clientPorts = 32_768;
 
-/** Behind the anti-spoofing rules: what they drop was never sent. Before policies: what they drop was tried. */
+/** After the anti-spoofing rules, so that forged packets do not count. Before policies, so that denied attempts do. */
 const hooks = { arriving: "prerouting", leaving: "output" } as const;
 type Place = keyof typeof hooks;
 const places = Object.keys(hooks) as readonly Place[];
 const versions = [4, 6] as const;
 type Version = (typeof versions)[number];
 
-/** What is counted: each has a set and a chain that counts in it. */
+/** Each of these has a set, and a chain that counts in it. */
 const counted = ["sent", "returned", "portless", "answered"] as const;
 type Counted = (typeof counted)[number];
 
 export interface FlowSet extends NamedSet {
-  /** Where it is counted: at each place by itself. */
+  /** The hook that counts it. Each hook counts separately. */
   readonly place: Place;
   /** From server to client. */
   readonly isReturn: boolean;

@@ -15,7 +15,7 @@ export interface Flow extends FlowKey {
   /** From client to server, and back. */
   readonly out: Amount;
   readonly in: Amount;
-  /** Of the first and the last packet, on the clock of `take`; the first one as exactly as readings follow each other. */
+  /** The times of the first and last packet, on the clock of `take`. The first is only as exact as the interval of readings. */
   readonly firstAt: Millis;
   readonly lastAt: Millis;
 }
@@ -39,7 +39,7 @@ export class FlowTable {
   /** Packets of flows that found no room here or in the kernel. */
   missed = 0;
 
-  /** Takes all that the kernel counts at `now`. Each packet that was counted since the last time stands for `weight`. */
+  /** Takes the kernel's counts at `now`. Each packet that was counted since the last call represents `weight` packets. */
   take(now: Millis, { flows: counted, missed }: FlowCounts, weight: number): void {
     const flows = this.#sliceAt(now);
     const counters = new Map<string, Amount>();
@@ -47,7 +47,7 @@ export class FlowTable {
       const name = `${place} ${isReturn} ${nameOf(key)}`;
       counters.set(name, { packets, bytes });
       const known = this.#before.get(name) ?? none;
-      // It ended and began anew meanwhile.
+      // The flow expired and restarted meanwhile.
       const before = known.packets > packets ? none : known;
       if (packets === before.packets) continue;
       const lastAt = now - idleMs;
@@ -69,7 +69,7 @@ export class FlowTable {
     this.#readAt = now;
   }
 
-  /** Those of the last hour, busiest first. */
+  /** The flows of the last hour, busiest first. */
   list(now: Millis): readonly Flow[] {
     const all = new Map<string, Flow>();
     for (const { endAt, flows } of this.#slices) {

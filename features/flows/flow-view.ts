@@ -16,7 +16,7 @@ export interface FlowFacts {
 
 /** The busiest ones. */
 const shownMax = 1_000;
-/** In a large mesh each takes some tenths of a millisecond, and others want to be answered as well. */
+/** In a large mesh each view takes some tenths of a millisecond, so yield to other requests between batches. */
 const madeAtOnce = 50;
 
 const protocolNames: Readonly<Record<number, string>> = { 1: "icmp", 6: "tcp", 17: "udp", 58: "icmpv6", 132: "sctp" };

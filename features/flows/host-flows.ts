@@ -17,9 +17,9 @@ import { type FlowFacts, flowsView } from "./flow-view.ts";
 const lookMs: Millis = 60_000;
 const paceMs: Millis = 2_000;
 const freshMs: Millis = 1_000;
-/** To count each of so many packets a second takes one processor in a hundred. */
+/** Counting every packet at this rate takes one percent of a processor. */
 const allCountedMax = 20_000;
-/** Of every `paceMs` where more pass. */
+/** On a busy host, packets are counted only for this part of every `paceMs`. */
 const sampleMs: Millis = 150;
 
 export class HostFlows {
@@ -58,7 +58,7 @@ export class HostFlows {
     if (this.#isCounting) await this.#read();
   }
 
-  /** On a busy host, counts the packets of a short time, which stand for all (RFC 5475, 5.1). */
+  /** On a busy host, counts the packets of a short time as a sample of all (RFC 5475, 5.1). */
   async #pace(): Promise<void> {
     if (this.#trouble !== "") return;
     const passed = { at: performance.now(), packets: countAttachedPackets() };
@@ -66,13 +66,13 @@ export class HostFlows {
     this.#passed = passed;
     if (before === undefined) return;
     const perSecond = (1_000 * (passed.packets - before.packets)) / (passed.at - before.at);
-    // So that it does not change at each look.
+    // Hysteresis, so that the mode does not change at each check.
     const isBusy = perSecond > (this.#isSampling ? allCountedMax / 2 : allCountedMax);
     if (!isBusy && !this.#isSampling) return;
     await this.#inTurn(() => (isBusy ? this.#sample() : this.#countAll()).catch(() => this.#begin()));
   }
 
-  /** Of the last hour. @throws FLOWS_NOT_COUNTED */
+  /** The flows of the last hour. @throws FLOWS_NOT_COUNTED */
   async view(known: Pick<FlowFacts, "endOf" | "judge">): Promise<FlowsView> {
     await this.#look();
     if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
@@ -118,7 +118,7 @@ export class HostFlows {
     await this.#take(sinceMs / (endedAt - beganAt));
   }
 
-  /** What was counted since the last time; each packet stands for `weight`. */
+  /** Takes the counts since the last call. Each packet represents `weight` packets. */
   async #take(weight = 1): Promise<void> {
     const counted = await countFlows();
     if (counted === undefined) return this.#begin();

@@ -10,7 +10,7 @@ import type { Hello } from "./hello.ts";
 import { type LanRole, leaseMs } from "./lan-rules.ts";
 
 export const helloEveryMs = 100;
-/** A port that was silent for so long is gone. Its lease has ended, so its kernel blocks it at the first claim. */
+/** A port that was silent for this time is gone. Its lease has ended, so its kernel blocks it at the first claim. */
 export const silenceMs = 2 * leaseMs;
 /** Hellos with a claim before a port forwards. */
 const claimsMin = 3;
@@ -35,7 +35,7 @@ export class Election {
   #role: LanRole;
   #listensUntil: Millis;
   #claims = 0;
-  /** Since when this host reaches more hosts than the one that forwards. */
+  /** The time since which this host has reached more hosts than the forwarder. */
   #aheadSince: Millis | undefined;
 
   /** `isForwarding`: the port still forwards for an earlier router. */

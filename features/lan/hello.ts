@@ -24,7 +24,7 @@ export interface Hello {
   readonly network: number;
   /** The interface's name. */
   readonly port: string;
-  /** Of a port that forwards: a part of the MACs that it knows, at most `macsPerHelloMax`. */
+  /** From a forwarding port: a part of the MACs that it knows, at most `macsPerHelloMax`. */
   readonly macs: readonly LanMac[];
 }
 

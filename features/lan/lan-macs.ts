@@ -12,7 +12,7 @@ export interface LanMac {
   readonly isDevice: boolean;
 }
 
-/** Those that sent a frame through the port within five minutes. */
+/** The MACs that sent a frame through the port within five minutes. */
 export async function listLanMacs(port: string): Promise<readonly LanMac[]> {
   const side = async (isDevice: boolean) => {
     const elements = await listElements(lanTableOf(port), isDevice ? lanSets.devices : lanSets.remotes);
@@ -21,7 +21,7 @@ export async function listLanMacs(port: string): Promise<readonly LanMac[]> {
   return [...(await side(true)), ...(await side(false))];
 }
 
-/** Replaces what the port has recorded. */
+/** Replaces the port's recorded MACs. */
 export async function setLanMacs(port: string, macs: readonly LanMac[]): Promise<void> {
   const { family, name } = lanTableOf(port);
   const to = new Transaction(family, name);

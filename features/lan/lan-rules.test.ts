@@ -30,7 +30,7 @@ async function hostWithPort(sharesDhcp: boolean): Promise<ScratchNamespace> {
     host.path,
   );
   await host.run("nft", "add element netdev weave_lan_lan0 open { lan0 }");
-  // These two stand for other machines, so only packet sockets get their frames.
+  // These two represent other machines, so only packet sockets get their frames.
   const drop = "chain in { type filter hook ingress devices = { ethwe, mesh } priority 0; policy drop; }";
   await host.run("nft", `table netdev ends { ${drop}; }`);
   return host;

@@ -1,11 +1,11 @@
 /**
- * The nftables rules of a LAN port (decision 0045): one table for each port, at its ingress and egress, so that no other packet pays
- * for them.
+ * The nftables rules of a LAN port (decision 0045): one table for each port, at its ingress and egress, so that no
+ * other packet pays for them.
  *
- * Frames pass only while the port is in the set `open`. The router's own hellos change this set as they leave, so the kernel never
- * does anything else than what the port last told the LAN. They also renew a lease. Without a lease, which means without a router, the
- * port goes on forwarding until it receives a hello that claims the LAN. With a lease the router decides, because only it can check
- * the hello's signature.
+ * Frames pass only while the port is in the set `open`. The router's own hellos change this set as they leave, so the
+ * kernel always acts in the role that the port last announced. They also renew a lease. Without a lease, which means
+ * without a router, the port goes on forwarding until it receives a hello that claims the LAN. With a lease the router
+ * decides, because only it can check the hello's signature.
  */
 
 import { type Cidr, cidrSize, formatCidr, formatIpv4 } from "../../base/address.ts";
@@ -30,13 +30,13 @@ import {
 } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 
-/** Of Ethernet (RFC 894): what devices on a LAN expect. */
+/** The MTU of Ethernet (RFC 894), which devices on a LAN expect. */
 export const lanMtu = 1_500;
 
 /** For local experiments (IEEE 802). Probes of the fast path have it too, so the datapath never sends it to another host. */
 export const helloEtherType = 0x88b5;
 
-/** What a port tells its LAN. */
+/** The roles that a port announces to its LAN. */
 export const lanRoles = ["standby", "claiming", "forwarding"] as const;
 export type LanRole = (typeof lanRoles)[number];
 
@@ -54,7 +54,7 @@ export function lanTableOf(port: string): Table {
   return { family: "netdev", name: lanTablePrefix + port };
 }
 
-/** Half of what other hosts learn of one host (datapath/native/mac_table.h). */
+/** Half of the MACs that other hosts learn from one host (datapath/native/mac_table.h). */
 export const lanMacsMax = 4_096;
 
 const seen = { key: "ether_addr", flags: ["dynamic", "timeout"], size: lanMacsMax, timeoutMs: 300_000 } as const;
@@ -85,7 +85,7 @@ const hopByHop = 0;
 const isHello = match("ether type", "==", helloEtherType);
 const says = (role: LanRole) => match("@ll,112,32", "==", helloHeader(role));
 
-/** What stays on its side, in both directions. */
+/** Drops frames that must not cross the port in either direction. */
 function localRules({ sharesDhcp }: LanFilter): readonly Rule[] {
   const addressAssignment = [
     [match("udp dport", "==", [67, 68, 546, 547]), drop],
@@ -154,7 +154,7 @@ function chainsOf(filter: LanFilter): Readonly<Record<string, readonly Rule[]>> 
       [isUnaddressed, drop],
       [goto("admitted")],
     ],
-    /** Accepts what it finds, because a first fragment may end before any field. */
+    /** Uses rules that accept, because a rule that drops would miss a first fragment that ends before its field. */
     ipv6: [
       // The bridge would filter the containers' groups after a query (decision 0044). It also finds one behind this header.
       [match("meta l4proto", "==", "ah"), match("ip6 nexthdr", "==", hopByHop), drop],

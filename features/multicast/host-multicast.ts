@@ -110,8 +110,8 @@ export class HostMulticast {
   }
 
   /**
-   * Gives new peers of the process their groups. A peer that is not in the topology keeps what it has: after a restart the
-   * process knows more peers than the router.
+   * Gives new peers of the process their groups. A peer that is not in the topology keeps its groups: after a restart
+   * the process knows more peers than the router.
    */
   #reconcile(counters: readonly PeerCounters[]): void {
     if (!this.#isOn) return;

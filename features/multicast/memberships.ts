@@ -5,7 +5,7 @@ import { wholeNumber } from "../../api/schema.ts";
 import type { NetworkGroups } from "../../datapath/process-messages.ts";
 import { SharedValue } from "../shared-value.ts";
 
-/** Of all networks of a host; the same as in datapath/native/querier.h. The value then has at most 50 KB. */
+/** The limit for all networks of a host, as in datapath/native/querier.h. The value then has at most 50 KB. */
 export const groupsMax = 1_024;
 const networksMax = 256;
 

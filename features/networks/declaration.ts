@@ -6,7 +6,7 @@ import { isSameNetwork } from "../../mesh/members/terms.ts";
 import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { defaultNetworkName, isNetworkName, prefixLengthMax } from "./network.ts";
 
-/** Of one host. With both at their limit, the value is still small enough to share. */
+/** Limits per host. With both reached, the value is still small enough to share. */
 export const declarationsMax = 256;
 export const removalsMax = 4_096;
 
@@ -46,7 +46,7 @@ export const declarations = new SharedValue({
           networks: networks.map(({ id, name, subnet, used }) => ({ id, name, subnet: formatCidr(subnet), used })),
           removed,
         },
-  // It may only repeat what the admin signed. A removal names a declaration of any network.
+  // It may only repeat the networks that the admin signed. A removal names a declaration of any network.
   isWithin: ({ networks, removed }, granted) =>
     removed.length === 0 && networks.every((one) => granted.some((other) => isSameNetwork(one, other))),
 });

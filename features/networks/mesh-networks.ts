@@ -14,7 +14,7 @@ import { type Network, numberOf } from "./network.ts";
 export interface MeshNetwork extends Network {
   /** Reachable hosts that use it. */
   readonly users: readonly PeerKey[];
-  /** Of the declarations that count. */
+  /** The ids of the valid declarations. */
   readonly ids: readonly string[];
   /** A subnet that other hosts declare for it. */
   readonly otherSubnet: Cidr | undefined;
@@ -64,7 +64,7 @@ export class MeshNetworks {
     return this.all.find((one) => one !== except && overlaps(rangeOf(one.subnet), rangeOf(subnet)));
   }
 
-  /** How the network conflicts with other declarations, and what to do. O(networks). */
+  /** Describes the network's conflicts with other declarations, with remedies. O(networks). */
   conflictsOf(network: MeshNetwork): readonly string[] {
     const { name, number, subnet, otherSubnet } = network;
     const twin = this.withNumber(number).find((one) => one !== network);
@@ -79,8 +79,8 @@ export class MeshNetworks {
   }
 
   /**
-   * What this host declares next: the networks in `used`, and its earlier ones unless they were removed or lost against another
-   * subnet. It keeps a removal for as long as a host has the declaration.
+   * This host's next declarations: the networks in `used`, and its earlier ones unless they were removed or lost
+   * against another subnet. It keeps a removal for as long as a host has the declaration.
    */
   revised(used: readonly Network[], newId: () => string): HostDeclarations {
     const inUse = used.map(({ name, subnet }) => {

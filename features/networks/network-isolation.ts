@@ -1,7 +1,7 @@
 /**
- * Keeps the host from routing between networks. Their bridges share no port, but a host that has an address on two of them
- * forwards what containers send to its MAC. Its DNS server must not carry packets into a network either. The table exists only on
- * hosts with a separate network.
+ * Keeps the host from routing between networks. Their bridges share no port, but a host that has an address on two of
+ * them forwards packets that containers send to its MAC. Its DNS server must not carry packets into a network either.
+ * The table exists only on hosts with a separate network.
  */
 
 import { linkLocalAddress } from "../../host/bridge.ts";

@@ -1,4 +1,4 @@
-/** What a network is, and how its number and its default subnet follow from its name (decision 0042). */
+/** A network, and how its number and its default subnet follow from its name (decision 0042). */
 import { type Cidr, cidrSize } from "../../base/address.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { overlaps, type Range, rangeOf } from "../../ipam-crdt/range.ts";
@@ -17,7 +17,7 @@ export const defaultNetworkName = "weave";
 /** The longest prefix that leaves addresses for containers. */
 export const prefixLengthMax = 30;
 
-/** As Docker's names of networks. */
+/** The same rule as for Docker's names of networks. */
 export function isNetworkName(text: string): boolean {
   return /^[A-Za-z0-9][\w.-]{0,127}$/.test(text);
 }

@@ -12,7 +12,7 @@ export class Arrivals {
     this.#clock = clock;
   }
 
-  /** Something came: all who wait look whether it is theirs. */
+  /** Wakes all waiters, which check whether their object has arrived. */
   came(): void {
     for (const wake of this.#waiting) wake();
   }

@@ -10,7 +10,7 @@ import { hostError } from "../../host/error.ts";
 import { decodeLoggedPacket, type LoggedPacket } from "./logged-packet.ts";
 
 export interface DropLog {
-  /** Since the last call, oldest first, about a thousand at most. Never waits; a system call when there is nothing. */
+  /** The packets since the last call, oldest first, about a thousand at most. Never blocks. */
   take(): readonly LoggedPacket[];
   /** Frees the group; nothing is taken any more. */
   close(): void;

@@ -10,7 +10,7 @@ import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/n
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
 const own: NamedSet = { name: "own", key: ["ifname", "ipv4_addr"] };
-/** All nodes, and those that neighbour discovery looks for by their addresses. */
+/** The all-nodes group, and the solicited-node groups of neighbour discovery. */
 const allNodes = ["ff02::1", { from: "ff02::1:ff00:0", to: "ff02::1:ffff:ffff" }];
 
 const rules: readonly Rule[] = [

@@ -64,7 +64,7 @@ export class KubernetesObjects {
     const isEmpty = gone.length + refused.length === 0 && kinds.every((kind) => (set[kind] ?? []).length === 0);
     if (isEmpty) return { revision };
     const unenforced = this.#objects.change(changes);
-    // An object that cannot be read at all leaves the one before in force, and in the store.
+    // If an object cannot be read at all, its previous version stays in force and in the store.
     const rows = rowsOf(this.#objects.inForce(set));
     return this.#took([...refused, ...unenforced], [...gone.map(deletionOf), ...rows]);
   }

@@ -1,4 +1,4 @@
-/** What the kernel has of our table, as far as we compare it. */
+/** Reads the parts of our table that we compare. */
 import {
   hasTable,
   type ListedRule,
@@ -16,7 +16,7 @@ import type { Copy, RuleSet, Table, Whole } from "./compiler/rule-set.ts";
 
 export const policyTable = { family: "inet", name: "weave_policy" } as const;
 
-/** Of the base chains. */
+/** The state of the base chains. */
 interface EntryState {
   /** The copy that packets enter. */
   readonly entered: Copy;
@@ -71,7 +71,7 @@ function entryStateOf(rules: readonly ListedRule[], hostRules: readonly ListedRu
       "chain" in one.data &&
       one.data.chain?.startsWith("a_") === true,
   );
-  // Of a base chain that was emptied: no packet is in either.
+  // If the base chain was emptied, the choice does not matter: no packet is in either copy.
   return { entered: leadsToA === true ? "a" : "b", hostEntryRules: hostRules.length };
 }
 

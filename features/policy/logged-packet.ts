@@ -6,7 +6,7 @@
 import { ipFromBytes } from "../../base/ip.ts";
 
 export interface LoggedPacket {
-  /** What the rule that logged it calls itself. */
+  /** The log prefix of the rule that logged it. */
   readonly prefix: string;
   readonly from: string;
   readonly to: string;
@@ -22,7 +22,7 @@ interface Transport {
   readonly start: number | undefined;
 }
 
-/** Undefined for what is no IP packet, or has not even its addresses. */
+/** Undefined unless the bytes contain an IP header with both addresses. */
 export function decodeLoggedPacket(prefix: string, bytes: Uint8Array): LoggedPacket | undefined {
   const packet = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const version = packet.byteLength > 0 ? packet.getUint8(0) >> 4 : 0;
@@ -43,7 +43,7 @@ function ipv4Transport(packet: DataView): Transport {
   return { protocol: packet.getUint8(9), start: isLaterFragment ? undefined : (packet.getUint8(0) & 15) * 4 };
 }
 
-/** Each extension header begins with the next one's number, and says its own length in units of its own. */
+/** Each extension header begins with the next one's number, and has its length in a unit that depends on its type. */
 function ipv6Transport(packet: DataView): Transport {
   let protocol = packet.getUint8(6);
   let start = ipv6HeaderBytes;

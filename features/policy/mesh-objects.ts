@@ -48,7 +48,7 @@ interface MeshNow {
 /** The containers that a host reports. */
 interface HostReport {
   readonly pods: readonly PodObject[];
-  /** Those that count: none while the host is away, and only with addresses that the host owns. */
+  /** The pods that count: none while the host is away, and only with addresses that the host owns. */
   shown: readonly PodObject[];
   isPresent: boolean;
 }
@@ -59,9 +59,9 @@ const refusalsLoggedMax = 20;
 export class MeshObjects {
   readonly #objects: Objects;
   readonly #ports: MeshPorts;
-  /** Of this host, by id. */
+  /** This host's containers, by id. */
   readonly #own = new Map<string, Container>();
-  /** As it was shared last, and as it was read last. */
+  /** This host's value as it was last shared, and as it was last read. */
   #shared: string | undefined = "[]";
   #heard: Uint8Array | undefined;
   readonly #reports = new Map<PeerKey, HostReport>();
@@ -84,8 +84,8 @@ export class MeshObjects {
   }
 
   /**
-   * What this host told before it began; and later, if its disk was put back to an earlier day, what it told since, which the mesh
-   * remembers. What nobody here knows better is taken over for `containers`, those that are here, and what was told of others is
+   * Recovers the labels that this host published earlier, which the mesh remembers: before this launch, or after the
+   * copy to which its disk was restored. Those of `containers` are adopted unless we have newer ones; the rest is
    * withdrawn.
    */
   async recall(containers: Iterable<string>): Promise<void> {
@@ -139,7 +139,7 @@ export class MeshObjects {
     return true;
   }
 
-  /** Looks which hosts came and went, and which addresses have other owners; false if nothing changed. */
+  /** Checks which hosts joined or left, and which addresses have new owners. False if nothing changed. */
   review(): boolean {
     const changes = new Changes();
     const mesh = this.#meshNow();
@@ -185,8 +185,8 @@ export class MeshObjects {
   }
 
   /**
-   * Of a container that is about to be attached; without labels it has those that it was given before. False: it has none.
-   * @throws POLICY_INVALID when they are not valid labels, or this host has more than it can tell
+   * Labels a container that is about to be attached; without `labelled` it keeps its earlier labels. False: it has
+   * none. @throws POLICY_INVALID if the labels are not valid, or this host has more than it can share
    */
   async label(id: string, labelled: Labelled | undefined, addresses: readonly string[]): Promise<boolean> {
     const before = this.#own.get(id);
@@ -280,7 +280,7 @@ export class MeshObjects {
   }
 }
 
-/** What a reading touched: pods and policies as `namespace/name`, the others by name. */
+/** The objects that a reading changed: pods and policies as `namespace/name`, the others by name. */
 class Changes {
   readonly namespaces = new Set<string>();
   readonly pods = new Set<string>();
@@ -292,7 +292,7 @@ class Changes {
   }
 }
 
-/** A host labels only addresses that it owns in the ring. Nothing proves who uses another address, not even on this host. */
+/** A host labels only addresses that it owns in the ring. Users of other addresses cannot be verified, even here. */
 function ownedBy(host: PeerKey, pods: readonly PodObject[], owners: MeshNow["owners"]): readonly PodObject[] {
   const isOwn = (address: string) => owners?.isOwner(host, address) === true;
   return pods.map((pod) => (pod.addresses.every(isOwn) ? pod : { ...pod, addresses: pod.addresses.filter(isOwn) }));
@@ -307,7 +307,7 @@ function valueNameOf(policy: PolicyName): string {
   return (policy.namespace === undefined ? clusterPolicySpecs : policySpecs).nameOf({ id: policyIdOf(policy) });
 }
 
-/** `what`: for people. @throws POLICY_INVALID: other hosts would refuse it */
+/** `what` names the object in the error. @throws POLICY_INVALID: other hosts would refuse it */
 function sharedValueOf(name: string, said: object, what = name): readonly [name: string, value: Uint8Array] {
   const value = Buffer.from(JSON.stringify(said));
   if (isShareable(name, value)) return [name, value];

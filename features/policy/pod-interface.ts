@@ -10,7 +10,7 @@ export type PodInterface = Pick<
   "containerId" | "interface" | "mac" | "addresses" | "ipv6" | "pod" | "isMachine"
 >;
 
-/** One that is on this host. Each change of any pod reads the addresses of all, so they are formatted once. */
+/** An interface on this host. Each change of any pod reads the addresses of all, so they are formatted once. */
 export interface PlacedInterface extends PodInterface {
   /** All addresses at which policies apply to it. */
   readonly texts: readonly string[];

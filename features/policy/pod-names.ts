@@ -1,8 +1,8 @@
-/** Names of containers that hosts without Kubernetes report: `namespace/name`, which is unique there only as far as users care for it. */
+/** Names of containers that hosts without Kubernetes report: `namespace/name`. Nothing enforces that they are unique. */
 import type { PodObject } from "../../api/policy-types.ts";
 import { recordTag } from "../../host/attachment.ts";
 
-/** Of several containers that share a name, each gets a part of its uid's hash. The result is for people, and is never a key. */
+/** Display names of pods. Containers that share a name each get a part of their uid's hash. The result is never a key. */
 export class PodNames {
   readonly #sharing = new Map<string, Map<string, PodObject>>();
   /** By `namespace/name`, the uids that `take` returned. */

@@ -1,4 +1,4 @@
-/** NetworkPolicy as the API and the log tell it. */
+/** The views of NetworkPolicy for the API and the log. */
 import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
@@ -34,7 +34,7 @@ import {
   verdictOn,
 } from "./verdict.ts";
 
-/** `counts`: by counter; undefined while the kernel does not tell. */
+/** `counts`: by counter; undefined if the kernel's counters cannot be read. */
 export function policyStatusView(
   cluster: Cluster,
   state: PolicyStateView,
@@ -199,7 +199,7 @@ function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof na
   const address = readIp(text);
   if (address !== undefined) return [address];
   const named = [...pods.values()].filter(({ id }) => id === text || id.endsWith(`/${text}`));
-  // Of two with the same full name the first is ending.
+  // If two pods have the same full name, the first is terminating.
   const pod = named.at(-1);
   const unknown = (reason: string) => apiError("POLICY_POD_NOT_FOUND", reason, { pod: text });
   if (pod === undefined) throw unknown(`${text} is not an address, and ${nameless[source]}`);

@@ -5,7 +5,7 @@
 import { familyOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
 
-/** Those that an address began, and those that it answered. That there is none is no failure. */
+/** Deletes the tracked connections that an address began or answered. Finding none is not an error. */
 export async function forgetConnections(address: string): Promise<void> {
   const family = familyOf(address).toLowerCase();
   for (const end of ["--orig-src", "--reply-src"])

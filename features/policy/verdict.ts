@@ -1,4 +1,4 @@
-/** Whether one container may connect to another, and which policies decide. For people; the compiler answers it for all containers. */
+/** Explains whether one container may connect to another, and which policies decide. The compiler covers all pairs. */
 import type { Protocol } from "../../api/policy-types.ts";
 import { isOf } from "./compiler/blocks.ts";
 import { decidedPorts, spansOf } from "./compiler/ports.ts";
@@ -19,9 +19,9 @@ export interface Service {
   readonly port: number;
 }
 
-/** What holds between two ends on whatever port. */
+/** The relation between two ends, independent of the port. */
 export interface Relation {
-  /** Whatever policies say, a pod may speak with itself, and a host with a pod of its own unless a ClusterNetworkPolicy has a rule for that. */
+  /** A pod may always reach itself, and a host its own pods unless a ClusterNetworkPolicy has a rule for that. */
   readonly exempt: "itself" | "own-host" | undefined;
   readonly from: Pod | undefined;
   readonly to: Pod | undefined;
@@ -99,7 +99,7 @@ export function verdictOn(relation: Relation, { protocol, port }: Service): Verd
   };
 }
 
-/** Of what passes between two ends. */
+/** The verdict on traffic between two ends. */
 export type Judgement = "allowed" | "denied" | "unjudged";
 
 /** `service` undefined: a protocol without ports. There is no verdict when no policy applies at either end. */
@@ -113,7 +113,7 @@ export function judgementOn(relation: Relation, service: Service | undefined): J
   return isAllowed ? "allowed" : "denied";
 }
 
-/** All that is open from one end to the other. */
+/** All ports that are open from one end to the other. */
 export function openingsOf(relation: Relation): readonly Opening[] {
   return protocols.flatMap((protocol) => {
     const into = openOn(relation, "ingress", protocol);

@@ -1,4 +1,4 @@
-/** The networks that a route may lead to, and the addresses that `default` stands for. */
+/** The networks that a route may lead to, and the addresses that `default` covers. */
 
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, parseAddressWithPrefix, parseCidr, subnetOf } from "../../base/address.ts";
@@ -55,7 +55,7 @@ export function difference(included: readonly Range[], excluded: readonly Range[
   return joined(included).flatMap((range) => without(range, holes));
 }
 
-/** The addresses to which routes lead. `default` stands for public addresses outside `ownNetworks`. */
+/** The addresses to which routes lead. `default` covers the public addresses outside `ownNetworks`. */
 export function addressesBehind(destinations: readonly Cidr[], ownNetworks: readonly Cidr[]): readonly Range[] {
   const excluded = [...notPublic, ...ownNetworks].map(rangeOf);
   return joined(destinations.flatMap((one) => (isDefault(one) ? difference([rangeOf(one)], excluded) : rangeOf(one))));

@@ -1,7 +1,7 @@
 /**
- * A gateway must forward the replies that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a router
- * between all its networks, also after `weave reset`. So where that setting is 0, a gateway turns on forwarding for single
- * interfaces, and route-guard.ts drops what they would forward elsewhere than to the mesh. The guard also records them.
+ * A gateway must forward the replies that arrive on its other interfaces. `net.ipv4.ip_forward=1` would make it a
+ * router between all its networks, also after `weave reset`. So where that setting is 0, a gateway turns on forwarding
+ * for single interfaces, and route-guard.ts lets them forward only to the mesh. The guard also records them.
  */
 
 import { isSysctlKept, readSysctl, releaseSysctls, writeSysctls } from "../../host/sysctl.ts";
@@ -16,7 +16,7 @@ export async function forwardsEverywhere(): Promise<boolean> {
 
 /**
  * Makes these interfaces forward, and turns forwarding off where an earlier call turned it on. `guard` must replace the
- * guard; it gets the interfaces that forward only for this reason. @throws what `guard` throws
+ * guard; it gets the interfaces that forward only for this reason. @throws the errors of `guard`
  */
 export async function forwardFrom(
   wanted: readonly string[],

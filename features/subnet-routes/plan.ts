@@ -1,4 +1,4 @@
-/** What this host's kernel needs for the routes of a bridged mesh (features/subnet-routes/gateway-routes.ts). Pure. */
+/** Plans this host's kernel state for the routes of a bridged mesh (gateway-routes.ts). Pure. */
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Interval } from "../../host/nftables/rules.ts";

@@ -24,7 +24,7 @@ import type { Hook, Table } from "../../host/nftables/transaction.ts";
 /** Discard (RFC 863). The host answers with a reset, before its own firewall can drop the probe. */
 export const probePort = 9;
 
-/** Each list is sorted, and its intervals are apart. */
+/** Each list is sorted, and its intervals are disjoint. */
 export interface RouteGuardSets {
   /** Addresses behind the bridge for which the host is open without routes too (gateway.ts). */
   readonly open: readonly Interval[];

@@ -25,7 +25,7 @@ uint32_t transactionsPort = 0;
 
 namespace {
 
-// Something that a thread of libuv's pool does, and the promise of what it returns: a number, or the bytes if there are any.
+// A job for libuv's thread pool, and the promise of its result: a number, or the bytes if there are any.
 struct Work {
   std::function<int(std::string &)> act;
   int result = 0;
@@ -133,7 +133,7 @@ bool isEnd(const char *bytes, ssize_t length) {
 // 0 with an answer, or an errno.
 int ask(int descriptor, const std::string &messages, std::string &answer) {
   alignas(NLMSG_ALIGNTO) char bytes[32768];
-  // What is left of an earlier answer: a transaction may be refused for several reasons, and a list may have been too fast for us.
+  // Discard the rest of an earlier answer: a transaction may get several errors, and a dump may have overflowed.
   while (recv(descriptor, bytes, sizeof bytes, MSG_DONTWAIT) >= 0 || errno == ENOBUFS) continue;
   // The kernel takes a transaction whole.
   const int room = static_cast<int>(2 * messages.size());

@@ -128,7 +128,7 @@ export interface Message {
   /** The number of the request that it answers. */
   readonly sequence: number;
   readonly family: number;
-  /** Behind the netlink header. */
+  /** The bytes after the netlink header. */
   readonly body: Buffer;
   /** Of a message of nfnetlink. */
   readonly attributes: Attributes;

@@ -56,7 +56,7 @@ export interface Question {
   /** NFPROTO_*; 0 for all. */
   readonly family: number;
   readonly attributes?: (to: MessageWriter) => void;
-  /** One object, not all that there are. */
+  /** Requests one object instead of a list. */
   readonly isOne?: boolean;
 }
 

@@ -58,7 +58,7 @@ export interface ListedSet {
 }
 
 export interface ListedElement {
-  /** One, or as many as the key has parts. In a set of intervals the first, or where `isEnd` the next after the last. */
+  /** One value for each part of the key. In a set of intervals: the first value, or with `isEnd` the one after the last. */
   readonly key: readonly Scalar[];
   /** For a concatenation of intervals: the last value of each part. */
   readonly last?: readonly Scalar[];
@@ -70,7 +70,7 @@ export interface ListedElement {
   /** Several: a concatenation. */
   readonly data?: Scalar | readonly Scalar[] | Data;
   readonly counts?: Counts;
-  /** Until it ends by itself. */
+  /** The time until the element expires. */
   readonly remainingMs?: number;
 }
 
@@ -98,7 +98,6 @@ export async function listTables(netns?: string): Promise<readonly Table[]> {
   return ((await listed({ type: get.table, family: 0 }, netns)) ?? []).map(tableOf);
 }
 
-/** Lists the chains of all tables. */
 export async function listChains(netns?: string): Promise<readonly ListedChain[]> {
   const all = await listed({ type: get.chain, family: 0 }, netns);
   return (all ?? []).map((message) => {
@@ -136,7 +135,7 @@ export async function listRules(
   }));
 }
 
-/** Without their elements. Where this module does not know a type, `key` is empty. */
+/** Lists sets without their elements. `key` is empty for a type that this module does not know. */
 export async function listSets(table: Table, netns?: string): Promise<readonly ListedSet[]> {
   const all = await listed(inTable(get.set, table), netns);
   return (all ?? []).map(({ attributes }) => {
@@ -225,7 +224,7 @@ export async function listIntervals(
 
 /** In ascending order. */
 function rangesBetween(edges: readonly ListedElement[]): readonly Range[] {
-  // Where one ends another may begin.
+  // One interval may begin where another ends.
   const inOrder = edges.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes) || Number(b.isEnd) - Number(a.isEnd));
   return inOrder.flatMap((edge, at) => {
     if (edge.isEnd) return [];

@@ -60,7 +60,7 @@ export const setFlags = {
 } as const;
 export const verdictType = 0xffffff00;
 export const bitsOfType = 6;
-/** They are one attribute, whose length has 16 bits. */
+/** The elements of a message are one attribute, whose length has 16 bits. */
 const elementsAMessage = 400;
 
 interface SetToMake extends Omit<NamedSet, "flags"> {
@@ -145,7 +145,7 @@ export class Transaction {
     this.#message("rule", "delete", name);
   }
 
-  /** At the chain's end. `prefix`: of the names of chains, sets and counters that the rule refers to. */
+  /** Appends a rule. `prefix` is added to the names of the chains, sets and counters that it refers to. */
   addRule(chain: string, rule: Rule, prefix = ""): void {
     const fullName = (name: string) => prefix + name;
     const context: RuleContext = {
@@ -161,7 +161,6 @@ export class Transaction {
     });
   }
 
-  /** These rules and no others. */
   replaceRules(chain: string, rules: readonly Rule[], prefix = ""): void {
     this.flushChain(chain);
     for (const rule of rules) this.addRule(chain, rule, prefix);

@@ -58,10 +58,10 @@ export interface RouterConfig extends ServerOptions {
   readonly nickname: string;
   readonly restartWindowMs: number;
   readonly port: number;
-  /** Of containers' interfaces; `auto`: what the underlay carries. */
+  /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
   readonly mtu: number | "auto";
   readonly fastPath: FastPathChoice;
-  /** Of others' unicast at most so many kilobits a second are passed on; 0: nothing; undefined: all. */
+  /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
   readonly relayKbits: number | undefined;
   readonly discovery: boolean;
   readonly connectionLimit: number;
@@ -69,19 +69,19 @@ export interface RouterConfig extends ServerOptions {
   readonly logLevel: LogLevel;
   /** Undefined: standard error. */
   readonly logFile: string | undefined;
-  /** What to do when the machine changed; undefined refuses. */
+  /** The identity to use if the machine changed; undefined refuses to launch. */
   readonly identity: "keep" | "new" | undefined;
-  /** Pods wait until the Kubernetes agent has said what policies they have. */
+  /** Pods wait until the Kubernetes agent has sent their policies. */
   readonly expectPolicy: boolean;
   /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
   readonly exposeFrom: readonly string[];
-  /** What becomes of connections that a new policy forbids. */
+  /** The treatment of established connections that a new policy forbids. */
   readonly policyEstablished: Established;
   readonly dns: NamesOptions;
   /** Whether the host counts which addresses exchange traffic. */
   readonly countFlows: boolean;
   readonly floodFilter: "nftables" | "xdp" | "off";
-  /** What the user should know and that stops nothing. */
+  /** Problems that do not prevent the launch. */
   readonly warnings: readonly string[];
 }
 
@@ -90,7 +90,7 @@ export type FastPathChoice =
   | { readonly kind: "off" | "auto" }
   | { readonly kind: "trusted"; readonly networks: readonly Prefix[] };
 
-/** A host's name lists are short; so many targets are more than a full mesh has. */
+/** More targets than a full mesh has. */
 const targetsMax = 1_000;
 const trustedNetworksMax = 256;
 
@@ -229,7 +229,7 @@ function checkToken(setting: Setting | undefined): Token | undefined {
   throw invalidSetting(setting.source, "not a valid token: copy all that `weave invite` printed");
 }
 
-/** In an open mesh nothing is encrypted, which a user who chose a cipher does not expect. */
+/** In an open mesh nothing is encrypted, which would surprise a user who chose a cipher. */
 function checkCipher(setting: Setting, open: boolean): Cipher {
   const cipher = choice(setting, ciphers);
   if (cipher === "auto" || !open) return cipher;
@@ -240,7 +240,7 @@ function checkRange({ value, source }: Setting): Cidr {
   const range = parseCidr(value);
   if (range === undefined)
     throw invalidSetting(source, `${value} is not a network such as 10.32.0.0/12 (no host bits)`);
-  // A ring needs room for an address a host; 0.0.0.0/1 and the like hold what others route.
+  // A ring needs room for an address a host; 0.0.0.0/1 and the like would cover other networks' addresses.
   if (range.prefixLength < 4 || range.prefixLength > 29)
     throw invalidSetting(source, `${value} has the wrong size; use a range from /4 to /29`);
   return range;
@@ -291,7 +291,7 @@ function checkFastPath({ value, source }: Setting): FastPathChoice {
 }
 
 const rateKbits: Readonly<Record<string, number>> = { kbit: 1, mbit: 1_000, gbit: 1_000_000 };
-/** Below that not even a conversation by text gets through; above it nobody has a link. */
+/** Below the minimum not even a text session works, and no link is faster than the maximum. */
 const relayKbitsMin = 64;
 const relayKbitsMax = 1_000_000_000;
 
@@ -321,7 +321,7 @@ function checkPath({ value: path, source }: Setting): string {
   throw invalidSetting(source, `${JSON.stringify(path)} must be an absolute path`);
 }
 
-/** One connection each makes pairs and no mesh. */
+/** A limit of one would make pairs, not a mesh. */
 function connectionLimitOf(setting: Setting): number {
   return setting.value === "0" ? 0 : integer(setting, 2, 100_000);
 }

@@ -1,4 +1,4 @@
-/** What the router's machines take of the configuration, with what is drawn or looked up at each launch. */
+/** Derives the options of the router's machines from the configuration, and from values drawn or looked up at each launch. */
 import { randomBytes } from "node:crypto";
 import { suitePreference } from "../../datapath/suite.ts";
 import { readHardwareAes } from "../../host/hardware-aes.ts";

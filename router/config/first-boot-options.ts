@@ -10,7 +10,7 @@ import type { RouterConfig } from "./config.ts";
 
 type FirstBootOptions = Pick<RouterConfig, "range" | "rangeExplicit" | "defaultSubnet" | "mode">;
 
-/** What of the options does not hold since the mesh has a range and a mode already, for people. */
+/** Warnings about options that are ignored because the mesh has a range and a mode already. */
 export function firstBootIgnored(
   { range, rangeExplicit, defaultSubnet, mode }: FirstBootOptions,
   { range: mesh, mode: meshMode }: Pick<IpamStatus, "range" | "mode">,
@@ -34,7 +34,7 @@ export function firstBootIgnored(
   ];
 }
 
-/** A host routes only while its own launch says so, and names the range. @throws CONFIG_INVALID */
+/** A host routes only if its own launch options choose that mode and name the range. @throws CONFIG_INVALID */
 export function assertRoutingChosen(
   { mode, range }: Pick<RouterConfig, "mode" | "range">,
   mesh: Pick<IpamStatus, "mode" | "range">,
@@ -48,7 +48,7 @@ export function assertRoutingChosen(
   );
 }
 
-/** Warnings for people. @throws ROUTE_OVERLAP */
+/** Returns warnings for the user. @throws ROUTE_OVERLAP */
 export async function checkRange(config: RouterConfig): Promise<readonly string[]> {
   const routes = await routesOverlapping(config.range);
   if (routes.length === 0) return [];

@@ -84,7 +84,7 @@ export function readIfAny(path: string): string {
   }
 }
 
-/** What it says and its permission bits, of one and the same file. */
+/** The content and the permission bits, read from one descriptor. */
 function readWithMode(path: string, source: string): { readonly text: string; readonly mode: number } {
   let descriptor: number | undefined;
   try {

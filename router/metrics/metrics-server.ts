@@ -15,7 +15,7 @@ import { type Metric, withReading } from "../../base/metric.ts";
 import { metrics } from "./metrics.ts";
 import type { Reading } from "./reading.ts";
 
-// Not by `import`, which would load all that the module could ever need: 13 MB and 50 ms (decision 0007).
+// Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
 const { createServer } = process.getBuiltinModule("node:http");
 
 export interface MetricsSources {

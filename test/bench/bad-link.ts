@@ -1,8 +1,8 @@
 /**
- * What a container that floods leaves to another one of its host. Then one TCP stream over a link that loses 1 % of its
- * packets in each direction and takes 50 ms there and back: between the hosts themselves, and between their containers
- * through the sleeve, in turns, both in segments of the same size: where losses set the rate, bytes arrive in proportion to it.
- * In a lab, whose line (`weave-cli/lab/line.ts`) makes the link bad.
+ * Measures the throughput that a flooding container leaves to another one of its host. Then one TCP stream over a link
+ * that loses 1 % of its packets in each direction and takes 50 ms there and back: between the hosts themselves, and
+ * between their containers through the sleeve, in turns, both in segments of the same size: where losses set the rate,
+ * bytes arrive in proportion to it. In a lab, whose line (`weave-cli/lab/line.ts`) makes the link bad.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
@@ -24,7 +24,7 @@ export interface BadLinkOptions {
   readonly signal: AbortSignal;
 }
 
-/** Median of what the streams carried, in Mbit/s, and the median of the rounds' ratios. */
+/** The streams' median rates, in Mbit/s, and the median of the rounds' ratios. */
 export interface Comparison {
   readonly name: string;
   readonly before: number | null;
@@ -41,7 +41,7 @@ interface Stream {
 const congestions = ["cubic", "bbr"] as const;
 const oneWayUs = 25_000;
 const lossPpm = 10_000;
-/** What a packet of the containers' MTU has left beside the headers of IPv4 and TCP. Hosts by themselves would take 1460. */
+/** The TCP payload of a packet of the containers' MTU. Hosts by themselves would use 1460. */
 const segmentBytes = containerMtu - 40;
 const floodPort = "5299";
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
@@ -62,7 +62,7 @@ export async function compareOverBadLink(options: BadLinkOptions): Promise<reado
       address: two.containers[index]?.addresses[0] ?? "",
     });
     const bare = { from: netnsOfName(one.netns), to: netnsOfName(two.netns), address: two.address };
-    // First, since the line stays, and would be what is narrow.
+    // First, because the line cannot be removed and would be the bottleneck.
     const underFlood = await compareUnderFlood(between(0), between(1), options);
     await labSetLine({ lab: name, from: "h1", to: "h2", oneWay: false }, { delayUs: oneWayUs, lossPpm });
     return [...(await compareStreams(bare, between(0), options)), underFlood];

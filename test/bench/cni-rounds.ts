@@ -11,12 +11,12 @@ export interface CniTimes {
   readonly atOnceMs: number[][];
 }
 
-/** A number that it returns is how long the ADD took, in milliseconds, when that is a part only of what was done. */
+/** May return the duration of the ADD in milliseconds, if the call did more than that. */
 export type CniCall = (plugin: string, command: "ADD" | "DEL", container: string) => Promise<unknown>;
 
 const aloneARound = 10;
 
-/** By the plugin's name: a list of it alone, which bears its name, too. `leases`: a folder for host-local. */
+/** For each plugin, a configuration list with only that plugin, named after it. `leases`: a folder for host-local. */
 export function networksWith(leases: string) {
   const same = { isDefaultGateway: true, ipMasq: false };
   const ipam = { type: "host-local", ranges: [[{ subnet: "10.210.0.0/16" }]], dataDir: leases };

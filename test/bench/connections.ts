@@ -1,9 +1,9 @@
 /**
- * How many TCP connections a pod opens and closes, one after the other, each second. The programs are Python: three system calls a
- * connection take it a few microseconds, which is little beside what the kernel does for them.
+ * How many TCP connections a pod opens and closes, one after the other, each second. The programs are Python: three system calls
+ * a connection take it a few microseconds, which is little beside the kernel's work.
  *
  * Packets between namespaces of one machine are walked through all of their way, rules included, while the sender waits in its
- * system call. So the sender's processor time tells what a connection costs even where others take most of the machine.
+ * system call. So the sender's processor time shows the cost of a connection even where others take most of the machine.
  */
 import { run, runInBackground } from "../../host/run.ts";
 
@@ -24,8 +24,8 @@ while True: listener.accept()[0].close()
 `;
 
 /**
- * They end by a reset, which leaves no port waiting: there are only 28,000. The median is of a hundred connections each, so
- * that what else happens meanwhile does not count.
+ * They end by a reset, which leaves no port waiting: there are only 28,000. The median is of a hundred connections
+ * each, so that other activity does not count.
  */
 const caller = `
 ${pinned}
@@ -48,7 +48,7 @@ print(json.dumps({
 }))
 `;
 
-/** Who is let through is answered or refused at once. */
+/** A permitted connection is accepted or refused at once. */
 const knocker = `
 import socket, sys
 try: socket.create_connection((sys.argv[1], int(sys.argv[2])), timeout=0.5)

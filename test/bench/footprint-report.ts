@@ -1,4 +1,4 @@
-/** The table of `--idle`: a phase after the other, beside what was set out to be reached. */
+/** The table of `--idle`: each phase beside its goal. */
 import type { FootprintReport, PartReport, PhaseReport } from "./footprint.ts";
 
 /** For both processes with ten peers: percent of a core at rest, megabytes after an hour's traffic. */

@@ -1,8 +1,8 @@
 /**
- * What router and datapath process of a host take, in a lab where every host has all others as peers: at rest, and then
- * under traffic for as long as asked (TCP both ways from the first host's container to every other one's, paced, and small
- * UDP packets). Every host is measured; the first one carries all of the traffic. Memory is judged after a warm-up by the
- * slope of a fitted line, since a single reading moves with each collection of garbage.
+ * Measures the resources of a host's router and datapath process, in a lab where every host has all others as peers: at
+ * rest, and then under traffic for as long as asked (TCP both ways from the first host's container to every other
+ * one's, paced, and small UDP packets). Every host is measured; the first one carries all of the traffic. Memory is
+ * judged after a warm-up by the slope of a fitted line, since a single reading moves with each collection of garbage.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
@@ -29,11 +29,11 @@ export interface FootprintReport {
   readonly phases: readonly PhaseReport[];
 }
 
-/** Of one of the processes, or of both together: the middle of all hosts, and the first host's. */
+/** For one process or both together: the median of all hosts, and the first host's value. */
 export interface PartReport {
   /** Percent of one core, the whole phase long. */
   readonly cpuPercent: { readonly median: number; readonly first: number };
-  /** Of that, programs that the process started. */
+  /** The part that its child programs used. */
   readonly childPercent: { readonly median: number; readonly first: number };
   /** Megabytes (10^6 bytes), at the end. */
   readonly resident: { readonly median: number; readonly first: number; readonly max: number };
@@ -44,7 +44,7 @@ export interface PhaseReport {
   readonly name: "at rest" | "under traffic";
   readonly seconds: number;
   readonly parts: Readonly<Record<Part | "both", PartReport>>;
-  /** Megabytes an hour that both together grow by, after the first third; null for phases that are too short to say. */
+  /** The growth of both together after the first third, in megabytes an hour; null if the phase is too short. */
   readonly growth: { readonly median: number; readonly first: number } | null;
   readonly grows: boolean;
   /** Resident megabytes of both, of the first host, with the second of each sample: to be drawn. */
@@ -57,9 +57,9 @@ type Sample = Readonly<Record<Part, ProcessUsage>>;
 /** Until connections, sessions and the search for the MTU are done. */
 const settleMs = 30_000;
 const sampleEveryMs = 10_000;
-/** Shorter phases say nothing about growth. */
+/** Shorter phases cannot show growth. */
 const growthSecondsMin = 300;
-/** What a phase may end above its fitted beginning: collections of garbage alone move the reading by more. */
+/** The allowed growth of a phase above its fitted start. Garbage collections alone move the reading by more. */
 const growthMegabytesMax = 4;
 const bitsEach = "10M";
 const udpBitsEach = "256K";

@@ -27,7 +27,7 @@ export const conditions: Readonly<Record<Condition, string>> = {
 export interface Place {
   readonly host: string;
   readonly container: string;
-  /** Of the underlay. */
+  /** The underlay address. */
   readonly address: string;
 }
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const listing = "http://127.0.0.1:9229/json/list";
 const listeningMsMax = 10_000;
-/** Twice: what the first collection finds to be finalized goes with the second. */
+/** Twice, because objects that the first collection finalizes are freed by the second. */
 const expression = "gc(); gc(); process.memoryUsage().heapUsed";
 
 async function inspectorOf(): Promise<string> {

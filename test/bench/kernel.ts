@@ -1,4 +1,4 @@
-/** What the kernel does by itself: the bare underlay, and its VXLAN device on bridges, set up by hand. */
+/** The kernel's own baselines: the bare underlay, and its VXLAN device on bridges, set up by hand. */
 import { run } from "../../host/run.ts";
 import { bridge, containerMtu, type Ground, underlayLink } from "./ground.ts";
 import type { Row } from "./row.ts";

@@ -1,4 +1,4 @@
-/** What went wrong with a pod network while `--kubernetes` used it, one sentence for each error. */
+/** The errors of a pod network while `--kubernetes` used it, one sentence for each. */
 import { type Cluster, type List, nodes } from "../cluster/cluster.ts";
 import type { PodNetwork } from "./kubernetes-networks.ts";
 import type { PodStatus } from "./kubernetes-usage.ts";

@@ -21,7 +21,7 @@ const selection = "?labelSelector=app%3Dbench";
 
 export interface Target {
   readonly address: string;
-  /** Of the pod that must answer there. */
+  /** The name of the pod that must answer there. */
   readonly name: string;
 }
 

@@ -1,6 +1,7 @@
 /**
- * What a pod network takes on all nodes together: its containers by their control groups, which count the programs that they start,
- * and its CNI plugin by a stopwatch in the plugin's place. Work that the kernel does later counts only for the whole machine.
+ * Measures the resources of a pod network on all nodes together: its containers by their control groups, which count the programs
+ * that they start, and its CNI plugin by a stopwatch in the plugin's place. Work that the kernel does later counts only for the
+ * whole machine.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
@@ -15,7 +16,7 @@ export interface PluginCall {
   readonly hasFailed: boolean;
 }
 
-/** Of one phase. */
+/** The usage during one phase. */
 export interface Usage {
   readonly seconds: number;
   /** By container name, and `plugin`. */

@@ -34,7 +34,7 @@ interface Ground extends KubernetesOptions {
   readonly serviceAddresses: readonly string[];
 }
 
-/** Of pods, and of Services, from each node. */
+/** The number of pods, and of Services, that each node tests. */
 const sampleSize = 100;
 const idleMs = 20_000;
 const quietMsMax = 15_000;

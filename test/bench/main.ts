@@ -248,7 +248,7 @@ async function measureFootprint(
   return report.phases.some(({ grows }) => grows) ? 1 : 0;
 }
 
-/** Says what is missing, if anything is. */
+/** Prints the missing requirement, if there is one. */
 function lacks(missing: string | undefined): boolean {
   if (missing !== undefined) process.stderr.write(`bench: ${missing}\n`);
   return missing !== undefined;
@@ -274,7 +274,7 @@ const congestionControl = () => readFileSync("/proc/sys/net/ipv4/tcp_congestion_
 main().then(
   (status) => process.exit(status),
   (error: Error & { exitCode?: number }) => {
-    // Help and version are no failure; commander has printed what there is to say of a flag.
+    // Help and version are not failures, and commander has already printed errors of flags.
     if (error.exitCode !== undefined) process.exit(error.exitCode === 0 ? 0 : 64);
     process.stderr.write(`bench: ${error.stack}\n`);
     process.exit(1);

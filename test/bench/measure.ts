@@ -23,7 +23,7 @@ export type Figure = keyof typeof figures;
 export type Reading = Partial<Record<Figure, number>>;
 
 export interface MeasureOptions {
-  /** Of each figure that takes time. */
+  /** The duration of each timed measurement. */
   readonly seconds: number;
   readonly condition: Condition;
   /** All by default. */

@@ -25,7 +25,7 @@ export interface NamesFigure {
 
 export interface NamesReport {
   readonly names: number;
-  /** Of each `dns-add`, until it is durable. */
+  /** The time until each `dns-add` is durable. */
   readonly addMs: { readonly p50: number | undefined; readonly p99: number | undefined };
   readonly figures: readonly NamesFigure[];
 }

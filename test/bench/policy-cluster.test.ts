@@ -1,4 +1,4 @@
-/** The policies' cluster is as large as is said, and allows just the connections that are measured. */
+/** The policies' cluster has the stated size, and allows just the connections that are measured. */
 import { expect, test } from "vitest";
 import { isAllowed } from "../policy/judge.ts";
 import {

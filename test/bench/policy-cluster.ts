@@ -7,7 +7,7 @@ import type { PodObject, PolicyObject, PolicyObjects } from "../../api/policy-ty
 
 export const policyCounts = [10, 100, 1_000] as const;
 
-/** What the policies allow from each application to the next one of its namespace. */
+/** The port that the policies allow from each application to the next one of its namespace. */
 export const servicePort = 8_080;
 /** A port that no policy allows. */
 export const forbiddenPort = 8_081;
@@ -105,6 +105,6 @@ function policyOf(namespace: number, application: number): PolicyObject {
 
 const namespaceName = (number: number) => (number === 0 ? "kube-system" : `team-${number}`);
 const environmentOf = (namespace: number) => environments[namespace % environments.length] as string;
-/** They stand in a circle. */
+/** The applications form a circle. */
 const applicationName = (at: number) => applications[(at + applications.length) % applications.length] as string;
 const tierOf = (application: number) => (application % applications.length < frontends ? "frontend" : "backend");

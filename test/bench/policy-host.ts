@@ -7,7 +7,7 @@ const nothing: PolicyObjects = { namespaces: [], pods: [], policies: [] };
 
 export class PolicyHost {
   readonly netns: string;
-  /** Of its router. */
+  /** Its router's process id. */
   readonly pid: number;
   readonly client: WeaveClient;
   #revision = "";

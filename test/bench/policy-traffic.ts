@@ -12,7 +12,7 @@ import { tcpReading } from "./readings.ts";
 import { shuffled } from "./rounds.ts";
 
 export interface TrafficReading extends ConnectionReading {
-  /** Of one stream. */
+  /** The throughput of one stream. */
   readonly gigabitsPerSecond: number | undefined;
 }
 
@@ -25,7 +25,7 @@ interface Condition {
   readonly isTracked: boolean;
 }
 
-/** What the others are compared with. */
+/** The baseline for the other conditions. */
 export const reference = "no policies";
 const conditions: readonly Condition[] = [
   { name: "no policies, no tracking", policies: 0, isTracked: false },

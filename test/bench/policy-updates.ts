@@ -1,6 +1,6 @@
 /**
- * What handing policies in costs the first host's router: everything at once, then single changes, each until it is in force in the
- * kernel; and what its memory grows by.
+ * Measures the cost of policies to the first host's router: the time until a full load, and then single changes, are in
+ * force in the kernel; and the growth of its memory.
  */
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -12,9 +12,9 @@ import type { PolicyHost } from "./policy-host.ts";
 import { usageOf } from "./process-usage.ts";
 
 export interface UpdatesReport {
-  /** Of everything, into a router that has nothing. */
+  /** The time to load everything into an empty router. */
   readonly loadMs: number;
-  /** Of each change, by kind: of pods on other hosts, and of what this host's pods are judged by. */
+  /** The time of each change, by kind: of pods on other hosts, and of the rules for this host's pods. */
   readonly changeMs: Readonly<Record<"elsewhere" | "here", Changes>>;
   readonly memory: Readonly<Record<"before" | "loaded" | "changed", Memory>>;
 }
@@ -63,7 +63,7 @@ function into(times: Record<string, number[]>): Time {
   };
 }
 
-/** One more pod like the one given comes and goes, as the API server tells it. */
+/** Adds and removes one more pod like the given one, in the steps that the API server reports. */
 async function changeElsewhere(host: PolicyHost, pod: PodObject, number: number, time: Time): Promise<void> {
   const added = { ...pod, name: `${pod.name}-next`, uid: `next-${pod.uid}`, addresses: [] };
   const placed = { ...added, addresses: [`10.46.0.${number}`, `fd00::a2e:${number.toString(16)}`] };

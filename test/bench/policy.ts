@@ -1,6 +1,6 @@
 /**
- * `./test/bench/run --policy`: what NetworkPolicy costs with 1,000 policies and 5,000 pods, 100 of them here: until it is in force, in
- * memory, and of connections.
+ * `./test/bench/run --policy`: the cost of NetworkPolicy with 1,000 policies and 5,000 pods, 100 of them here: until it
+ * is in force, in memory, and of connections.
  */
 import { policyGround } from "./policy-ground.ts";
 import { measureTraffic, reference, type TrafficReading, type TrafficReport } from "./policy-traffic.ts";

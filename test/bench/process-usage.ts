@@ -1,14 +1,14 @@
 /**
- * What a process takes, out of /proc (proc(5)): processor time with that of the programs it started and waited for, resident
- * memory, and its proportional share of it, in which a page that two processes map counts half for each. Node's own program
- * file is most of what two of our processes share.
+ * Reads a process's usage from /proc (proc(5)): processor time with that of the programs it started and waited for,
+ * resident memory, and its proportional share of it, in which a page that two processes map counts half for each.
+ * Node's own program file is most of the shared memory.
  */
 import { readFileSync } from "node:fs";
 
 export interface ProcessUsage {
   /** Since it started. */
   readonly cpuSeconds: number;
-  /** Of that, the programs it started. */
+  /** The part that its child programs used. */
   readonly childSeconds: number;
   readonly residentBytes: number;
   readonly proportionalBytes: number;
@@ -28,7 +28,7 @@ export function cpuOf(
   return { cpuSeconds: (user + system) / hertz + childSeconds, childSeconds };
 }
 
-/** Of /proc/PID/smaps_rollup. */
+/** Parses /proc/PID/smaps_rollup. */
 export function memoryOf(
   rollup: string,
 ): { readonly residentBytes: number; readonly proportionalBytes: number } | undefined {

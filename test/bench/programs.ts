@@ -1,6 +1,6 @@
 /**
- * Where the peers' programs come from: an environment variable that names the binary, a Go module by name and version
- * (`go install` into `build/bench/`), or Debian's package. Each answers with the program's path, or says why there is none.
+ * Where the peers' programs come from: an environment variable that names the binary, a Go module by name and version (`go
+ * install` into `build/bench/`), or Debian's package. Each answers with the program's path, or the reason why there is none.
  */
 import { existsSync, mkdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -71,7 +71,7 @@ async function installPackages(names: readonly string[]): Promise<void> {
   await install().catch(() => run("apt-get", ["update"], options).then(install));
 }
 
-/** What takes the figures. Answers with the first reason when something of it cannot be had. */
+/** Checks for the measuring tools. Returns the reason for the first one that is missing. */
 export async function missingInstruments(): Promise<string | undefined> {
   return reasonOf([
     await debianProgram("iproute2", "ip", ["-V"]),
@@ -86,7 +86,7 @@ export function reasonOf(programs: readonly Program[]): string | undefined {
   return programs.flatMap((program) => ("missing" in program ? [program.missing] : []))[0];
 }
 
-/** Of a program that `missing()` found to be there. */
+/** The path of a program that `missing()` has found. */
 export function pathOf(program: Program): string {
   if ("missing" in program) throw new Error(program.missing);
   return program.path;

@@ -1,4 +1,4 @@
-/** Numbers out of what iperf3, ping and the kernel print. */
+/** Parses the output of iperf3, ping and the kernel. */
 import { expect, test } from "vitest";
 import { busySeconds, pingTimes, tcpReading, udpBytesPerSecond } from "./readings.ts";
 

@@ -1,6 +1,6 @@
 /**
- * What the programs print, as numbers: iperf3's JSON (3.12), iputils' ping, /proc/stat (proc(5)). Pure; a text that does
- * not hold the number gives undefined, which the table shows as a hole rather than as a zero.
+ * Parses the programs' output: iperf3's JSON (3.12), iputils' ping, /proc/stat (proc(5)). Pure; a text that does not
+ * hold the number gives undefined, which the table shows as a hole rather than as a zero.
  */
 
 interface IperfSum {

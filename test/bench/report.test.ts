@@ -1,4 +1,4 @@
-/** What the table says of readings. */
+/** The table that is made of readings. */
 import { expect, test } from "vitest";
 import { rowReports, tableText } from "./report.ts";
 

@@ -48,7 +48,7 @@ function figuresOf(
   return Object.fromEntries(entries);
 }
 
-/** Markdown, so that it can stand in a document as it is. */
+/** Markdown, so that it can be pasted into a document. */
 export function tableText(reports: readonly RowReport[]): string {
   const shown = (Object.keys(figures) as Figure[]).filter((figure) =>
     reports.some((report) => report.figures[figure] !== undefined),

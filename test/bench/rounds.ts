@@ -1,4 +1,4 @@
-/** Interleaved rounds: each takes every row once, in another order, so that what else the machine does hits all alike. */
+/** Interleaved rounds: each takes every row once, in another order, so that other load on the machine affects all alike. */
 import { Ground } from "./ground.ts";
 import { type MeasureOptions, measure, type Reading, serve } from "./measure.ts";
 import type { Row, Way } from "./row.ts";

@@ -1,4 +1,4 @@
-/** A row: one way from container to container. What a row brings up lives on the ground and goes with it. */
+/** A row: one way from container to container. Everything that it starts is removed with the ground. */
 import type { Ground } from "./ground.ts";
 
 /** A row that is up. */
@@ -6,7 +6,7 @@ export interface Way {
   /** Network namespaces between which figures are taken. */
   readonly from: string;
   readonly to: string;
-  /** Of the receiving end. */
+  /** The receiver's address. */
   readonly address: string;
   /** Processes of the first host whose memory counts; none for the kernel's own. */
   readonly processes: readonly number[];
@@ -15,7 +15,7 @@ export interface Way {
 export interface Row {
   readonly name: string;
   readonly what: string;
-  /** Why the row cannot be measured on this machine; undefined when it can. May install what it needs. */
+  /** Why the row cannot be measured on this machine; undefined if it can. May install its programs. */
   missing(): Promise<string | undefined>;
   start(ground: Ground): Promise<Way>;
   /** Only our own rows: the same row with another `weave` program. */

@@ -1,4 +1,4 @@
-/** Who takes part, in the table's order. */
+/** The rows, in the table's order. */
 import { flannel } from "./flannel.ts";
 import { kernelVxlan, raw } from "./kernel.ts";
 import { nebula, wireguard } from "./routed.ts";
@@ -8,7 +8,7 @@ import { ours } from "./sleeve.ts";
 import { fastd, tinc } from "./switched.ts";
 import { weaveNet } from "./weave-net.ts";
 
-/** Our paths, each pinned to what a router might else not choose; a row that took another path or cipher is no row. */
+/** Our paths, each pinned by flags. A row that took another path or cipher fails. */
 const our: readonly Row[] = [
   ours({
     name: "sleeve-plain",

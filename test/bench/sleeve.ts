@@ -21,7 +21,7 @@ export interface OurRow {
   readonly path: "sleeve" | "fast";
   /** As `weave status connections` calls it; none: the mesh is not encrypted. */
   readonly cipher?: string;
-  /** In a routed mesh: what must carry the path `fast`. */
+  /** In a routed mesh: the required carrier of the path `fast`. */
   readonly carrier?: "vxlan";
   /** Changes the underlay before the launch. */
   readonly prepare?: (ground: Ground) => Promise<void>;
@@ -98,7 +98,7 @@ async function attach(ground: Ground, index: number, program: string): Promise<s
   return (addresses[0] as string).replace(/\/.*/, "");
 }
 
-/** The path that is measured stands, and is no other. */
+/** Waits until exactly the path under test is established. */
 function established(ground: Ground, index: number, path: string, cipher: string | undefined): Promise<StatusView> {
   return status(
     ground,

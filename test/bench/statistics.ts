@@ -1,4 +1,4 @@
-/** What is said of several runs of one figure: the median, which one disturbed run does not move, and the range. */
+/** Summarizes several runs of one figure: the median, which one disturbed run does not move, and the range. */
 
 export interface Summary {
   readonly median: number;

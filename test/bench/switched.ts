@@ -20,7 +20,7 @@ export const tinc: Row = {
       writeFileSync(`${folder}/tinc.conf`, [...lines, `ConnectTo = h${2 - index}`, ""].join("\n"));
       const address = (ground.places[index] as (typeof ground.places)[number]).address;
       writeFileSync(`${folder}/hosts/h${index + 1}`, `Address = ${address}\n`);
-      // It asks where to put the keys: empty lines take what it proposes.
+      // It asks where to put the keys: empty lines accept its defaults.
       await run(program, ["-c", folder, "-K", "2048"], { input: "\n\n", timeoutMs: 60_000 });
     }
     for (const [index, folder] of folders.entries())

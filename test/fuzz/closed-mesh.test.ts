@@ -1,6 +1,4 @@
-/**
- * Messages of a member, an ejected host and a dismissed admin to the admin of a closed mesh: a whole router without its shell.
- */
+/** Messages of a member, an ejected host and a dismissed admin to a closed mesh's admin: a router without its shell. */
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/peer-name.ts";

@@ -127,7 +127,7 @@ async function expectForgeryDropped(lab: MeshLab, sender: string, gateway: strin
   expect(await received()).toBe(before);
 }
 
-/** Attaches the host's container as the guide says, and starts a server in it. */
+/** Attaches the host's container as in the guide, and starts a server in it. */
 async function serve(lab: MeshLab, host: string, ...addresses: string[]): Promise<void> {
   const { name = "", netns = "" } = lab.containers().find((one) => one.name === `${host}c1`) ?? {};
   await lab.ok(

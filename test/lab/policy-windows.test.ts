@@ -142,7 +142,7 @@ test("nothing passes while nftables ignores bridged frames", async () => {
 
 test("flushed rules, and a host whose nftables ignores bridged frames, are repaired and reported", async () => {
   const deny = policy("deny", { podSelector: {}, ingress: [{ from: [{ podSelector: {} }] }] });
-  // So many that a look at all rules takes a while, after which it is not repeated soon.
+  // So many that a check of all rules takes a while, and is not repeated soon.
   const others = Array.from({ length: 5_000 }, (_, at) => ({
     ...pod(`other${at}`, uidOf(1_000 + at), {}),
     addresses: [`10.47.${at >> 8}.${at & 255}`],

@@ -1,4 +1,4 @@
-/** A network outside the mesh, for tests of routes: a switch and one machine, which tells each client its address. */
+/** A network outside the mesh, for tests of routes: a switch and one machine, which echoes each client's address. */
 import { spawn } from "node:child_process";
 import { afterAll, beforeAll } from "vitest";
 import { run } from "../../host/run.ts";

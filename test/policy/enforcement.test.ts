@@ -123,7 +123,7 @@ function haveSameShape(found: Whole, wanted: Whole): boolean {
     sameNames(wanted.tables, found.tables) &&
     [...wanted.chains].every(([name, rules]) => found.chains.get(name)?.length === rules.length) &&
     [...wanted.tables].every(([name, { elements }]) => {
-      // What was read has one part.
+      // A table that was read from the kernel has one part.
       const present = found.tables.get(name)?.elements[0];
       return present !== undefined && holdsJust(present, elements);
     })

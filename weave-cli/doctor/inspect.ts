@@ -46,7 +46,7 @@ export interface InspectOptions {
   readonly passwordFiles: readonly string[];
   /** Process ids of this host's router and datapath process. */
   readonly ours: readonly number[];
-  /** To other hosts. */
+  /** The paths to other hosts. */
   readonly ways: readonly Way[];
   /** Underlay addresses of this host, as others see them. */
   readonly seenAt: readonly string[];
@@ -223,7 +223,7 @@ async function stateFacts({ stateDirectory: path, stateRefusals: refusals }: Ins
     exists: existsSync(path),
     writable: await writable,
     freeBytes: disk === undefined ? Number.POSITIVE_INFINITY : disk.bavail * disk.bsize,
-    // Some file systems count none.
+    // Some file systems do not count inodes.
     freeFiles: disk === undefined || disk.files === 0 ? Number.POSITIVE_INFINITY : disk.ffree,
     identityMode: await modeOf(`${path}/identity.json`),
     refusals,

@@ -1,12 +1,12 @@
 /**
- * What doctor says of a rule set, compared with what the kernel does: another host sends real packets. A host that is said to
- * drop them gets none, and one that is said to let them pass gets them all.
+ * Compares doctor's verdict on a rule set with the kernel's behaviour: another host sends real packets. If the verdict
+ * is "dropped" none arrives, and if it is "passed" all do.
  */
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { MessageWriter } from "../../host/netlink/message.ts";
 import { writeExpression } from "../../host/nftables/expressions.ts";
 import { commit } from "../../host/nftables/kernel.ts";
-import { MessageWriter } from "../../host/netlink/message.ts";
 import { metaKeys } from "../../host/nftables/selectors.ts";
 import { families, subsystem, Transaction } from "../../host/nftables/transaction.ts";
 import { run } from "../../host/run.ts";
@@ -81,7 +81,7 @@ const arrivals = (protocol: string, milliseconds: number) =>
 
 type Said = "passes" | "maybe" | `dropped by ${string}`;
 
-/** What is said of both protocols that come in, which the kernel confirms. `nft`: a script for it; `more`: one for the shell. */
+/** The verdicts for incoming TCP and UDP, checked against the kernel. `nft`: a script for nft; `more`: one for the shell. */
 async function judged(nft = "", more = ""): Promise<{ readonly tcp: Said; readonly udp: Said }> {
   const { path } = host as ScratchNamespace;
   if (nft + more !== "")
@@ -102,7 +102,7 @@ async function judged(nft = "", more = ""): Promise<{ readonly tcp: Said; readon
     const passes = fate.kind === "passes";
     const wanted = senders.map(() => passes);
     let found = await arrivals(protocol, passes ? 500 : 30);
-    // What is lost under load is sent again.
+    // Retry packets that are lost under load.
     for (let tries = 0; found.includes(false) && passes && tries < 20; tries++) found = await arrivals(protocol, 500);
     expect(found, `${protocol}, said: ${said[protocol]}\n${nft}${more}`).toEqual(wanted);
   }

@@ -53,7 +53,7 @@ export interface LineCount {
 
 interface LineState {
   readonly process: ProcessRecord | undefined;
-  /** By `out h2`, `in h2`. */
+  /** Keyed by direction and peer: `out h2`, `in h2`. */
   readonly rules: Readonly<Record<string, LineRule>>;
 }
 

@@ -87,7 +87,7 @@ function classify(seen: Observations): NatBehaviour {
   };
 }
 
-/** From whether it is the same for another port of an address, and for another address. */
+/** Classifies a behaviour by whether it is the same for another port of an address, and for another address. */
 function dependence(sameForPort: boolean, sameForAddress: boolean): Dependence {
   if (!sameForPort) return "address-and-port-dependent";
   return sameForAddress ? "endpoint-independent" : "address-dependent";

@@ -34,7 +34,7 @@ import { underlayInterface, underlayMtu } from "./underlay.ts";
 /** RFC 4787 asks for two minutes at least. */
 export const natTimeoutSecondsDefault = 120;
 
-/** Lays the cables from the routers to the host and starts translating. The namespaces are there. */
+/** Connects the routers to the host and starts translating. The namespaces must exist. */
 export async function connectNat(lab: Lab, host: LabHost): Promise<void> {
   const chain = [...host.routers, host.netns].map(netnsOfName);
   for (const [index, outer] of chain.slice(0, -1).entries()) {
@@ -129,7 +129,7 @@ const isOutbound = [match("oifname", "==", underlayInterface), match("meta l4pro
 const isInbound = match("iifname", "==", underlayInterface);
 const toHost = translateTo("192.168.1.2");
 
-/** By a map, since the counter itself would be taken for a port with its bytes swapped. Then it begins again. */
+/** Uses a map, because the counter itself would be taken as a port with swapped bytes. The sequence wraps around. */
 const sequence = Array.from({ length: 1024 }, (_, count) => ({ key: count, data: 40_000 + count }));
 
 const peculiarities: Readonly<Partial<Record<NatKind, Peculiarity>>> = {
