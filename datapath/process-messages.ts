@@ -27,9 +27,9 @@ export interface SessionEntry {
   readonly sendKey: string;
   readonly receiveKey: string;
   /**
-   * False until the peer is known to have the session. Of the peer's `sending` sessions the newest is used; the others
-   * still receive until they are removed. For an entry whose `localIndex` the process knows only `sending` changes: its
-   * keys, counters and replay window stay, because a counter that starts again would repeat nonces.
+   * False until the peer is known to have the session. The peer's newest `sending` session is used; the others still
+   * receive until they are removed. For an entry whose `localIndex` the process knows only `sending` changes: its keys,
+   * counters and replay window stay, because a counter that starts again would repeat nonces.
    */
   readonly sending: boolean;
   /** MTU of the peer's overlay, if it is known: longer packets are refused. */

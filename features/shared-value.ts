@@ -122,8 +122,8 @@ export class SharedValueMap<Name extends string, Value> {
 }
 
 /**
- * A list of which the first `lengthMax` items count. An invalid item is left out, and costs no other. Of items with the same
- * `identity` the last one counts.
+ * A list of which the first `lengthMax` items count. An invalid item is left out, and costs no other. If items have the
+ * same `identity`, the last one counts.
  */
 export function validItems<Item>(
   item: v.GenericSchema<unknown, Item>,

@@ -1,14 +1,14 @@
 /**
  * The signed records that the ring is made of. All hosts keep the same ones (gossip/record-set.ts).
  *
- *   token        these addresses belong to this peer. Of tokens that overlap the newest holds
+ *   token        these addresses belong to this peer. If tokens overlap, the newest wins
  *   gift         the same, in a closed mesh, where only admins write tokens: counts where its author was the owner
  *   usage        the addresses that the author gave to its containers, lends to other hosts, and borrows
  *   seed claim   the author is the seeded member of that name
  *   decision     a peer was removed, and who votes from now on (membership-vote.ts, ring-admin.ts)
  *
- * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision before it, and
- * the usage of peers that own nothing. So the ring grows with the mesh and not with its history.
+ * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision
+ * before it, and the usage of peers that own nothing. So the ring grows with the mesh and not with its history.
  */
 import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";

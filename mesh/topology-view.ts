@@ -1,6 +1,6 @@
 /**
  * The snapshot that the rest of the router sees: every peer with its record, whether we reach it, whether it is stale,
- * and where its UDP port is. Cost: O(peers) a change, plus the links of peers that are no neighbours of ours.
+ * and where its UDP port is. Cost: O(peers) a change, plus the links of peers that are not our neighbours.
  */
 import { type Endpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";

@@ -52,7 +52,7 @@ interface HandlersParts {
   /** The counters of the kernel's own path; undefined without a guard. */
   fastPath(): Promise<FastPathCounters | undefined>;
   floodFilter(): Promise<FloodFilterView>;
-  /** Of the last ten minutes. */
+  /** The longest stall of the last ten minutes. */
   longestStallMs(): number;
 }
 

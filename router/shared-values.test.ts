@@ -80,7 +80,7 @@ test.each([
   expect(isStored(kind, content)).toBe(false);
 });
 
-// What a later release may add to shared values (docs/compatibility.md).
+// Additions to shared values that a later release may make (docs/compatibility.md).
 const host = "a".repeat(64);
 const encoded = (value: unknown) => utf8Encode(JSON.stringify(value));
 

@@ -95,7 +95,7 @@ export class HostFlows {
       const { message } = error as Error;
       if (message !== this.#trouble) this.#failed(message);
       this.#trouble = message;
-      // The kernel may lack an option for good, so the reconciler must not retry.
+      // The kernel may lack an option permanently, so the reconciler must not retry.
       await endCountingFlows();
     }
   }

@@ -1,9 +1,9 @@
 /**
  * Guards pods against broadcast and multicast. Such packets have no receiver that a policy could name, and connection
  * tracking takes a host that answers them for the one that began. So a pod that accepts no traffic gets from the bridge
- * only packets for its own addresses and for groups that it joined itself. IPv4 to any other address is dropped. Of the
- * groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6 are dropped (a fragment may not contain its type).
- * ARP, neighbour discovery and groups such as those of mDNS pass.
+ * only packets for its own addresses and for groups that it joined itself. IPv4 to any other address is dropped. For
+ * the groups that contain all hosts, IPv4 UDP and all IPv6 except ICMPv6 are dropped (a fragment may not contain its
+ * type). ARP, neighbour discovery and groups such as those of mDNS pass.
  */
 import { setOf, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";

@@ -41,14 +41,18 @@ const formats = {
 
 type Options<Kind extends keyof typeof formats> = { readonly [Name in keyof (typeof formats)[Kind]]?: number | string };
 export type LinkOptions = Options<"bridge"> & Options<"vxlan"> & Options<"ipip">;
-/** Of a link as a port of a bridge. */
+/** The options of a link as a port of a bridge. */
 export type PortOptions = Options<"port">;
 
 function formatsOf(kind: string): readonly (readonly [string, readonly [type: number, Format]])[] {
   return Object.hasOwn(formats, kind) ? Object.entries(formats[kind as keyof typeof formats]) : [];
 }
 
-export function writeOptions(to: MessageWriter, kind: string, options: Readonly<Record<string, number | string>>): void {
+export function writeOptions(
+  to: MessageWriter,
+  kind: string,
+  options: Readonly<Record<string, number | string>>,
+): void {
   for (const [name, [type, format]] of formatsOf(kind)) {
     const value = options[name];
     if (value === undefined) continue;

@@ -130,7 +130,7 @@ export interface Message {
   readonly family: number;
   /** The bytes after the netlink header. */
   readonly body: Buffer;
-  /** Of a message of nfnetlink. */
+  /** Only for a message of nfnetlink. */
   readonly attributes: Attributes;
 }
 

@@ -25,7 +25,7 @@ const dropEveryMs: Millis = 500;
 const dropsAtOnceMax = 4;
 /** Which connections are closed first, by their peers' need. */
 const dropOrder: readonly Need[] = ["none", "named", "wanted"];
-/** With so many neighbours a host is well connected, and dials a peer only after it was needed for `patienceMs`. */
+/** With this many neighbours a host is well connected, and dials a peer only after it was needed for `patienceMs`. */
 const connectedFrom = 3;
 const patienceMs: Millis = 1_000;
 /**

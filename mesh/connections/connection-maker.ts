@@ -1,11 +1,11 @@
 /**
- * Decides which peers to dial, and when. A destination is a target (a name or address of the user's, until it is forgotten), a
- * peer of the topology, or a referral. A destination whose peer is connected, by whatever connection, rests. A failed one is
- * tried again after a back-off (destination.ts).
+ * Decides which peers to dial, and when. A destination is a target (a name or address of the user's, until it is
+ * forgotten), a peer of the topology, or a referral. A destination whose peer is connected, by whatever connection,
+ * rests. A failed one is tried again after a back-off (destination.ts).
  *
- * Names are resolved again at each attempt. Of two peers that discover each other the one with the lower key dials first. At
- * most `dialsMax` dials are under way, and only targets are dialled beyond the connection limit. A member can invent peers, so
- * dials to peers that never answered have a limit of their own (unknown-peer-dials.ts).
+ * Names are resolved again at each attempt. If two peers discover each other, the one with the lower key dials first.
+ * At most `dialsMax` dials are under way, and only targets are dialled beyond the connection limit. A member can invent
+ * peers, so dials to peers that never answered have a limit of their own (unknown-peer-dials.ts).
  */
 import type { Endpoint } from "../../base/address.ts";
 import { formatEndpoint, parseHostPort } from "../../base/address.ts";

@@ -113,7 +113,7 @@ async function holds(rules: RuleSet, netns: string): Promise<boolean> {
   return haveSameShape(wholeOf(found.copies[found.entered].values()), wholeOf(rules.values()));
 }
 
-/** Of rules the number. */
+/** Compares only the number of a chain's rules. */
 function haveSameShape(found: Whole, wanted: Whole): boolean {
   const sameNames = (a: { keys(): Iterable<string>; size: number }, b: { has(name: string): boolean; size: number }) =>
     a.size === b.size && [...a.keys()].every((name) => b.has(name));

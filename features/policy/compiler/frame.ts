@@ -45,7 +45,7 @@ export const toHost = "to_host";
 /** The chain for connections on which no rule decides. */
 export const unmatched = { egress: "unmatched_egress", ingress: "denied_ingress" } as const;
 
-/** The neighbours' and the groups' protocols, without which there is no IPv6; connection tracking does not know them. */
+/** Neighbour discovery and MLD, which IPv6 needs and connection tracking does not track. */
 const neighbourDiscovery = [
   "nd-neighbor-solicit",
   "nd-neighbor-advert",
