@@ -1,9 +1,9 @@
 /**
  * The bridge `weave`: one layer-2 network of the host's containers and of the ports that lead to other hosts. Its MAC
  * is fixed by the router, so that it does not change as ports come and go; no spanning tree, no forward delay,
- * multicast snooping with the datapath process as querier (decision 0044), and no IPv6 address that the kernel chose, so that
- * no container reaches the host through it unasked: the addresses of a gateway come from the router (gateway.ts). All
- * functions may be repeated; what is right is left alone.
+ * multicast snooping with the datapath process as querier (decision 0044), and no IPv6 address that the kernel chose,
+ * so that no container reaches the host through it unasked: the addresses of a gateway come from the router
+ * (gateway.ts). All functions are idempotent.
  */
 import { familyOf } from "../base/ip.ts";
 import { hostError } from "./error.ts";
@@ -48,7 +48,7 @@ export interface BridgeOptions {
   /** `aa:bb:cc:dd:ee:ff`, unicast. */
   readonly mac: string;
   readonly mtu: number;
-  /** Of the bridge, and of what is attached to it later. */
+  /** Applies to the bridge, and to ports that are attached later. */
   readonly gsoMaxSize: number;
 }
 
@@ -61,10 +61,7 @@ const bridgeOptions = {
   IFLA_BR_MULTI_BOOLOPT: 1,
 };
 
-/**
- * Makes the bridge, or makes an existing one right.
- * @throws HOST_INTERFACE_TAKEN when an interface of the name is no bridge
- */
+/** Creates the bridge, or corrects an existing one. @throws HOST_INTERFACE_TAKEN if another kind of interface has the name */
 export async function ensureBridge(options: BridgeOptions, netns?: string): Promise<Link> {
   const { name, mac, mtu, gsoMaxSize } = options;
   const found = await getLink(name, netns);
@@ -80,7 +77,7 @@ export async function ensureBridge(options: BridgeOptions, netns?: string): Prom
   // The MTU set by hand stays; one that was not would follow the smallest port's.
   await setLink(name, { ...bridge, mac, mtu, gsoMaxSize }, netns);
   if (carriesIpv6(mtu)) await setLink(name, { withoutLinkLocal: true }, netns);
-  // Before it comes up: no router advertisement is believed that a container sends.
+  // Before it comes up: ignore router advertisements from containers.
   if (carriesIpv6(mtu)) await writeSysctls({ [`net/ipv6/conf/${name}/accept_ra`]: "0" }, netns);
   await setLink(name, { isUp: true }, netns);
   return (await getLink(name, netns)) as Link;
@@ -117,7 +114,7 @@ export async function addBridgePort(
   const settings = {
     IFLA_BRPORT_ISOLATED: Number(options.isolated),
     IFLA_BRPORT_LEARNING: Number(options.learning),
-    // A TAP device gets every group's frames and all reports: only the datapath process knows who listens on other hosts.
+    // A TAP device gets every group's frames and all reports: only the datapath process knows the listeners on other hosts.
     ...(port.startsWith(`${overlayBridge}-tap`) && { IFLA_BRPORT_MULTICAST_ROUTER: 2 }),
   };
   await setLink(port, { port: settings, isUp: true }, netns);

@@ -15,20 +15,19 @@ import { hooks } from "./nftables/transaction.ts";
 import { run } from "./run.ts";
 import { readSysctl } from "./sysctl.ts";
 
-/** As `bridge`: those of all separate networks, as iptables and firewalld write it. network-isolation.ts keeps them apart. */
+/** A `bridge` argument that matches all separate networks in iptables and firewalld. network-isolation.ts keeps them apart. */
 export const separateBridges = `${separateBridgePrefix}+`;
 
 export interface ForwardingState {
-  /** What was told to let our traffic pass. */
+  /** The firewalls that were configured to let our traffic pass. */
   readonly allowedIn: readonly ("docker" | "docker-ipv6" | "firewalld")[];
-  /** Forward chains with policy drop that still stand in the way: `ip filter FORWARD`. */
+  /** Forward chains with policy drop that still block it: `ip filter FORWARD`. */
   readonly blockedBy: readonly string[];
 }
 
 /**
- * Makes other firewalls accept what passes from a port of the bridge to another, or to and from the bridge; `isRouted`:
- * also between the bridge and other interfaces, where our own guard lets nothing but the mesh's traffic pass
- * (routed-rules.ts).
+ * Makes other firewalls accept traffic between ports of the bridge, or to and from the bridge; `isRouted`: also between
+ * the bridge and other interfaces, where our own guard lets nothing but the mesh's traffic pass (routed-rules.ts).
  */
 export async function allowForwarding(bridge: string, netns?: string, isRouted = false): Promise<ForwardingState> {
   const allowedIn: ("docker" | "docker-ipv6" | "firewalld")[] = [];
@@ -67,7 +66,9 @@ async function hasAddress(bridge: string, netns: string | undefined): Promise<bo
 }
 
 const trustedZone = ["--zone=trusted"];
-/** What it does now, and what it begins with: else it refuses containers' new connections from its restart to our next look. */
+/**
+ * Both its runtime and its permanent configuration. Otherwise it would refuse new connections from its restart to our next check.
+ */
 const firewalldsMemories = [[], ["--permanent"]];
 const dockerChain = "DOCKER-USER";
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
@@ -100,7 +101,7 @@ function routedRulesFor(bridge: string): readonly (readonly string[])[] {
 type DockerCommand = "iptables" | "ip6tables";
 type Rules = readonly (readonly string[])[];
 
-/** `last`: behind the administrator's own rules, which have the first word on what leaves the mesh; all or none of them. */
+/** `last`: appended after the administrator's own rules, which take precedence for traffic that leaves the mesh; all or none. */
 async function allowInDocker(
   command: DockerCommand,
   bridge: string,
@@ -117,7 +118,7 @@ async function allowInDocker(
     return true;
   };
   const isComplete = last.length > 0 && (await stand(last));
-  // Where none are wanted the first one tells: a routed mesh has another of them as well.
+  // If none are wanted, check only for the first one, because a routed mesh shares some of the others.
   const areLeft = last.length > 0 || found.some((rule) => rule.startsWith(`-i ${bridge} -o docker0 `));
   if (!isComplete && areLeft) await withdraw(command, gatewayRulesFor(bridge), netns);
   for (const rule of first)
@@ -187,7 +188,7 @@ async function bridgedFramesAreFiltered(netns: string | undefined): Promise<bool
   return (await Promise.all(settings.map(readSysctl))).some((value) => value === "1");
 }
 
-/** Base chains that drop what no rule of theirs accepts: `ip filter FORWARD`. */
+/** Base chains whose policy is drop, such as `ip filter FORWARD`. */
 export function droppingForwardChains(chains: readonly ListedChain[]): readonly string[] {
   return chains.flatMap(({ table: { family, name: table }, name, base }) =>
     base?.hook === hooks.forward && base.drops && ["ip", "ip6", "inet"].includes(family)

@@ -19,7 +19,7 @@ export const separateBridgePrefix = "weavenet";
 /** For rules on IP packets: matches the bridges of all networks. Their ports `weave-*` have no IP stack. */
 export const anyBridge = `${overlayBridge}*`;
 
-/** Of a routed mesh, between segments. */
+/** The tunnels of a routed mesh between segments. */
 export const tunnelDevices = { ipip: "weave-rt-ipip", vxlan: "weave-rt-vxlan" } as const;
 
 const hex = (network: number) => network.toString(16).padStart(4, "0");

@@ -1,7 +1,7 @@
 /**
- * The host's IPv4 routes and addresses, to see whether the mesh's range is taken already: containers would shadow what lies
- * behind such a route, or never be reached. Default routes overlap everything and do not count; neither does what leads to our
- * bridge or is its own.
+ * The host's IPv4 routes and addresses, to see whether the mesh's range is taken already: containers would shadow the
+ * hosts behind such a route, or never be reached. Default routes overlap everything and do not count; neither do the
+ * routes and addresses of our bridge.
  */
 
 import { type Cidr, cidrContains, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
@@ -15,7 +15,7 @@ export interface OverlappingRoute {
   readonly device: string;
 }
 
-/** Those of the main table that share addresses with the range, and addresses in it that no such route leads to. */
+/** The main table's routes that overlap the range, and addresses in the range that no such route leads to. */
 export async function routesOverlapping(range: Cidr, netns?: string): Promise<readonly OverlappingRoute[]> {
   const [routes, addresses] = await Promise.all([routesIn(mainTable, netns), routesIn(localTable, netns)]);
   const overlapping = (one: Route) => cidrContains(range, one.to.address) || cidrContains(one.to, range.address);
@@ -40,7 +40,7 @@ interface Route {
   readonly device: string;
 }
 
-/** Of the local table only the host's addresses. */
+/** From the local table it takes only the host's addresses. */
 async function routesIn(table: number, netns: string | undefined): Promise<readonly Route[]> {
   return (await listRoutes({ family: "IPv4", table }, netns)).flatMap(({ destination, type, device = "none" }) => {
     const to = table === localTable && type !== "local" ? undefined : parseAddressWithPrefix(destination);

@@ -1,6 +1,6 @@
 /**
- * What a hostile container tries with frames that it makes itself, with real namespaces and packets. Each attack is tried
- * with what must pass beside it, so that a frame that is malformed does not look like one that was refused. Needs root.
+ * Attacks of a hostile container with forged frames, with real namespaces and packets. Each attack has a legitimate
+ * counterpart that must pass, so that a malformed frame is not mistaken for a refused one. Needs root.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -130,7 +130,7 @@ test("a container does not take a neighbour's IPv6 address, in however many frag
     await sleep(100);
     expect(await neighbours(), frames).not.toContain(mac);
   }
-  // Its own address it may announce, and what is longer than a frame arrives.
+  // It may announce its own address, and fragmented packets arrive.
   await send(a, `[ipv6(${head}, 58, ${claim(from)})]`);
   expect((await a.run("ping", "-6", "-c1", "-W5", "-s", "4000", to)).status).toBe(0);
   expect((await a.run("ping", "-c1", "-W5", "-s", "4000", "10.32.0.2")).status).toBe(0);
@@ -288,7 +288,7 @@ test("a floating address and MAC pass where they are allowed, and what is refuse
     expect(await reach(), allowed.join()).toEqual([0, 0]);
     await reconcileAttachments(host.path);
   }
-  // Who may have any address can be a DHCP server and a router.
+  // A container that may use any address can be a DHCP server and a router.
   await attach(b, host, 2, { allowed: ["2001:db8::/64"] });
   await a.run("ip", "link", "set", "ethwe", "address", mac);
   const source = linkLocalOfMac(mac);

@@ -12,7 +12,7 @@ import { run } from "./run.ts";
 
 const root = "/proc/sys";
 
-/** What this process has set in its own namespace, by name. */
+/** The values that this process has set in its own namespace, by name. */
 const kept = new Map<string, string>();
 /** The values that other programs gave to kept settings, until `restoreSysctls` reports them. */
 let resets = new Map<string, string>();
@@ -52,7 +52,7 @@ export async function switchOffIpv6(interfaces: readonly string[], netns?: strin
   }
 }
 
-/** Writes what differs. A file that cannot be written fails with the system's own error, which names it. */
+/** Writes the values that differ. A file that cannot be written fails with the system's own error, which names it. */
 export async function writeSysctls(settings: Readonly<Record<string, string>>, netns?: string): Promise<void> {
   if (netns !== undefined) return writeInNamespace(settings, netns);
   for (const [name, value] of Object.entries(settings)) {
@@ -64,9 +64,9 @@ export async function writeSysctls(settings: Readonly<Record<string, string>>, n
 }
 
 /**
- * Sets again what other programs changed. Returns the values that they had set, by name, since the last call. Settings of
- * an interface that is gone are left out: the function that makes the interface sets them.
- * A setting that cannot be written goes to `refused`, and the next call tries it again.
+ * Restores the settings that other programs changed. Returns the values that they had set, by name, since the last
+ * call. Settings of an interface that is gone are left out: the function that makes the interface sets them. A setting
+ * that cannot be written goes to `refused`, and the next call tries it again.
  */
 export async function restoreSysctls(
   refused: (name: string, error: Error) => void,
@@ -92,7 +92,7 @@ export function isSysctlKept(name: string): boolean {
   return kept.has(name);
 }
 
-/** From now on these settings are the host's owner's again. */
+/** Stops maintaining these settings. */
 export function releaseSysctls(names: readonly string[]): void {
   for (const name of names) kept.delete(name);
 }

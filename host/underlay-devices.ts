@@ -14,7 +14,7 @@ export interface UnderlayDevice {
   readonly mtu: number;
 }
 
-/** What other hosts may reach this one at, as far as its own interfaces tell; without link-local addresses. */
+/** The addresses of these interfaces at which other hosts may reach this one, without link-local addresses. */
 export function addressesOf(devices: readonly Pick<UnderlayDevice, "name">[]): readonly string[] {
   const all = networkInterfaces();
   const addresses = devices.flatMap(({ name }) => (all[name] ?? []).map(({ address }) => address));
@@ -27,7 +27,7 @@ export function possibleUnderlayAddresses(): readonly string[] {
   return addressesOf(names.map((name) => ({ name })));
 }
 
-/** Of all interfaces that are up. */
+/** The addresses of all interfaces that are up. */
 export function ownAddresses(): readonly string[] {
   return Object.values(networkInterfaces()).flatMap((rows) => (rows ?? []).map(({ address }) => address));
 }
@@ -35,7 +35,7 @@ export function ownAddresses(): readonly string[] {
 /** Addresses that are asked for; more hosts are reached through the same interfaces. */
 const addressesMax = 32;
 
-/** What is no address, and what has no route, is left out. */
+/** Skips invalid addresses and those without a route. */
 export async function underlayDevices(addresses: readonly string[]): Promise<readonly UnderlayDevice[]> {
   const asked = addresses.slice(0, addressesMax).filter(isIp);
   const main = await Promise.all(ipFamilies.map((family) => listRoutes({ family, table: mainTable })));

@@ -1,7 +1,7 @@
 /**
  * The host's side of the overlay: bridge, TAP device, anti-spoofing table, and exceptions in other programs' firewalls.
- * Each launch creates what is missing, rules before interfaces, so that no packet passes without them. What is correct
- * is not changed, so a restart does not interrupt containers' traffic. `weave stop` leaves everything; `weave reset`
+ * Each launch creates the missing parts, rules before interfaces, so that no packet passes without them. Correct parts
+ * are not changed, so a restart does not interrupt containers' traffic. `weave stop` leaves everything; `weave reset`
  * removes it.
  */
 
@@ -50,9 +50,9 @@ export type BridgeSettings = Omit<BridgeOptions, "name">;
 
 export interface HostDevices {
   readonly bridge: BridgeSettings;
-  /** Containers that hang on the bridge already. */
+  /** Containers that are attached already. */
   readonly attached: readonly Attachment[];
-  /** The fast path's devices, or what this kernel lacks for them; undefined: it is off. */
+  /** The fast path's devices, or the reason why this kernel cannot have them; undefined: it is off. */
   readonly fastPath: FastPathDevices | FastPathUnusable | undefined;
   /** The mesh is known to route. */
   readonly isRouted: boolean;
@@ -65,7 +65,7 @@ export async function bringUpNetwork(options: {
   readonly mac: PeerName;
   readonly mtu: number;
   readonly fastPath: FastPathSettings;
-  /** Where the mesh is known to route. */
+  /** Set if the mesh is known to be routed. */
   readonly routed: RoutedSettings | undefined;
 }): Promise<HostDevices> {
   const { routed } = options;
@@ -120,7 +120,7 @@ interface HostNetworkParts {
   /** The bridge's; peers address their fast path to it. */
   readonly mac: PeerName;
   readonly fastPath: FastPathSettings;
-  /** Those of `bringUpNetwork`. */
+  /** The warnings of `bringUpNetwork`. */
   readonly warnings: readonly string[];
   readonly log: RouterLog;
   isRouted(): boolean;
@@ -133,7 +133,7 @@ interface HostNetworkParts {
 const firewallsPauseMs = 20_000;
 const controlPortsEveryMs = 5_000;
 
-/** Restores what other programs change about the host's network. */
+/** Restores the host's network after changes by other programs. */
 export class HostNetwork {
   readonly name = "host network";
   readonly tasks: readonly Task[] = [{ everyMs: controlPortsEveryMs, run: () => this.#closeControlPorts() }];

@@ -9,10 +9,10 @@ import { kernelOf } from "../host/kernel/reconciler.ts";
 import { sharedTurns } from "../host/turns.ts";
 import { type UnderlayDevice, underlayDevices } from "../host/underlay-devices.ts";
 
-/** What the sleeve's datagrams may have (`datapath/native/wire.h`). */
+/** The range of MTUs that the sleeve supports (`datapath/native/wire.h`). */
 const underlayMtuMin = 576;
 const underlayMtuMax = 9_216;
-/** On the jumbo frames that clouds and switches agree on, 9,000 bytes. */
+/** The MTU for jumbo frames of 9,000 bytes, which clouds and switches agree on. */
 const autoMtuMax = 9_000 - tunnelBytes;
 
 /** The MTU of bridge, TAP device and containers' interfaces. */
@@ -23,7 +23,7 @@ export function overlayMtuFor(asked: number | "auto", devices: readonly Pick<Und
   return Math.min(autoMtuMax, Math.max(underlayMtuMin, smallest - tunnelBytes));
 }
 
-/** The longest IP packet that is sent or tried; without a device what the overlay's frames take. */
+/** The longest IP packet that is sent or tried. Without a device, the size that the overlay's frames need. */
 export function probeCeilingFor(devices: readonly Pick<UnderlayDevice, "mtu">[], overlayMtu: number): number {
   const largest = devices.length === 0 ? overlayMtu + tunnelBytes : Math.max(...devices.map(({ mtu }) => mtu));
   return Math.min(underlayMtuMax, Math.max(underlayMtuMin, largest));

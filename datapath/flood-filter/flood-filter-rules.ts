@@ -1,10 +1,11 @@
 /**
- * The nftables rules of the flood filter (decision 0055). A packet to one of weave's ports is from a *stranger* unless it names one of
- * this host's sessions (the sleeve), or comes from a peer's address (control connections and VXLAN).
+ * The nftables rules of the flood filter (decision 0055). A packet to one of weave's ports is from a *stranger* unless it names
+ * one of this host's sessions (the sleeve), or comes from a peer's address (control connections and VXLAN).
  *
- * - `arriving` sees only what is delivered to this host. When strangers send too much, it adds the destination to `flooded`.
- * - `early` runs before connection tracking and routing. It gives strangers a budget for a flooded address, and drops the rest. It
- *   exists only during a flood, because with br_netfilter each packet of a container would pass it three times.
+ * - `arriving` sees only packets that are delivered to this host. When strangers send too much, it adds the destination to
+ *   `flooded`.
+ * - `early` runs before connection tracking and routing. It gives strangers a budget for a flooded address, and drops the rest.
+ *   It exists only during a flood, because with br_netfilter each packet of a container would pass it three times.
  *
  * So nothing is dropped without a flood, and nothing that the host only forwards to another address.
  */

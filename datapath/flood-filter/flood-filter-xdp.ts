@@ -1,7 +1,7 @@
 /**
- * The flood filter in the drivers of the underlay's interfaces (`native/flood-filter.bpf.c`), in front of its nftables rules. A driver
- * cannot know what the host forwards, so here the budgets always hold for packets to the host's own addresses. The program ends
- * with the process, and the rules remain.
+ * The flood filter in the drivers of the underlay's interfaces (`native/flood-filter.bpf.c`), in front of its nftables
+ * rules. A driver cannot know which packets the host forwards, so here the budgets always hold for packets to the
+ * host's own addresses. The program ends with the process, and the rules remain.
  */
 
 import { closeSync } from "node:fs";

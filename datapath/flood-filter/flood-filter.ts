@@ -31,7 +31,7 @@ import { XdpFilter } from "./flood-filter-xdp.ts";
 
 /** The kernel does not announce that a counter has grown. */
 const lookEveryMs = 5_000;
-/** After the last sign of a flood. A flood that returns within this time is dropped at once. */
+/** How long dropping continues after the last sign of a flood, so that one that returns is dropped at once. */
 const keepDroppingMs = 10 * 60_000;
 const owner = "flood filter";
 const formerNeighboursMax = 1_024;
@@ -75,7 +75,7 @@ export class FloodFilter {
   #own: ReadonlySet<string> | undefined;
   /** Grows three times in the length of a lease, and each time renews it. */
   #revision = -1;
-  /** The table's counter `excess` at the last look. */
+  /** The table's counter `excess` at the last check. */
   #excess = 0;
   /** Undefined: there is no flood. */
   #dropsUntil: Millis | undefined;
@@ -191,7 +191,7 @@ export class FloodFilter {
     }
   }
 
-  /** The VXLAN port is ours only where the guard stands. */
+  /** The VXLAN port is ours only while the guard exists. */
   async #readGuard(): Promise<void> {
     const lists = Object.values(setsOf).map(({ senders }) => listElements(guardTable, senders).catch(() => undefined));
     const senders = await Promise.all(lists);

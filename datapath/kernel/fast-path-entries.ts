@@ -1,9 +1,9 @@
 /**
  * Which peers and containers the fast path knows: the guard's sets, the steering's maps `macs`, and the VXLAN devices'
- * forwarding entries, which must agree. Changes come as differences and go in an order in which nothing is steered to where
- * no entry leads: steering off, entries, steering on. A remote container's MAC is also kept in the bridge behind the TAP
- * (`extern_learn`, which does not age): over the fast path no frame passes the TAP that would renew it. Addresses are of
- * either family, in the spelling of RFC 5952, which the kernel's programs print. MACs are given with their
+ * forwarding entries, which must agree. Changes come as differences and go in an order in which nothing is steered to
+ * where no entry leads: steering off, entries, steering on. A remote container's MAC is also kept in the bridge behind
+ * the TAP (`extern_learn`, which does not age): over the fast path no frame passes the TAP that would renew it.
+ * Addresses are of either family, in the spelling of RFC 5952, as the kernel prints them. MACs are given with their
  * network (network-mac.ts).
  */
 
@@ -49,7 +49,7 @@ export interface FastPathCounters {
   readonly unconsented: number;
 }
 
-/** What is there now. */
+/** Reads the entries from the kernel. */
 export async function listFastPathEntries(netns?: string): Promise<FastPathEntries> {
   const addresses = await guardElements("receivers", netns);
   const networks = new Set([defaultNetwork]);
@@ -97,7 +97,7 @@ export async function changeFastPathEntries(
   await changeElements(steeringTable, "addElements", arriving, netns);
 }
 
-/** Frames that were steered to the fast path lately, by mark; an element that is made anew begins at 0. */
+/** Frames that were steered to the fast path lately, by mark. A recreated element starts at 0. */
 export async function countSteered(netns?: string): Promise<ReadonlyMap<number, Counts>> {
   return countsOf<number>((await listElements(steeringTable, live, netns)) ?? []);
 }
@@ -118,7 +118,7 @@ function countsOf<Key>(elements: readonly ListedElement[]): ReadonlyMap<Key, Cou
   return new Map(elements.map(({ key: [key], counts = { packets: 0, bytes: 0 } }) => [key as Key, counts]));
 }
 
-/** Of both families; empty while the table is not there. */
+/** The elements of both families; empty if the table does not exist. */
 async function guardElements(
   name: keyof (typeof setsOf)["IPv4"],
   netns: string | undefined,
@@ -171,7 +171,7 @@ async function changeForwarding(present: FastPathEntries, wanted: FastPathEntrie
   const learned = [...wanted.steered.keys()].filter((mac) => !present.steered.has(mac));
   const forgotten = [...present.steered.keys()].filter((mac) => !wanted.steered.has(mac));
   if (gone.length + set.length + learned.length + forgotten.length === 0) return;
-  // A MAC that is here stays here, whatever a remote host says of it.
+  // A local MAC stays local, even if a remote host claims it.
   const local = learned.length > 0 ? await localMacs(netns) : new Set();
   await deleteMacEntries([...gone.map(onVxlan), ...forgotten.map(onTap)], netns);
   await replaceMacEntries([...set.map(onVxlan), ...learned.filter((mac) => !local.has(mac)).map(onTap)], netns);

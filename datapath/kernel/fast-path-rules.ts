@@ -71,8 +71,8 @@ export const droppedCounters = { arriving: "strangers", leaving: "unconsented" }
 const flipEtherType = 0x88b6;
 
 /**
- * Tells the datagrams of the VXLAN devices from those of a user's socket: only root can give a packet such a priority. A mark
- * would do as well, but the device then looks up the route for each packet.
+ * Distinguishes the datagrams of the VXLAN devices from those of a user's socket: only root can give a packet such a
+ * priority. A mark would do as well, but the device then looks up the route for each packet.
  */
 const steeredPriority = 0x6783_0000;
 

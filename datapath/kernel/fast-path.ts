@@ -42,7 +42,7 @@ export const overlayVni = 6783;
 const vniOf = (network: number) => (network === defaultNetwork ? overlayVni : 0x10000 + network);
 
 /**
- * `off`: nothing of it is there. `guarded`: the guard alone, which then drops all VXLAN. `plain`: in a mesh without
+ * `off`: no devices and no rules. `guarded`: the guard alone, which then drops all VXLAN. `plain`: in a mesh without
  * encryption. `trusted`: in an encrypted mesh, with peers on underlays that both ends trust.
  */
 export type FastPathMode = "off" | "guarded" | "plain" | "trusted";
@@ -53,14 +53,14 @@ export interface FastPathSettings {
   readonly port: number;
   /** TCP, of hosts' control connections; UDP of the sleeve. */
   readonly controlPort: number;
-  /** Of containers' interfaces. */
+  /** The MTU of containers' interfaces. */
   readonly mtu: number;
 }
 
 /** Interface indexes, for the datapath process. */
 export interface FastPathDevices {
   readonly vxlan: number;
-  /** 0: there is none, since the host has no IPv6. */
+  /** 0 if the host has no IPv6. */
   readonly vxlan6: number;
   readonly tap: number;
 }
@@ -73,9 +73,9 @@ export interface FastPathUnusable {
 }
 
 /**
- * Before anything else at a launch: the guard stands, and what another mode or port let pass passes no more. Traffic of a
- * launch in the same mode goes on. Where no guard can stand no device does, and the answer says why.
- * @throws HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
+ * The first step of a launch: installs the guard, and blocks traffic that another mode or port allowed. Traffic of a launch in
+ * the same mode continues. If the guard cannot be installed there is no device, and the result gives the reason. @throws
+ * HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
  */
 export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
   const unusable = await usable(() => guard(settings, netns), netns);
@@ -87,8 +87,8 @@ export async function guardFastPath(settings: FastPathSettings, netns?: string):
 }
 
 /**
- * Then, when bridge and TAP device are there, the devices and their steering. Undefined where the mode has none; `unusable`:
- * then there is no device.
+ * The second step, once bridge and TAP device exist: creates the devices and their steering. Undefined if the mode has
+ * none. `unusable`: there is no device.
  */
 export function ensureFastPathDevices(
   settings: FastPathSettings,
@@ -98,7 +98,7 @@ export function ensureFastPathDevices(
   return usable(() => ensureNetworkDevices(defaultNetwork, settings, netns), netns);
 }
 
-/** Both, also to put right what is there. */
+/** Both steps. Also repairs an existing fast path. */
 export async function ensureFastPath(
   settings: FastPathSettings,
   netns?: string,
@@ -158,7 +158,7 @@ export async function removeFastPath(netns?: string): Promise<void> {
 
 /** Whether the default network still has these VXLAN devices. */
 export async function hasDevices(devices: FastPathDevices, netns?: string): Promise<boolean> {
-  // A device that was made anew is another one for the rules.
+  // A recreated device has another index, which the rules do not match.
   const wanted = [
     [vxlanDevices.IPv4, devices.vxlan],
     [vxlanDevices.IPv6, devices.vxlan6],
@@ -223,7 +223,7 @@ async function steer(except: number | undefined, netns?: string): Promise<void> 
   await declare(steeringRules(networks.filter(({ network, tap }) => network !== except && tap !== 0)), netns);
 }
 
-/** False where the host has no IPv6; over IPv4 the path is there all the same. */
+/** False if the host has no IPv6. The path still works over IPv4. */
 async function ensureIpv6Device(network: number, settings: FastPathSettings, netns?: string): Promise<boolean> {
   if (!hasIpv6) return false;
   try {

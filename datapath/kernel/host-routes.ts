@@ -20,18 +20,18 @@ import { refuseFormerBlocks, refuseFormerTunnels, routeTable, setRoutedConsent }
 import { type Tunnel, tunnelProtocols } from "./routed-tunnels.ts";
 
 const retryMs = 1_000;
-/** After a launch the others come back one by one; until then none of them is taken for gone. */
+/** After a launch the other hosts return one by one. Until this time none of them counts as gone. */
 const returnMs = 120_000;
-/** So many renewals may fail. */
+/** This many renewals may fail. */
 const renewalsInTime = 3;
 const tunnelNames: readonly string[] = Object.values(tunnelDevices);
 
-/** What the routes follow from. */
+/** The inputs of the routes. */
 export interface Ingredients {
   readonly ownership: Ownership;
-  /** Of those who agree and are on a segment of ours. */
+  /** The next hops of peers that agree and are on one of our segments. */
   readonly hops: ReadonlyMap<PeerName, NextHop>;
-  /** Of those who agree, one for each tunnel that both hosts have. */
+  /** For peers that agree: one hop for each tunnel that both hosts have. */
   readonly tunnelHops: readonly { readonly name: PeerName; readonly tunnel: Tunnel; readonly hop: NextHop }[];
   /** The best direct way that works. */
   readonly direct: ReadonlyMap<PeerName, NextHop>;
@@ -50,7 +50,7 @@ export class HostRoutes {
   #declared: ReadonlyMap<string, HostRoute> = new Map();
   #consent = "";
   #renewAt = Number.POSITIVE_INFINITY;
-  /** What all of it was made of. */
+  /** The inputs of the current routes. */
   #made: { readonly ownership: Ownership; readonly ways: string } | undefined;
   #work: Promise<void> | undefined;
   #notBefore = 0;
@@ -68,7 +68,7 @@ export class HostRoutes {
     this.#renewAt = 0;
   }
 
-  /** To be called often: costs O(peers) while nothing changed. */
+  /** Call it often: it costs O(peers) while nothing changed. */
   follow(now: number, ingredients: Ingredients): void {
     const { ownership, hops, tunnelHops, direct, probes, ejected } = ingredients;
     const mayBeGone = now >= this.#returnedAt;
@@ -92,7 +92,7 @@ export class HostRoutes {
       });
   }
 
-  /** Nothing goes directly any more, nor is it taken; not to be followed by `follow`. */
+  /** Stops sending and accepting direct traffic. Do not call `follow` afterwards. */
   async withdraw(): Promise<void> {
     await this.#work;
     const stays = [overlayBridge, overlayTap, undefined];

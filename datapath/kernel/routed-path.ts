@@ -1,10 +1,10 @@
 /**
- * The shell of a mesh that routes: gives this host its address in the range, which the others hear in the signed handshake
- * of sessions, probes the direct ways to those that agree, and says what the host's routes follow from (host-routes.ts). It
- * looks every `lookEveryMs`, so a dead way is left some 1.5 s after it died.
+ * The shell of a mesh that routes: gives this host its address in the range, which the others learn in the signed
+ * handshake of sessions, probes the direct ways to those that agree, and supplies the inputs of the host's routes
+ * (host-routes.ts). It checks every `lookEveryMs`, so a dead way is left some 1.5 s after it died.
  *
- * A peer has up to three ways: a plain route, IPIP and VXLAN. The best one that works carries its packets. Each way has an
- * address of its own in the range at both ends, so that a route selects the way of a probe.
+ * A peer has up to three ways: a plain route, IPIP and VXLAN. The best one that works carries its packets. Each way has
+ * an address of its own in the range at both ends, so that a route selects the way of a probe.
  *
  * While no router runs, the routes stay as they are. Other hosts stop using the direct path to this host, because their
  * probes are not answered, and send through the sleeve.
@@ -64,9 +64,9 @@ export interface RoutedParts {
 interface Agreed {
   readonly key: PeerKey;
   readonly name: PeerName;
-  /** In the underlay. */
+  /** The peer's underlay address. */
   readonly address: string;
-  /** Its own in the range, as it says. */
+  /** The address in the range that the peer reports as its own. */
   readonly hostAddress: Ipv4 | undefined;
   readonly tunnelAddresses?: TunnelAddresses | undefined;
 }
@@ -90,19 +90,19 @@ export class RoutedShell {
   #ejected: ReadonlySet<string> = new Set();
   #troubles = "";
   readonly #tunnels: HostTunnels;
-  /** This host's underlay addresses for which the tunnels were last mended. */
+  /** This host's underlay addresses when the tunnels were last reconciled. */
   #sources: string | undefined;
-  /** For work on devices, addresses and guard. */
+  /** Serializes changes of devices, addresses and guard. */
   readonly #inTurn = oneAtATime();
   /** Carriers for which `#openSocket` was called. */
   readonly #opened = new Set<Carrier>();
-  /** This host's own in the range, since the carrier's device has it. */
+  /** This host's address in the range for each carrier, once the carrier's device has it. */
   readonly #addresses = new Map<Carrier, Ipv4>();
   readonly #sockets = new Map<Carrier, RangeSocket>();
   /** Peers' addresses in the range whose probes are answered, and the carrier of each. */
   #targets: ReadonlyMap<string, Carrier> = new Map();
   #offered = "";
-  /** Since `begin`. */
+  /** Set by `begin`. */
   #routes: HostRoutes | undefined;
   #told = "";
   #inUse: ReadonlyMap<PeerName, Carrier | undefined> = new Map();
@@ -114,7 +114,7 @@ export class RoutedShell {
     this.#tunnels = new HostTunnels(parts.tunnels, parts.settings.port, parts.allowsTunnels);
   }
 
-  /** The guard stands and the TAP device is as `ensureRouted` leaves it. */
+  /** Call it after `ensureRouted` has set up the guard and the TAP device. */
   begin(): void {
     const { settings, tunnels } = this.#parts;
     this.#routes = new HostRoutes((event) => this.#parts.event(event), settings.consentMs, tunnels.mtu);
@@ -150,7 +150,7 @@ export class RoutedShell {
     );
   }
 
-  /** What others may have changed of the host's network. */
+  /** Restores the parts of the host's network that other programs may have changed. */
   #mend(changed: KernelChanges): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#isEnded) return;
@@ -195,7 +195,7 @@ export class RoutedShell {
     this.#sources = sources.join();
   }
 
-  /** From now on nothing goes directly, nor is it taken. */
+  /** Stops sending and accepting direct traffic. */
   async end(): Promise<void> {
     this.#isEnded = true;
     clearInterval(this.#looking);

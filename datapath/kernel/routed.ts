@@ -30,11 +30,11 @@ const priorities = { main: 6781, mesh: 6782 } as const;
 const owner = "routed mesh";
 const protection = "the guard of the routed mesh";
 const aliasPrefix = "weave-routed-";
-/** As long as datapath processes keep what an earlier router told them. */
+/** As long as datapath processes keep the tables of an earlier router. */
 const formerMs = 120_000;
 
 export interface RoutedSettings {
-  /** Of the TAP device: the host's peer name. */
+  /** The TAP device's MAC: the host's peer name. */
   readonly mac: string;
   /** The mesh's, which this host's launch named as well. */
   readonly range: Cidr;
@@ -42,7 +42,7 @@ export interface RoutedSettings {
   readonly port: number;
   /** Identifies the peers with which direct paths may be agreed. A change of it removes earlier agreements. */
   readonly consent: string;
-  /** What is agreed ends by itself after so long without a router; undefined: it stays. */
+  /** Agreements expire after this time without a router; undefined: never. */
   readonly consentMs: number | undefined;
 }
 
@@ -66,7 +66,7 @@ export async function guardRouted({ port, consent, range }: RoutedSettings, netn
     ((await listElements(routedTable, agreed[set], netns)) ?? []).map(({ key }) => key);
   const ending = (key: Element["key"]): Element => ({ key, timeoutMs: formerMs });
   const former = changes();
-  // Of several launches in a row the first one found them all.
+  // After several launches in a row, keep the entries that the first one found.
   if ((await blocksIn("formerBlocks", netns)).length === 0)
     former.addElements(agreed.formerBlocks, (await blocksIn("blocks", netns)).map(ending));
   if ((await tunnelPeersIn("formerTunnelPeers")).length === 0)

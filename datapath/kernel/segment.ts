@@ -38,7 +38,7 @@ export async function segmentsOf(addresses: readonly string[]): Promise<Readonly
   );
 }
 
-/** What of the host's settings is in the way of containers' packets on an interface of the underlay. Reads files only. */
+/** Describes a setting that blocks containers' packets on an interface of the underlay. Reads files only. */
 export async function troubleOf(device: string): Promise<string | undefined> {
   const setting = async (interfaceName: string, name: string) =>
     Number((await readSysctl(`net/ipv4/conf/${interfaceName}/${name}`)) ?? 0);

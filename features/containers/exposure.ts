@@ -59,7 +59,7 @@ export interface Exposure {
   ): Promise<{ readonly addresses: readonly Cidr[]; readonly from: readonly string[] }>;
   /** Takes them away again: those given, or all; without `network` in all networks. */
   hide(texts: readonly string[], network?: string): Promise<readonly Cidr[]>;
-  /** The host's address for containers; `masquerade`: what they send beyond the mesh bears the host's address. */
+  /** The host's address for containers. `masquerade`: their traffic beyond the mesh gets the host's address. */
   gateway(requested: AddressRequest, masquerade: boolean, network?: string): Promise<Gateway>;
   /** All addresses that the host itself has on the default network, with prefix length. */
   addresses(): Promise<readonly string[]>;
@@ -169,7 +169,9 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     await ports.kernel.set("address translation", { tables: [table] });
   }
 
-  /** There the guard keeps containers from the host, and from using it as a router (datapath/kernel/routed-rules.ts). */
+  /**
+   * In a routed mesh the guard keeps containers from the host, and from using it as a router (datapath/kernel/routed-rules.ts).
+   */
   const isRouted = () => ports.ipam().mode === "routed";
 
   async function take(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {
@@ -302,7 +304,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
           if (!heldBy(exposed).some((one) => one.network === network)) ports.entrances.setOrigins(owner.interface, []);
         }
         await apply();
-        // Without an address here the host is no way out any more.
+        // Without an address on the bridge, the host is no longer a gateway.
         for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
       });
       for (const { network } of hidden) await releaseIfHidden(ports.networks.find(network));
@@ -334,8 +336,8 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 }
 
 /**
- * On the bridge an address of another interface's network would cut the host off from that network, after each launch
- * again. Routes wider than the mesh are no reason: its range was chosen in spite of them
+ * An address of another interface's network on the bridge would cut the host off from that network, again after each
+ * launch. Routes wider than the mesh are ignored: its range was chosen in spite of them
  * (router/config/first-boot-options.ts).
  */
 async function assertUnusedElsewhere(wanted: Cidr, range: Cidr): Promise<void> {

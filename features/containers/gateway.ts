@@ -1,10 +1,10 @@
 /**
- * The host as a neighbour of its containers: addresses of its own on the bridge, by which it reaches containers, they reach
- * it, and, where they have a route for that, what lies beyond it. Two kinds of translation, in a table of our own that is
+ * The host as a neighbour of its containers: addresses of its own on the bridge, by which it reaches containers, they
+ * reach it, and, if they have a route, the networks beyond it. Two kinds of translation, in a table of our own that is
  * replaced in one transaction:
  *
- *   leaving    what containers of these subnets send beyond the mesh bears the address of the interface by which it leaves
- *   entering   what others send to containers of these subnets bears the bridge's address, so that the answer comes back
+ *   leaving    packets from these subnets that leave the mesh get the address of the outgoing interface
+ *   entering   packets from outside to these subnets get the bridge's address, so that the answer comes back
  *              by this host, whatever routes the container has
  *
  * Traffic within the mesh is never translated, also where it is routed and not switched.

@@ -24,7 +24,7 @@ export function isLanPort(link: Link): boolean {
   return aliasPattern.test(link.alias ?? "");
 }
 
-/** Why the interface cannot be a LAN port, and what to do; undefined: it can. */
+/** Why the interface cannot be a LAN port, with a remedy; undefined: it can. */
 export async function refusalOf(link: Link): Promise<string | undefined> {
   const { name, master, kind } = link;
   if (ourNames.test(name)) return "it belongs to weave. Name an Ethernet port of the host";

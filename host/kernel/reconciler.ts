@@ -1,8 +1,9 @@
 /**
- * The one object that changes the kernel for the router's features (decision 0066). It writes what an owner declares, restores it
- * when another program changes it, and retries what the kernel refuses.
+ * The one object that changes the kernel for the router's features (decision 0066). It writes the state that an owner declares,
+ * restores it when another program changes it, and retries changes that the kernel refuses.
  *
- * It never touches what no owner has named. So a router that starts adopts the state of the one before it, and no packet is lost.
+ * It never touches objects that no owner has named. So a router that starts adopts the state of the one before it, and no packet
+ * is lost.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type EventOutput, event } from "../../base/machine.ts";

@@ -30,7 +30,7 @@ namespace {
 // The kernel's memory for unread messages. After an overflow everything is read again, so no change is lost.
 constexpr int bufferBytes = 1 << 20;
 
-// What `takeChanges` returns, as watch.ts reads it.
+// The bits that `takeChanges` returns; watch.ts has the same.
 constexpr uint32_t interfaces = 1;
 constexpr uint32_t routes = 2;
 constexpr uint32_t rules = 4;

@@ -1,4 +1,4 @@
-/** What we write by rtnetlink, `ip` and `bridge` must show, and the other way round. Needs root. */
+/** `ip` and `bridge` must show the objects that we write by rtnetlink, and the other way round. Needs root. */
 import { expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
 import { addAddresses, listAddresses } from "./address.ts";
