@@ -112,7 +112,8 @@ test("a router that comes back finds what is attached, and removes what an inter
   await host.run("ip", "link", "add", half, "type", "veth", "peer", "name", "ethwe", "netns", b.path);
   await host.run("nft", "flush", "ruleset");
   expect((await findAttachments(host.path)).halfMade).toEqual([half]);
-  expect(await reconcileAttachments(host.path)).toEqual([attached]);
+  // Another path to the namespace has another reconciler, as a new router would.
+  expect(await reconcileAttachments(`/.${host.path}`)).toEqual([attached]);
   expect(await getLink(half, host.path)).toBeUndefined();
   expect((await host.run("nft", "list", "set", "bridge", "weave", "macs")).stdout).toContain(attached.mac);
   // And an attach of the half-made one works, without a router in between too.
