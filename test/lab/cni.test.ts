@@ -265,13 +265,16 @@ describe("STATUS", () => {
   const good = { status: 0, output: undefined };
   const failed = (code: number, msg: RegExp) => ({ status: 1, output: { code, msg: expect.stringMatching(msg) } });
 
-  test("is good where containers can come, and 51 while the bridge is down, which is nothing to addresses", async () => {
+  test("is good where containers can come, and 51 while the TAP device is gone, which is nothing to addresses", async () => {
     expect([await status(), await status("weave-ipam")]).toEqual([good, good]);
-    await lab.ok("h1", "ip", "link", "set", "weave", "down");
+    // The router brings an interface up again at once, but not one with another name.
+    const rename = (from: string, to: string) =>
+      lab.ok("h1", "sh", "-c", `while ip link set ${from} down; do ip link set ${from} name ${to}; done; true`);
+    await rename("weave-tap", "away");
     await until(async () => (await status()).status === 1, { what: "the router to notice" });
-    expect(await status()).toMatchObject(failed(51, /weave is down/));
+    expect(await status()).toMatchObject(failed(51, /weave-tap is gone/));
     expect(await status("weave-ipam")).toEqual(good);
-    await lab.ok("h1", "ip", "link", "set", "weave", "up");
+    await rename("away", "weave-tap");
     await until(async () => (await status()).status === 0, { what: "the router to notice" });
   });
 
