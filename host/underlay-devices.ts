@@ -38,9 +38,10 @@ const addressesMax = 32;
 /** Skips invalid addresses and those without a route. */
 export async function underlayDevices(addresses: readonly string[]): Promise<readonly UnderlayDevice[]> {
   const asked = addresses.slice(0, addressesMax).filter(isIp);
-  const main = await Promise.all(ipFamilies.map((family) => listRoutes({ family, table: mainTable })));
-  const defaults = main.flat().filter(({ destination }) => destination.endsWith("/0"));
-  const routes = [...defaults, ...(await Promise.all(asked.map((address) => routeTo(address))))];
+  const defaults = await Promise.all(
+    ipFamilies.map((family) => listRoutes({ family, table: mainTable, prefixLength: 0 })),
+  );
+  const routes = [...defaults.flat(), ...(await Promise.all(asked.map((address) => routeTo(address))))];
   const names = new Set(routes.flatMap((route) => route?.device ?? []).filter((name) => name !== "lo"));
   const links = await Promise.all([...names].map((name) => getLink(name)));
   return links

@@ -29,7 +29,7 @@ export async function refusalOf(link: Link): Promise<string | undefined> {
   const { name, master, kind } = link;
   if (ourNames.test(name)) return "it belongs to weave. Name an Ethernet port of the host";
   if (!link.isEthernet || unfitKinds.includes(kind))
-    return `its type is ${kind || "not Ethernet"}. Name an Ethernet port, a bond or a VLAN interface`;
+    return `${kind ? `its type is ${kind}` : "it is not an Ethernet interface"}. Name an Ethernet port, a bond or a VLAN interface`;
   if (await isWireless(name)) return "it is wireless, and cannot send from the MACs of other devices. Use a cable";
   if (master !== undefined && !(isLanPort(link) && ourNames.test(master)))
     return `it is a port of ${master}. Use another interface, or remove it from ${master}`;

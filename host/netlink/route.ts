@@ -60,11 +60,13 @@ export interface RouteSelection {
   readonly family: IpFamily;
   readonly table?: number;
   readonly protocol?: number;
+  /** The kernel cannot select by this, but the other routes are not decoded. */
+  readonly prefixLength?: number;
 }
 
 /** The kernel selects, so the routes of a full BGP table cost little unless they are asked for. @throws HOST_NETLINK_REFUSED */
 export async function listRoutes(
-  { family, table, protocol = 0 }: RouteSelection,
+  { family, table, protocol = 0, prefixLength }: RouteSelection,
   netns?: string,
 ): Promise<readonly ListedRoute[]> {
   const wanted = family === "IPv4" ? AF_INET : AF_INET6;
@@ -77,7 +79,9 @@ export async function listRoutes(
     tolerated: ["ENOENT"],
   };
   // A kernel without IPv6 answers with the routes of all families.
-  const messages = (await dump(question, netns)).filter((message) => message.family === wanted);
+  const messages = (await dump(question, netns)).filter(
+    ({ body: [own, length] }) => own === wanted && length === (prefixLength ?? length),
+  );
   return routesIn(messages, netns);
 }
 

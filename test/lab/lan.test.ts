@@ -29,7 +29,7 @@ test("an interface that the host uses is refused", async () => {
       .call("PUT /v1/lan-ports/{port}", { port })
       .then(String, (error: Error) => error.message);
   expect(await refusal("weave-tap")).toContain("belongs to weave");
-  expect(await refusal("lo")).toContain("its type is loopback");
+  expect(await refusal("lo")).toContain("it is not an Ethernet interface");
   await ip("h1", "link set lan0 up");
   await ip("h1", "link add other type bridge");
   for (const [change, undo, reason] of [
