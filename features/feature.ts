@@ -83,7 +83,7 @@ export interface FeatureContext extends MeshContext {
   readonly identity: Identity;
   /** The MAC of the bridges, which is also this host's name. */
   readonly mac: PeerName;
-  /** Of containers' interfaces, in bytes. */
+  /** The MTU of containers' interfaces, in bytes. */
   readonly mtu: number;
   /** The control port. */
   readonly port: number;

@@ -66,9 +66,7 @@ async function hasAddress(bridge: string, netns: string | undefined): Promise<bo
 }
 
 const trustedZone = ["--zone=trusted"];
-/**
- * Both its runtime and its permanent configuration. Otherwise it would refuse new connections from its restart to our next check.
- */
+/** Runtime and permanent configuration: otherwise it refuses new connections from its restart to our next check. */
 const firewalldsMemories = [[], ["--permanent"]];
 const dockerChain = "DOCKER-USER";
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);

@@ -60,7 +60,7 @@ export interface LaunchParts {
   readonly paths: RunPaths;
   readonly log: RouterLog;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Ends the process; what must be closed is closed. */
+  /** Ends the process, after everything is closed. */
   exit(): void;
   /** A broken invariant: dumps and ends the process. */
   crash(error: unknown, lastInputs: readonly RememberedInput[]): void;
@@ -180,7 +180,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       ],
     },
     { name: "times", processMessage: (message) => times.take(message) },
-    // Tells the datapath which kernel path there is, before the first peer connects.
+    // Reports the kernel's path to the datapath before the first peer connects.
     { name: "kernel path's devices", begin: () => path.kernelPath.start(network) },
     path.ports,
     path.floodFilter,

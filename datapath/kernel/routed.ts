@@ -1,14 +1,13 @@
 /**
- * The host's network in a mesh that routes. The bridge is its containers' gateway, the same address on every host; the TAP
- * device is no port of the bridge but an interface with routes of its own, whose frames the datapath process carries as ever,
- * to the TAP device of the host that the next hop stands for. The guard (routed-rules.ts) stands before anything is
- * forwarded.
+ * The host's network in a mesh that routes. The bridge is its containers' gateway, the same address on every host; the TAP device
+ * is not a port of the bridge but an interface with routes of its own, whose frames the datapath process carries as usual, to the
+ * TAP device of the next hop's host. The guard (routed-rules.ts) is installed before anything is forwarded.
  *
- * The routes have a table of their own (`ip route show table 6783`), and two rules lead there, for the mesh's range alone. The first
- * asks the host's main table, but ignores its default route. So the host's own networks keep their routes.
+ * The routes have a table of their own (`ip route show table 6783`), and two rules lead there, for the mesh's range alone. The
+ * first asks the host's main table, but ignores its default route. So the host's own networks keep their routes.
  *
- * Of the host's own settings nothing is changed: forwarding and reverse-path filter are set on our two interfaces, and what
- * is in the way on the underlay's is told (segment.ts). All functions may be repeated.
+ * The host's own settings are not changed: forwarding and reverse-path filter are set on our two interfaces, and obstacles on the
+ * underlay's interfaces are reported (segment.ts). All functions may be repeated.
  */
 import { type Cidr, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
@@ -134,7 +133,7 @@ export async function ensureRouted({ mac, consent, range }: RoutedSettings, netn
   await setLink(overlayTap, { isUp: true }, netns);
 }
 
-/** Whatever `net.ipv4.ip_forward` is. The reverse-path filter is loose (RFC 3704): a peer may take another path for a moment. */
+/** Independent of `net.ipv4.ip_forward`. The reverse-path filter is loose (RFC 3704): a peer may use another path briefly. */
 function forwardingOn(device: string): Readonly<Record<string, string>> {
   return { [`net/ipv4/conf/${device}/forwarding`]: "1", [`net/ipv4/conf/${device}/rp_filter`]: "2" };
 }

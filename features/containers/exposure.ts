@@ -169,9 +169,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     await ports.kernel.set("address translation", { tables: [table] });
   }
 
-  /**
-   * In a routed mesh the guard keeps containers from the host, and from using it as a router (datapath/kernel/routed-rules.ts).
-   */
+  /** In a routed mesh the guard keeps containers from reaching or routing by the host (datapath/kernel/routed-rules.ts). */
   const isRouted = () => ports.ipam().mode === "routed";
 
   async function take(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {

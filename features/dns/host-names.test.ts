@@ -1,4 +1,4 @@
-/** What a host tells of its containers' names, when the mesh remembers more than its disk. */
+/** The names that a host publishes when the mesh remembers more than its disk. */
 
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/peer-name.ts";
@@ -80,7 +80,7 @@ test("a host whose disk was put back names who is here, also as they were named 
   restored.update(later.keys());
   await restored.recall();
   expect(names()).toEqual(["old", "shop", "web"]);
-  // A name that is withdrawn does not come back from what was told before.
+  // A withdrawn name does not return from an earlier publication.
   await restored.remove(({ name }) => name.startsWith("shop"));
   await restored.recall();
   expect(names()).toEqual(["old", "web"]);

@@ -1,8 +1,8 @@
 /**
- * Names of this host's containers, which it shares with the mesh, and those of all other hosts, for the name server. A host's names are
- * shared values of its own: they outlast its router, and no other host can change them. They come in pages; one that changed is read,
- * and no other. `approval.ts` decides which names count. The records for that may arrive after the name, so a change of owners,
- * admins or approvals is a reason to look again.
+ * Names of this host's containers, which it shares with the mesh, and those of all other hosts, for the name server. A
+ * host's names are shared values of its own: they outlast its router, and no other host can change them. They come in
+ * pages, and only changed pages are read. `approval.ts` decides which names count. The records for that may arrive
+ * after the name, so names are checked again when owners, admins or approvals change.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -56,11 +56,11 @@ interface HostPages {
   readonly pages: Map<string, readonly Registration[]>;
   /** When the name server learned them; undefined: the mesh had forgotten the host. */
   isAway: boolean | undefined;
-  /** At the same moment. */
+  /** The host's role at the same moment. */
   isAdmin: boolean;
 }
 
-/** Whose names stay when no container has them. */
+/** The prefix of owners whose names stay without a container. */
 const hostsOwn = "weave:";
 const port = 53;
 /** A container that ends has no name after as long. */
@@ -73,9 +73,9 @@ export class HostNames {
   readonly #ports: NamesPorts;
   readonly #service: NameService;
   readonly #own = new RegistrationPages();
-  /** Owners that got a name since somebody began to look who is here. */
+  /** Owners that got a name after the current listing of containers began. */
   readonly #fresh = new Set<string>();
-  /** Addresses of each container when somebody last looked. */
+  /** The addresses of each container at the last listing. */
   #here = new Map<string, ReadonlySet<string>>();
   readonly #hosts = new Map<PeerKey, HostPages>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
@@ -99,7 +99,7 @@ export class HostNames {
     );
   }
 
-  /** With the containers that are here; names of others that were are withdrawn. */
+  /** Starts with the attached containers, and withdraws the names of all others. */
   async begin(attached: readonly Attachment[]): Promise<void> {
     for (const one of attached) this.#saw(one.containerId, addressesOn(one));
     this.update(Array.from(this.#ports.values.all(), ([name]) => name));
@@ -117,7 +117,7 @@ export class HostNames {
     await this.recall().catch(ignoring("ROUTER_FENCED"));
   }
 
-  /** Tells the name server which networks each container is on. Without separate networks it does not ask the kernel. */
+  /** Sends each container's networks to the name server. Without separate networks it does not ask the kernel. */
   readonly readClients = sharedTurns(async () => {
     const { ipv6Prefix } = this.#ports.ipam();
     const subnets = this.#ports.networks
@@ -135,8 +135,8 @@ export class HostNames {
   }
 
   /**
-   * What this host told before it began; and later, if its disk was put back to an earlier day, what it told since, which the mesh
-   * remembers. Of containers that are here that is taken over where nobody here knows better; the rest is withdrawn.
+   * Recovers the names that this host published earlier, which the mesh remembers: before this launch, or after the copy to which
+   * its disk was restored. Names of present containers are adopted unless we have newer ones; the rest is withdrawn.
    */
   async recall(): Promise<void> {
     const changed = [...this.#toRecall];
@@ -228,7 +228,7 @@ export class HostNames {
     return merged;
   }
 
-  /** What this host has told and `isMeant` picks, or these addresses of it; returns how many names changed. */
+  /** Removes the registrations that `isMeant` picks, or only these addresses of them. Returns how many names changed. */
   async remove(isMeant: (registration: Registration) => boolean, addresses: readonly string[] = []): Promise<number> {
     const meant = [...this.#own.values()].filter(
       (one) => isMeant(one) && (addresses.length === 0 || one.addresses.some((address) => addresses.includes(address))),
@@ -242,14 +242,14 @@ export class HostNames {
     return meant.length;
   }
 
-  /** Names of containers that are here no more go, and so do the addresses of interfaces that a container had. */
+  /** Withdraws the names of containers that are gone, and the addresses of removed interfaces. */
   async keep(list: () => Promise<readonly Attachment[]>): Promise<void> {
     this.#fresh.clear();
     const attached = (await list()).filter(({ waits }) => waits !== true);
     const before = this.#here;
     this.#here = new Map();
     for (const one of attached) this.#saw(one.containerId, addressesOn(one));
-    // Who came while the list was made may not be on it.
+    // A container that started during the listing may be missing from it.
     for (const owner of this.#fresh) this.#saw(owner, before.get(owner) ?? []);
     await this.remove(({ owner }) => !owner.startsWith(hostsOwn) && !this.#here.has(owner));
     for (const [owner, addresses] of before) {
@@ -278,7 +278,7 @@ export class HostNames {
     }
   }
 
-  /** Looks which addresses have other owners, and which hosts came and went. */
+  /** Checks which addresses have new owners, and which hosts joined or left. */
   ownersChanged(): void {
     const { addressOwners } = this.#ports.ipam();
     const hasNewOwners = addressOwners !== this.#addressOwners;
@@ -296,7 +296,7 @@ export class HostNames {
     this.#warn();
   }
 
-  /** Tells the name server about pages that may have changed; about all of a host that came, went, or changed its role. */
+  /** Sends the changed pages to the name server, or all pages of a host that joined, left, or changed its role. */
   #serve(host: PeerKey, known: HostPages, changed: Iterable<string>, owners: AddressOwners): void {
     const isAway = this.#ports.host(host)?.isAway;
     const isAdmin = this.#ports.isAdmin(host);
@@ -334,7 +334,7 @@ export class HostNames {
       .catch(({ message }: Error) => this.#ports.event(event("warn", "name-server-restarts", { reason: message })));
   }
 
-  /** `db`, or `db.weave.local`, as everybody then finds it. @throws NAME_INVALID */
+  /** Returns the full name for `db` or `db.weave.local`. @throws NAME_INVALID */
   whole(text: string): string {
     return checkedName(text, this.#options.domain);
   }
@@ -388,7 +388,7 @@ export class HostNames {
     this.#here.set(owner, new Set([...(this.#here.get(owner) ?? []), ...addresses]));
   }
 
-  /** That of its runtime, and its host name if that is in the mesh's domain. A process has no name. */
+  /** The container's name in its runtime, and its host name if that is in the mesh's domain. A process has no name. */
   #namesOf({ name, hostname = "", runtime }: Container): readonly string[] {
     const { domain } = this.#options;
     const own = nameOf(hostname);
@@ -398,7 +398,7 @@ export class HostNames {
     ];
   }
 
-  /** One after the other, so that of two changes the later one is told last. @throws NAME_INVALID */
+  /** Serialized, so that the later of two changes is published last. @throws NAME_INVALID */
   async #share(): Promise<void> {
     const pages = this.#own.takeChanged();
     const sharing = this.#sharing.then(async () => {

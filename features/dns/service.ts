@@ -1,6 +1,6 @@
 /**
- * The name server as the router has it: told names by pages, and where to listen. Its thread lives as long as there is an address to
- * listen on, and is started again when it ends.
+ * The router's handle on the name server, which receives pages of names and addresses to listen on. Its thread runs as
+ * long as there is such an address, and is restarted if it ends.
  */
 
 import { Worker } from "node:worker_threads";
@@ -12,7 +12,7 @@ import type { FromThread, ThreadSettings, ToThread } from "./thread.ts";
 
 export interface Page {
   readonly registrations: readonly Registration[];
-  /** Its host is not reached now. */
+  /** Its host is unreachable. */
   readonly isAway: boolean;
 }
 
@@ -36,7 +36,7 @@ export class NameService {
   #thread: Worker | undefined;
   /** Calls of `listen` that the thread has not answered yet, the oldest first. */
   #waiting: (() => void)[] = [];
-  /** As its thread said last. */
+  /** The thread's last report. */
   state: FromThread = nothing;
 
   constructor(settings: ThreadSettings, ports: ServicePorts) {
@@ -58,7 +58,7 @@ export class NameService {
     this.#say({ kind: "clients", clients });
   }
 
-  /** In place of what the page had; undefined: nothing. */
+  /** Replaces a page; undefined removes it. */
   set(name: string, page: Page | undefined): void {
     const before = this.#pages.get(name);
     if (before?.registrations === page?.registrations && before?.isAway === page?.isAway) return;
@@ -68,8 +68,8 @@ export class NameService {
   }
 
   /**
-   * Returns when `state` has what came of it. To be repeated now and then: it tries again where it failed. `ranges`: of the mesh,
-   * `10.32.0.0/12`; the names of other addresses are not told.
+   * Resolves when `state` has the result. Call it regularly to retry failed addresses. `ranges`: the mesh's, such as
+   * `10.32.0.0/12`; the names of other addresses are not served.
    */
   async listen(addresses: readonly string[], ranges: readonly Prefix[]): Promise<void> {
     if (addresses.length === 0) {

@@ -1,6 +1,7 @@
 /**
- * What a port needs to take over a LAN: on which side each MAC is. Switches learn a MAC's new place only from its frames, so the new
- * forwarder sends one in the name of each. Without that, frames for a device that only receives would still go to the old forwarder.
+ * Tracks on which side each MAC is, so that a port can take over a LAN. Switches learn a MAC's new place only from its frames, so
+ * the new forwarder sends one in the name of each. Without that, frames for a device that only receives would still go to the old
+ * forwarder.
  */
 import type { Clock, Millis } from "../../base/time.ts";
 import { getLink } from "../../host/netlink/link.ts";
@@ -54,7 +55,7 @@ export class Handover {
     }
   }
 
-  /** Before the port forwards: its rules start with what the last forwarder knew. */
+  /** Call it before the port forwards, so that its rules start with the last forwarder's MACs. */
   async prepare(now: Millis): Promise<void> {
     this.remember(now, []);
     this.#unsent = [];

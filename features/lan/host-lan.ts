@@ -1,4 +1,4 @@
-/** The LAN ports of this host: stores what `weave bridge` asks for, and keeps each port at work while its interface is usable. */
+/** The LAN ports of this host: stores the settings of `weave bridge`, and runs each port while its interface is usable. */
 
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
@@ -176,7 +176,7 @@ export class HostLan {
   async #follow(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
     const reason = await this.#ensure(setting).catch((error: Error) => {
-      // A program that failed once is no reason to cut a LAN off.
+      // A single failure must not cut a LAN off.
       if (this.#working.has(port)) throw error;
       return error.message;
     });

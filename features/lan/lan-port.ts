@@ -48,7 +48,7 @@ export class LanPort {
   readonly #election: Election;
   readonly #handover: Handover;
   readonly #running: Promise<void>;
-  /** Of the last hello. */
+  /** The role in the last hello. */
   #role: LanRole;
   #sequence = 0;
   #hasCarrier = true;
@@ -96,7 +96,7 @@ export class LanPort {
         () => helloEveryMs,
         (error: Error) => {
           this.#failed(error);
-          // Silent for so long that another port takes over.
+          // Stay silent long enough for another port to take over.
           this.#election.restart(this.#parts.clock.now() + silenceMs);
           return 2 * silenceMs;
         },

@@ -1,4 +1,4 @@
-/** What the lab cannot show: a declaration that no honest router writes. */
+/** A case that the lab cannot produce: a declaration that no honest router writes. */
 
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";

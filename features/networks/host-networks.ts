@@ -1,7 +1,7 @@
 /**
- * The networks as this host uses them. It writes this host's declarations, and keeps a network's devices for as long as the
- * network has a container here or a holder, such as a LAN port. The kernel's list of attachments tells which containers there
- * are, so nothing is counted or stored.
+ * The networks as this host uses them. It writes this host's declarations, and keeps a network's devices for as long as
+ * the network has a container here or a holder, such as a LAN port. The kernel's list of attachments shows the
+ * containers, so nothing is counted or stored.
  */
 
 import { apiError } from "../../api/error.ts";
@@ -43,7 +43,7 @@ type NetworksPorts = Pick<DatapathContext, "devices"> &
     | "kernel"
   >;
 
-/** What other modules use. All methods also take the default network. */
+/** The interface for other modules. All methods also accept the default network. */
 export type Networks = Pick<
   HostNetworks,
   | "find"
@@ -70,13 +70,13 @@ export class HostNetworks {
   readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
   readonly #ports: NetworksPorts;
   readonly #declarations: ReturnType<typeof declarations.on>;
-  /** By holder; a symbol stands for an attach that is under way. */
+  /** By holder. A symbol represents an attach that is under way. */
   readonly #holds = new Map<string | symbol, Network>();
   readonly #listeners: (() => void | Promise<void>)[] = [];
-  /** For changes of devices and of this host's declarations. */
+  /** Serializes changes of devices and of this host's declarations. */
   readonly #inTurn = oneAtATime();
   #view: { readonly mesh: MeshNetworks; readonly present: ReadonlySet<PeerKey> } | undefined;
-  /** Before, the devices do not tell yet which networks this host uses. */
+  /** Until then the devices do not show which networks this host uses. */
   #hasBegun = false;
 
   constructor(ports: NetworksPorts) {
@@ -109,7 +109,7 @@ export class HostNetworks {
     return used.flatMap((network) => mesh.conflictsOf(network)).slice(0, namedMax);
   }
 
-  /** So that a container can be on several networks. If members declared the whole range, only this host's networks count. */
+  /** Subnets that default allocations avoid. If members declared the whole range, only this host's networks count. */
   avoidedSubnets(): readonly (readonly Cidr[])[] {
     return [this.separate(), this.usedHere()].map((list) => list.map(({ subnet }) => subnet));
   }
@@ -218,9 +218,9 @@ export class HostNetworks {
   }
 
   /**
-   * Keeps the network on this host until `release`. Its bridge exists when this returns. Holds do not survive the router.
-   * @param holder for people, such as "LAN port eth1"
-   * @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors of `devices.ensure`
+   * Keeps the network on this host until `release`. Its bridge exists when this returns. Holds do not survive the
+   * router. @param holder for display, such as "LAN port eth1" @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors
+   * of `devices.ensure`
    */
   async hold(name: string, holder: string | symbol): Promise<Network> {
     this.#assertMayUse(name);
@@ -272,7 +272,7 @@ export class HostNetworks {
     return [defaultNetwork, ...this.#ports.devices.present()];
   }
 
-  /** `listener` is awaited after a bridge came, before its first container, and after a bridge went. It must not hold or release. */
+  /** `listener` is awaited between a new bridge and its first container, and after a removal. It must not hold or release. */
   watch(listener: () => void | Promise<void>): void {
     this.#listeners.push(listener);
   }
@@ -314,7 +314,7 @@ export class HostNetworks {
     return this.#ports.host(host)?.nickname || host.slice(0, 12);
   }
 
-  /** The members and open invitations that are confined to a network, by their names for people. */
+  /** The display names of the members and open invitations that are confined to a network. */
   #confinedTo(name: string): readonly string[] {
     const { hosts, invitations } = this.#ports.members();
     const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);

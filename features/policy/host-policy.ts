@@ -56,7 +56,7 @@ import { type Judgement, judgementOn, relationOf, type Service } from "./verdict
 
 export interface PolicyOptions {
   readonly established: Established;
-  /** Somebody will hand objects in, so pods wait for theirs from the first launch on. */
+  /** The Kubernetes agent will send objects, so pods wait for theirs from the first launch on. */
   readonly isExpected: boolean;
   /** Called after a burst of changes: memory may be collected now. */
   readonly rest: () => void;
@@ -67,7 +67,7 @@ const podPatienceMs: Millis = 10_000;
 const lookMs: Millis = 1_000;
 const recallMs: Millis = 2_000;
 const alignAfterMs: Millis = 100;
-/** What changes leave on the heap takes as long to collect as a change to come into force, so it waits until there are no more. */
+/** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
 const restAfterMs: Millis = 2_000;
 
 export class HostPolicy {
@@ -158,7 +158,7 @@ export class HostPolicy {
   /** The same. @throws POLICY_OUTDATED */
   async change(changes: PolicyChanges, refused: ObjectsRead["refused"]): Promise<PolicyRevisionView> {
     const answer = this.#kubernetes.change(changes, refused);
-    // Who only asks whether we are still at his revision costs nothing.
+    // A request that only checks the revision changes nothing.
     return answer.refused === undefined ? answer : this.#took(answer);
   }
 
@@ -186,10 +186,10 @@ export class HostPolicy {
   }
 
   /**
-   * Before a container's interface is made. One that no runtime called a pod's need not wait: most are none, a static pod must
-   * start without the API server, and some runtimes do not say. It is a pod as soon as an object has its address. One that is
-   * none and has no labels is beyond policies. But a host that cannot enforce its policies admits no container at all.
-   * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
+   * Call it before a container's interface is made. Only a container that the runtime identified as a pod waits for its object: a
+   * static pod must start without the API server, and some runtimes do not identify pods. Any container becomes a pod as soon as
+   * an object has its address. Other containers without labels are outside policies. A host that cannot enforce its policies
+   * admits no container. @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
    */
   async beforeAttach(
     container: PodInterface & { readonly labelled?: Labelled | undefined },
@@ -213,7 +213,7 @@ export class HostPolicy {
     return this.#isHandedIn ? [...this.#handedIn.machinePods.values()] : undefined;
   }
 
-  /** After an interface is gone, or was not made. Its address rests before anybody else has it, so nobody waits for this. */
+  /** Call it after an interface is gone, or was not made. Its address rests before reuse, so the caller need not wait. */
   afterDetach(container: Pick<PodInterface, "containerId" | "interface">): void {
     const gone = this.#here.get(nameOf(container));
     if (gone === undefined) return;
@@ -249,7 +249,7 @@ export class HostPolicy {
     return { ...this.state(), ...policyOpeningsView(this.#objects, ends, ownAddresses()) };
   }
 
-  /** What policies say of flows, by addresses, as they are now; undefined where nobody uses them. */
+  /** Returns a function that judges flows by the current policies; undefined if policies are not in use. */
   judge(): ((from: string, to: string, service: Service | undefined) => Judgement) | undefined {
     if (this.state().state === "unused") return undefined;
     const [objects, own] = [this.#objects, ownAddresses()];
@@ -260,7 +260,7 @@ export class HostPolicy {
     return endsMeant(this.#objects, from, to, this.#isOfKubernetes ? "kubernetes" : "mesh");
   }
 
-  /** What `status` has of it without reading counters. */
+  /** The part of `status` that needs no counters. */
   state(): PolicyStateView {
     const state = this.#trouble !== undefined ? "failing" : this.#isKnown ? "in-force" : "unused";
     return { state, trouble: this.#trouble ?? null };
@@ -279,7 +279,7 @@ export class HostPolicy {
     return answer;
   }
 
-  /** Then other hosts have no say in this host's policies. */
+  /** If true, other hosts cannot influence this host's policies. */
   get #isOfKubernetes(): boolean {
     return this.#options.isExpected || this.#isHandedIn;
   }
@@ -303,7 +303,7 @@ export class HostPolicy {
     this.#objects.place(here);
     this.#handedIn.setPodRanges(rangesOf(this.#ports.ipam()));
     try {
-      // The kernel may have rules of an earlier launch, which hold until it is known what they are to be.
+      // Rules of an earlier launch stay in force until the objects are known.
       if (this.#isKnown) await this.#writeRules();
       await this.#filterBridgedFrames();
       if (this.#trouble !== undefined) this.#ports.event(event("info", "policy-in-force"));
@@ -330,7 +330,7 @@ export class HostPolicy {
     else releaseBridgedFrames();
   }
 
-  /** Once no change has come for a while; after a failure the next one begins with what the kernel has. */
+  /** Runs once changes have paused. After a failure the next change starts from the kernel's state. */
   #alignLater(): void {
     this.#cancelAlign();
     this.#cancelRest();
@@ -338,7 +338,7 @@ export class HostPolicy {
     this.#cancelRest = this.#ports.clock.after(restAfterMs, this.#options.rest);
   }
 
-  /** Of all of a container's interfaces. */
+  /** The addresses of all of a container's interfaces. */
   #addressesOf(container: string): readonly string[] {
     return [...this.#here.values()]
       .filter(({ containerId }) => containerId === container)
@@ -350,7 +350,7 @@ export class HostPolicy {
     return (this.#compiled?.rules.size ?? 0) > 0;
   }
 
-  /** Of containers that refuse some peers, with their IPv4 addresses. */
+  /** The ports of containers that refuse some peers, with their IPv4 addresses. */
   #closedPorts({ closed }: Compiled): ReadonlyMap<string, readonly string[]> {
     const those = [...this.#here.values()].filter(({ texts }) => texts.some((text) => closed.has(text)));
     return new Map(
@@ -361,7 +361,7 @@ export class HostPolicy {
     );
   }
 
-  /** Until all is enforced again, which each look tries. */
+  /** Reports the failure until a later reconciliation succeeds. */
   #fails({ message }: Error): void {
     if (message !== this.#trouble) this.#ports.event(event("error", "policy-not-enforced", { reason: message }));
     this.#trouble = message;
@@ -376,7 +376,7 @@ export class HostPolicy {
     );
   }
 
-  /** Before anybody else has its addresses, which rest a minute. */
+  /** Need not be awaited: the addresses rest for a minute before reuse. */
   #forgetConnections(addresses: readonly string[]): void {
     Promise.all(addresses.map(forgetConnections)).catch((error: Error) =>
       this.#ports.event(event("warn", "connections-not-forgotten", { reason: error.message })),

@@ -1,6 +1,6 @@
 /**
- * The router's module for routes: keeps the kernel's state that of the announcements and of the gateways that answer. A host
- * whose mesh has no routes starts no program, and has no address and no rule for them.
+ * The router's module for routes: derives the kernel's state from the announcements and the gateways that answer. A
+ * host whose mesh has no routes starts no program, and has no address and no rule for them.
  */
 
 import { type Cidr, formatCidr, type Ipv4, parseIpv4, subnetOf } from "../../base/address.ts";
@@ -38,7 +38,7 @@ type RoutedContainer = Container & Pick<Attachment, "addresses" | "allowed" | "u
 const owner: AddressOwner = { container: `${hostsPrefix}routes`, interface: overlayBridge };
 /** The plan avoids the underlay addresses of peers. */
 const peersEveryMs = 5_000;
-/** A gateway that was cut off hears some hosts before others. It claims a route only after so many rounds of probes. */
+/** A gateway that was cut off hears some hosts before others. It claims a route only after this many rounds of probes. */
 const claimAfterRounds = 6;
 /** Each probed gateway costs every host two packets a second. */
 const probedMax = 64;
@@ -65,7 +65,7 @@ export class MeshRoutes {
   #isRunning = false;
   /** Whether the kernel may have state for routes. Undefined: not checked yet. */
   #isUsed: boolean | undefined;
-  /** What the kernel has, as JSON. Undefined: unknown. */
+  /** The state in the kernel, as JSON. Undefined: unknown. */
   #applied: string | undefined;
   /** This host's address that the bridge is known to have. */
   #address: Ipv4 | undefined;
@@ -221,7 +221,7 @@ export class MeshRoutes {
     this.#isUsed = false;
   }
 
-  /** There a host forwards only for its own containers, so no other host's announcement matters. */
+  /** In a routed mesh a host forwards only for its own containers, so no other host's announcement matters. */
   async #applyRouted(range: Cidr): Promise<void> {
     const { routes } = this.announcements.own();
     if (routes.length === 0 && this.#isUsed !== true) return;

@@ -32,9 +32,9 @@ export interface KernelState extends RoutingState {
 /** The numbers of our routing tables, and the priorities of our routing rules. They surround the control port's, 6783. */
 export const routingNumbers: readonly number[] = Array.from({ length: 12 }, (_, at) => 6780 + at);
 
-/** Written in this order, after the tables. Whatever names a device that is missing or down waits for it, without an error. */
+/** Written in this order, after the tables. An item whose device is missing or down waits for it, without an error. */
 export interface RoutingState {
-  /** What belongs to this owner alone. Everything in it that is not declared is removed, also if an earlier router left it. */
+  /** The areas that belong to this owner alone. Anything undeclared in them is removed, even if an earlier router left it. */
   readonly claims?:
     | {
         /** From `routingNumbers`: the tables with these numbers, and the rules with these priorities. */
