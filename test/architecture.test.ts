@@ -87,6 +87,18 @@ describe("the shape", () => {
     );
     expect(bare.map((source) => source.path)).toEqual([]);
   });
+
+  it('no comment in the product begins with "What", "Of" or "Who": name the thing, or use a subject and a verb', () => {
+    // A line of `//` that follows another one continues a comment.
+    const riddle = /(?:\/\*\*?\s+(?:\* )?|(?<!\/\/.*\n *)\/\/ )(?:What|Of|Who(?:m|se|ever)?) .*/g;
+    const product = tracked.filter(
+      (file) => /\.(tsx?|js|cc?|h|proto)$/.test(file) && !/^test\/|\.test\.|\/(testing|fuzz)\//.test(file),
+    );
+    const found = product.flatMap((file) =>
+      Array.from(readFileSync(file, "utf8").matchAll(riddle), ([comment]) => `${file}: ${comment}`),
+    );
+    expect(found).toEqual([]);
+  });
 });
 
 describe("docs/architecture.md", () => {
