@@ -32,7 +32,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "of two tokens the older one holds",
-    seed: 14,
+    seed: 18,
     file: "ipam-crdt/ownership.ts",
     find: "return a.epoch - b.epoch || a.version - b.version;",
     replace: "return b.epoch - a.epoch || b.version - a.version;",
@@ -88,7 +88,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "an allocation is not written to the store",
-    seed: 9,
+    seed: 4,
     file: "ipam-crdt/assigned-addresses.ts",
     find: "withheld: false };\n    this.#outbox.persist(allocationPrefix + hex8(address), encodeAllocation(stored));",
     replace: "withheld: false };\n    encodeAllocation(stored);",
@@ -137,7 +137,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "silence of a neighbour is never noticed",
-    seed: 3,
+    seed: 2,
     file: "mesh/connections/connection.ts",
     find: 'case "active":\n        return this.close("timeout", ',
     replace:
