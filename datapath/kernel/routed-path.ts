@@ -159,8 +159,9 @@ export class RoutedShell {
     });
   }
 
-  async #mendRouted({ interfaces, routes, table }: KernelChanges): Promise<void> {
-    if (table(routedTable.name)) this.#routes?.doubt();
+  async #mendRouted(changed: KernelChanges): Promise<void> {
+    const { interfaces, routes } = changed;
+    if (changed.table(routedTable.name)) this.#routes?.doubt();
     if (interfaces || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
     if (interfaces) await this.#restoreRouted();
   }
