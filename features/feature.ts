@@ -89,6 +89,8 @@ export interface FeatureContext extends MeshContext {
   readonly port: number;
   /** Keeps tables and other state in the kernel. Use the name of the feature as the owner. */
   readonly kernel: Kernel;
+  /** Reads the containers' interfaces from the kernel. */
+  readonly attached: () => Promise<readonly Attachment[]>;
   readonly clock: Clock;
   readonly random: Random;
   readonly crypto: Crypto;

@@ -21,6 +21,7 @@ import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { routedSettingsOf } from "../datapath/kernel/kernel-path.ts";
 import { fastPathOf } from "../datapath/kernel/vxlan-path.ts";
 import type { FeatureContext } from "../features/feature.ts";
+import { listAttached } from "../host/attachment.ts";
 import { systemClock } from "../host/clock.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { watchKernel } from "../host/kernel/watch.ts";
@@ -157,6 +158,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     mtu,
     port: config.port,
     kernel,
+    attached: listAttached,
     clock,
     random: systemRandom,
     crypto: realCrypto,

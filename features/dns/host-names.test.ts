@@ -22,6 +22,7 @@ function namesOn(
     share: async (name, value) => told.set(name, value),
     host: () => ({ name: "a", nickname: "a", isAway: false }),
     isAdmin,
+    attached: async () => [],
     networks: { usedHere: () => [], find: () => undefined },
     event: ({ name }) => expect.fail(name),
   });

@@ -14,7 +14,7 @@ import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
-import { type Attachment, listAttached } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -27,10 +27,10 @@ import { approvalKey, approvedName, countedNames, nameApprovals, type Publisher,
 import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
 import { addressesMax, nameFor, nameOf, type Registration, servicesMax } from "./registration.ts";
 import { namePages, RegistrationPages } from "./registration-pages.ts";
-import { NameService } from "./service.ts";
+import { NameService, type ServicePorts } from "./service.ts";
 import { checkedName, invalid } from "./user-input.ts";
 
-export interface NamesOptions {
+export interface NamesOptions extends Pick<ServicePorts, "startThread"> {
   /** In lower case, without a dot at the end. */
   readonly domain: string;
   readonly ttl: number;
@@ -38,7 +38,8 @@ export interface NamesOptions {
   readonly listenAt: readonly string[];
 }
 
-export interface NamesPorts extends Pick<FeatureContext, "self" | "values" | "share" | "host" | "isAdmin" | "event"> {
+export interface NamesPorts
+  extends Pick<FeatureContext, "self" | "values" | "share" | "host" | "isAdmin" | "attached" | "event"> {
   /** The mesh's addresses; undefined before the mesh has a ring. */
   ipam(): {
     readonly range: Cidr | undefined;
@@ -95,7 +96,7 @@ export class HostNames {
     const zone = { domain: options.domain, ttl: options.ttl };
     this.#service = new NameService(
       { zone, port, resolvConf },
-      { failed: (reason) => ports.event(event("warn", "name-server-restarts", { reason })) },
+      { ...options, failed: (reason) => ports.event(event("warn", "name-server-restarts", { reason })) },
     );
   }
 
@@ -111,7 +112,7 @@ export class HostNames {
   }
 
   async #look({ ports, host }: KernelChanges): Promise<void> {
-    if (ports || host) await Promise.all([this.keep(() => listAttached()), this.readClients()]);
+    if (ports || host) await Promise.all([this.keep(this.#ports.attached), this.readClients()]);
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));
@@ -126,7 +127,7 @@ export class HostNames {
         { network: number, range: formatCidr(subnet) },
         ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
       ]);
-    this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await listAttached(), subnets));
+    this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await this.#ports.attached(), subnets));
   });
 
   /** The network that an address is on. Addresses outside the mesh count as the default network's. */

@@ -16,7 +16,11 @@ export interface Page {
   readonly isAway: boolean;
 }
 
+export type NameThread = Pick<Worker, "on" | "postMessage" | "unref" | "terminate">;
+
 export interface ServicePorts {
+  /** For a simulator, in place of the real thread. */
+  readonly startThread?: () => NameThread;
   /** Why the thread ended. */
   failed(reason: string): void;
 }
@@ -33,7 +37,7 @@ export class NameService {
   readonly #ports: ServicePorts;
   readonly #pages = new Map<string, Page>();
   #clients = noClients;
-  #thread: Worker | undefined;
+  #thread: NameThread | undefined;
   /** Calls of `listen` that the thread has not answered yet, the oldest first. */
   #waiting: (() => void)[] = [];
   /** The thread's last report. */
@@ -91,9 +95,8 @@ export class NameService {
   }
 
   #start(): void {
-    const thread = new Worker(programPath("features/dns/thread"), {
-      workerData: this.#settings,
-    });
+    const thread =
+      this.#ports.startThread?.() ?? new Worker(programPath("features/dns/thread"), { workerData: this.#settings });
     // The router's end is its end.
     thread.unref();
     this.#thread = thread;

@@ -2,26 +2,21 @@
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { HostLan } from "./host-lan.ts";
-import { type LanFrames, LanSocket } from "./lan-socket.ts";
+import { lanKernel } from "./lan-kernel.ts";
 
 /** The status costs time for each host of the mesh. */
 const reachEveryMs = 300;
 /** The datapath process reports once a second. */
 const processSilentMsMax = 2_500;
 
-/** `openSocket` gets the index of a port's interface. */
-export function lanFeature(
-  context: FeatureContext,
-  networks: Networks,
-  openSocket = (port: number): LanFrames => new LanSocket(port),
-): Feature {
+export function lanFeature(context: FeatureContext, networks: Networks, machine = lanKernel): HostLan & Feature {
   let last = { reach: 0, at: Number.NEGATIVE_INFINITY };
   const reach = () => {
     const now = context.clock.now();
     if (now - last.at >= reachEveryMs) last = { reach: reachOf(context), at: now };
     return last.reach;
   };
-  const lan = new HostLan({ ...context, networks, openSocket, reach });
+  const lan = new HostLan({ ...context, networks, machine, reach });
   const handlers: Feature["handlers"] = {
     "GET /v1/lan-ports": () => lan.list(),
     "PUT /v1/lan-ports/{port}": (request) => lan.bridge(request),

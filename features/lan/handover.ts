@@ -4,9 +4,9 @@
  * forwarder.
  */
 import type { Clock, Millis } from "../../base/time.ts";
-import { getLink } from "../../host/netlink/link.ts";
 import { announcementOf, groupQueries, macsPerHelloMax } from "./hello.ts";
-import { forgetBehindTap, type LanMac, listLanMacs, setLanMacs } from "./lan-macs.ts";
+import type { LanKernel } from "./lan-kernel.ts";
+import type { LanMac } from "./lan-macs.ts";
 import { lanMacsMax } from "./lan-rules.ts";
 import type { LanFrames } from "./lan-socket.ts";
 
@@ -22,12 +22,14 @@ const pauseMs = 20;
 export class Handover {
   readonly #port: string;
   readonly #clock: Clock;
+  readonly #machine: LanKernel;
   /** From the forwarder's hellos, the most recent one last. */
   readonly #heard = new Map<string, LanMac & { readonly at: Millis }>();
   #unsent: readonly LanMac[] = [];
   #listedAt: Millis = 0;
 
-  constructor(port: string, clock: Clock) {
+  constructor(port: string, clock: Clock, machine: LanKernel) {
+    this.#machine = machine;
     this.#clock = clock;
     this.#port = port;
   }
@@ -36,7 +38,7 @@ export class Handover {
   async nextPage(now: Millis): Promise<readonly LanMac[]> {
     if (this.#unsent.length === 0 && now - this.#listedAt >= listEveryMs) {
       this.#listedAt = now;
-      this.#unsent = await listLanMacs(this.#port);
+      this.#unsent = await this.#machine.listLanMacs(this.#port);
     }
     const page = this.#unsent.slice(0, macsPerHelloMax);
     this.#unsent = this.#unsent.slice(macsPerHelloMax);
@@ -59,13 +61,13 @@ export class Handover {
   async prepare(now: Millis): Promise<void> {
     this.remember(now, []);
     this.#unsent = [];
-    await setLanMacs(this.#port, [...this.#heard.values()]);
+    await this.#machine.setLanMacs(this.#port, [...this.#heard.values()]);
   }
 
   /** When the port has begun to forward: announces devices to the mesh, and the others to the LAN. Ends when `goesOn` is false. */
   async announce(socket: LanFrames, tap: string, goesOn: () => boolean): Promise<void> {
-    const tapIndex = (await getLink(tap))?.index ?? 0;
-    const macs = await listLanMacs(this.#port);
+    const tapIndex = (await this.#machine.getLink(tap))?.index ?? 0;
+    const macs = await this.#machine.listLanMacs(this.#port);
     const send = async (some: readonly LanMac[]) => {
       // The mesh sends a group's frames to this host only after a device has reported it here.
       for (const query of groupQueries) if (goesOn()) socket.send(query);
@@ -75,8 +77,8 @@ export class Handover {
       }
     };
     const devices = macs.filter(({ isDevice }) => isDevice).map(({ mac }) => mac);
-    await Promise.all([forgetBehindTap(tap, devices), send(macs)]);
+    await Promise.all([this.#machine.forgetBehindTap(tap, devices), send(macs)]);
     await this.#clock.sleep(againAfterMs);
-    if (goesOn()) await send(await listLanMacs(this.#port));
+    if (goesOn()) await send(await this.#machine.listLanMacs(this.#port));
   }
 }

@@ -3,19 +3,19 @@
 import { apiError } from "../../api/error.ts";
 import type { LanPortView } from "../../api/lan.ts";
 import { event } from "../../base/machine.ts";
-import { getLink, interfaceNamePattern } from "../../host/netlink/link.ts";
+import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { helloEveryMs, silenceMs } from "./election.ts";
-import { isLanPort, refusalOf, releaseInterface, releaseLanPorts, takeInterface } from "./lan-interface.ts";
-import { isOpen, LanPort, type LanPortParts } from "./lan-port.ts";
+import { isLanPort } from "./lan-interface.ts";
+import { LanPort, type LanPortParts } from "./lan-port.ts";
 import { type LanFilter, lanMtu, lanRules } from "./lan-rules.ts";
 import { lanPorts, lanPortsMax, type PortSetting } from "./settings.ts";
 
-interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "openSocket"> {
+interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "machine"> {
   readonly networks: Pick<Networks, "find" | "get" | "hold" | "release">;
 }
 
@@ -49,7 +49,7 @@ export class HostLan {
 
   async begin(): Promise<void> {
     // The router may have ended in the middle of `weave bridge` or `weave unbridge`.
-    await releaseLanPorts(this.#settings.map(({ port }) => port));
+    await this.#parts.machine.releaseLanPorts(this.#settings.map(({ port }) => port));
     await this.#inTurn(() => this.#look(true));
     this.#parts.kernel.watch(() => this.#inTurn(() => this.#look(true)), pauseMs);
   }
@@ -125,7 +125,7 @@ export class HostLan {
   async #add(setting: PortSetting): Promise<void> {
     const { port, network } = setting;
     const refused = (reason: string) => apiError("LAN_PORT_REFUSED", `cannot bridge ${port}: ${reason}`, { port });
-    if (!interfaceNamePattern.test(port) || (await getLink(port)) === undefined)
+    if (!interfaceNamePattern.test(port) || (await this.#parts.machine.getLink(port)) === undefined)
       throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
     this.#parts.networks.get(network);
     const before = this.#settings.find((one) => one.port === port);
@@ -188,9 +188,9 @@ export class HostLan {
   async #ensure(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
     if (this.#parts.settings().isRouted) return routedRefusal;
-    const link = await getLink(port);
+    const link = await this.#parts.machine.getLink(port);
     if (link === undefined) return "the interface is missing";
-    const refusal = await refusalOf(link);
+    const refusal = await this.#parts.machine.refusalOf(link);
     if (refusal !== undefined) return refusal;
     // An adapter that was plugged in again is a new interface with the old name.
     if (this.#written.has(port) && !isLanPort(link)) await this.#release(port);
@@ -202,14 +202,14 @@ export class HostLan {
       // Also a port that worked until now: without its rules, devices could use containers' addresses.
       return `${(error as Error).message}. LAN ports need Linux 5.16`;
     }
-    await takeInterface(link);
+    await this.#parts.machine.takeInterface(link);
     const working = this.#working.get(port);
     if (working !== undefined) {
       if (link.master === undefined) working.rejoin();
       return undefined;
     }
     const { number } = await this.#parts.networks.hold(setting.network, holderOf(port));
-    const isForwarding = link.master === bridgeOf(number) && (await isOpen(port));
+    const isForwarding = link.master === bridgeOf(number) && (await this.#parts.machine.isOpen(port));
     if (!this.#isClosed) this.#working.set(port, new LanPort(this.#portParts(), link, number, isForwarding));
     return undefined;
   }
@@ -218,7 +218,7 @@ export class HostLan {
     await this.#working.get(port)?.stop();
     this.#working.delete(port);
     this.#written.delete(port);
-    await releaseInterface(port);
+    await this.#parts.machine.releaseInterface(port);
     await this.#parts.networks.release(holderOf(port));
   }
 

@@ -10,18 +10,16 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Link } from "../../host/netlink/link.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";
-import { listElements } from "../../host/nftables/listing.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Election, helloEveryMs, type Neighbour, silenceMs } from "./election.ts";
 import { Handover } from "./handover.ts";
 import { decodeHello, encodeHello } from "./hello.ts";
-import { joinBridge, leaveBridge } from "./lan-interface.ts";
-import { type LanRole, lanSets, lanTableOf } from "./lan-rules.ts";
+import type { LanKernel } from "./lan-kernel.ts";
+import type { LanRole } from "./lan-rules.ts";
 import type { LanFrames } from "./lan-socket.ts";
 
 export interface LanPortParts extends Pick<FeatureContext, "crypto" | "random" | "identity" | "clock" | "event"> {
-  /** `port`: the index of the interface. @throws HOST_REQUIREMENT_MISSING */
-  openSocket(port: number): LanFrames;
+  readonly machine: LanKernel;
   /** Whether the host's hellos count. */
   isKnown(host: PeerKey, network: number): boolean;
   /** Whether a port of this host has this session now. */
@@ -33,11 +31,6 @@ export interface LanPortParts extends Pick<FeatureContext, "crypto" | "random" |
 /** Signatures that a port checks for each of its own hellos: a flood of forged ones takes a few percent of a processor. */
 const hellosMax = 32;
 const floodMax = 1_024;
-
-/** Whether the port's rules let frames pass. */
-export async function isOpen(port: string): Promise<boolean> {
-  return ((await listElements(lanTableOf(port), lanSets.open))?.length ?? 0) > 0;
-}
 
 export class LanPort {
   readonly session: number;
@@ -61,9 +54,9 @@ export class LanPort {
     this.link = link;
     this.network = network;
     this.session = parts.random.uint32();
-    this.#socket = parts.openSocket(link.index);
+    this.#socket = parts.machine.openSocket(link.index);
     this.#election = new Election(parts.clock.now(), { host: parts.identity.key, session: this.session }, isForwarding);
-    this.#handover = new Handover(link.name, parts.clock);
+    this.#handover = new Handover(link.name, parts.clock, parts.machine);
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#isInBridge = link.master !== undefined;
     this.#running = this.#run();
@@ -123,7 +116,7 @@ export class LanPort {
     const hello = { session, sequence: ++this.#sequence, role, reach, network, port, macs };
     const isSent = this.#socket.send(encodeHello(crypto, identity, address, hello));
     // A claim that did not leave does not count. The rules drop the hello of a forwarder that they blocked.
-    if (!isSent && role !== "standby" && !(await isOpen(port))) this.#election.restart(now);
+    if (!isSent && role !== "standby" && !(await this.#parts.machine.isOpen(port))) this.#election.restart(now);
     else await this.#follow(now, role);
   }
 
@@ -151,6 +144,7 @@ export class LanPort {
     if (role === "claiming" && before !== role) await this.#handover.prepare(now);
     const belongsInBridge = role !== "standby";
     if (belongsInBridge !== this.#isInBridge) {
+      const { joinBridge, leaveBridge } = this.#parts.machine;
       await (belongsInBridge ? joinBridge(port, bridgeOf(this.network), tap) : leaveBridge(port));
       this.#isInBridge = belongsInBridge;
     }

@@ -11,7 +11,7 @@ import { toHex } from "../../base/bytes.ts";
 import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, listAttached } from "../../host/attachment.ts";
+import type { Attachment } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -38,6 +38,7 @@ type NetworksPorts = Pick<DatapathContext, "devices"> &
     | "awaitRing"
     | "confinement"
     | "members"
+    | "attached"
     | "random"
     | "event"
     | "kernel"
@@ -232,7 +233,7 @@ export class HostNetworks {
       return await this.#inTurn(async () => {
         const network = this.get(name);
         if (!this.usedHere().some((one) => one.name === name))
-          assertUsable(network, this.#mesh(), this.#ports.ipam().range, await listAttached());
+          assertUsable(network, this.#mesh(), this.#ports.ipam().range, await this.#ports.attached());
         this.#holds.set(holder, network);
         await this.#addDevices(network.number);
         await this.#share(this.#revised());
@@ -353,7 +354,7 @@ export class HostNetworks {
   async #removeUnused(): Promise<void> {
     // Before the list is read: an attach that ends meanwhile may be missing in it.
     const held = Array.from(this.#holds.values(), ({ number }) => number);
-    const used = new Set([...held, ...(await listAttached()).map(({ network }) => network)]);
+    const used = new Set([...held, ...(await this.#ports.attached()).map(({ network }) => network)]);
     const unused = this.#ports.devices.present().filter((number) => !used.has(number));
     if (unused.length === 0) return;
     for (const number of unused) await this.#ports.devices.remove(number);

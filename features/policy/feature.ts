@@ -3,7 +3,7 @@ import { withReading } from "../../base/metric.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Established } from "./compiler/frame.ts";
 import { policyHandlers } from "./handlers.ts";
-import { HostPolicy } from "./host-policy.ts";
+import { HostPolicy, type PolicyKernel } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
 
 /** `rest` is called after a burst of changes, when memory may be collected. */
@@ -11,10 +11,12 @@ export function policyFeature(
   context: FeatureContext,
   config: { readonly policyEstablished: Established; readonly expectPolicy: boolean },
   rest: () => void,
+  kernel?: PolicyKernel,
 ): HostPolicy & Feature {
   const policy = new HostPolicy(
     { established: config.policyEstablished, isExpected: config.expectPolicy, rest },
     context,
+    kernel,
   );
   return Object.assign(policy, {
     handlers: policyHandlers(policy),

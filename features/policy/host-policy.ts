@@ -62,6 +62,16 @@ export interface PolicyOptions {
   readonly rest: () => void;
 }
 
+/** The policies' access to the kernel, beside `FeatureContext.kernel`. A simulator has its own. */
+const realKernel = () => ({
+  enforcement: new Enforcement() as Pick<Enforcement, "enforce" | "align" | "doubt" | "counts">,
+  filterBridgedFrames,
+  releaseBridgedFrames,
+  forgetConnections,
+  openDropLog,
+});
+export type PolicyKernel = ReturnType<typeof realKernel>;
+
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
 const podPatienceMs: Millis = 10_000;
 const lookMs: Millis = 1_000;
@@ -83,7 +93,7 @@ export class HostPolicy {
   readonly #shared = new Objects("mesh");
   readonly #kubernetes: KubernetesObjects;
   readonly #mesh: MeshObjects;
-  readonly #enforcement = new Enforcement();
+  readonly #kernel: PolicyKernel;
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
   readonly #here = new Map<string, PlacedInterface>();
@@ -95,13 +105,14 @@ export class HostPolicy {
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
-  constructor(options: PolicyOptions, ports: FeatureContext) {
+  constructor(options: PolicyOptions, ports: FeatureContext, kernel = realKernel()) {
+    this.#kernel = kernel;
     this.#options = options;
     this.#ports = ports;
     this.#kubernetes = new KubernetesObjects(this.#handedIn, ports.store, (told) => ports.event(told));
     this.#mesh = new MeshObjects(this.#shared, { ...ports, addressOwners: () => ports.ipam().addressOwners });
     this.#arrivals = new Arrivals(ports.clock);
-    this.#log = openLog(ports);
+    this.#log = openLog(ports, kernel);
     this.#compiler = new Compiler(options.established, this.#log !== undefined);
   }
 
@@ -145,7 +156,7 @@ export class HostPolicy {
 
   async #restore(changed: KernelChanges): Promise<void> {
     if (!changed.table(policyTable.name)) return;
-    await this.#enforcement.doubt();
+    await this.#kernel.enforcement.doubt();
     await this.#settle();
     if (this.#isFiltering) this.#ports.event(event("warn", "kernel-restored", { owner: this.name }));
   }
@@ -232,7 +243,7 @@ export class HostPolicy {
 
   async status(): Promise<PolicyStatusView> {
     const counts = this.#isFiltering
-      ? await this.#enforcement.counts().catch(() => undefined)
+      ? await this.#kernel.enforcement.counts().catch(() => undefined)
       : new Map<string, number>();
     return policyStatusView(this.#objects, this.state(), counts);
   }
@@ -316,7 +327,7 @@ export class HostPolicy {
 
   async #writeRules(): Promise<void> {
     const compiled = this.#compiler.compile(this.#objects);
-    await this.#enforcement.enforce(compiled.rules);
+    await this.#kernel.enforcement.enforce(compiled.rules);
     await this.#ports.kernel.set(this.name, { tables: [groupGuard(this.#closedPorts(compiled))] });
     if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
       this.#ports.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
@@ -326,15 +337,18 @@ export class HostPolicy {
 
   /** A Kubernetes node needs it from the start, for Services. Otherwise the node would be ready and its pods would fail. */
   async #filterBridgedFrames(): Promise<void> {
-    if (this.#options.isExpected || this.#isFiltering) await filterBridgedFrames();
-    else releaseBridgedFrames();
+    if (this.#options.isExpected || this.#isFiltering) await this.#kernel.filterBridgedFrames();
+    else this.#kernel.releaseBridgedFrames();
   }
 
   /** Runs once changes have paused. After a failure the next change starts from the kernel's state. */
   #alignLater(): void {
     this.#cancelAlign();
     this.#cancelRest();
-    this.#cancelAlign = this.#ports.clock.after(alignAfterMs, () => void this.#enforcement.align().catch(() => {}));
+    this.#cancelAlign = this.#ports.clock.after(
+      alignAfterMs,
+      () => void this.#kernel.enforcement.align().catch(() => {}),
+    );
     this.#cancelRest = this.#ports.clock.after(restAfterMs, this.#options.rest);
   }
 
@@ -378,16 +392,16 @@ export class HostPolicy {
 
   /** Need not be awaited: the addresses rest for a minute before reuse. */
   #forgetConnections(addresses: readonly string[]): void {
-    Promise.all(addresses.map(forgetConnections)).catch((error: Error) =>
+    Promise.all(addresses.map(this.#kernel.forgetConnections)).catch((error: Error) =>
       this.#ports.event(event("warn", "connections-not-forgotten", { reason: error.message })),
     );
   }
 }
 
 /** Undefined: the kernel counts dropped packets, and does not report them. */
-function openLog(ports: FeatureContext): DropLog | undefined {
+function openLog(ports: FeatureContext, kernel: PolicyKernel): DropLog | undefined {
   try {
-    return openDropLog(dropGroup);
+    return kernel.openDropLog(dropGroup);
   } catch (error) {
     ports.event(event("warn", "policy-drops-untold", { reason: (error as Error).message }));
     return undefined;

@@ -2,15 +2,14 @@
 import type { Entrances } from "../containers/entrances.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { routesHandlers } from "./handlers.ts";
-import { MeshRoutes } from "./mesh-routes.ts";
-import { probeByTcp } from "./probes.ts";
+import { MeshRoutes, routesKernel } from "./mesh-routes.ts";
 
 export function routesFeature(
   context: FeatureContext,
   others: { readonly entrances: Pick<Entrances, "apply" | "routes"> },
-  probe = probeByTcp,
+  machine = routesKernel,
 ): MeshRoutes & Feature {
-  const routes = new MeshRoutes({ ...context, ...others, probe });
+  const routes = new MeshRoutes({ ...context, ...others, machine });
   others.entrances.routes = () => routes.destinations();
   return Object.assign(routes, { handlers: routesHandlers({ ...context, routes }) });
 }

@@ -23,13 +23,24 @@ import { type Candidate, type Election, elect, termToClaim } from "./election.ts
 import { forwardsEverywhere } from "./forwarding-interfaces.ts";
 import { removeGatewayRoutes, setGatewayRoutes } from "./gateway-routes.ts";
 import { forwardedBy, planOf, type Surroundings } from "./plan.ts";
-import { type Probe, Probes, probeEveryMs } from "./probes.ts";
+import { Probes, probeByTcp, probeEveryMs } from "./probes.ts";
 import { hasRouteGuard, removeRouteGuard, routedRouteGuard, setRouteGuard } from "./route-guard.ts";
+
+/** The access to the kernel in a bridged mesh, beside `FeatureContext.kernel`. A simulator has its own. */
+export const routesKernel = {
+  hasRouteGuard,
+  setGatewayRoutes,
+  removeGatewayRoutes,
+  ownNetworks,
+  forwardsEverywhere,
+  probe: probeByTcp,
+};
+export type RoutesKernel = typeof routesKernel;
 
 export interface MeshRoutesPorts extends FeatureContext {
   /** Its guard reads `destinations`. */
   readonly entrances: { apply(): Promise<void> };
-  readonly probe: Probe;
+  readonly machine: RoutesKernel;
 }
 
 type Container = Pick<Attachment, "containerId" | "interface">;
@@ -80,7 +91,7 @@ export class MeshRoutes {
 
   constructor(ports: MeshRoutesPorts) {
     this.#ports = ports;
-    this.#probes = new Probes(ports.probe);
+    this.#probes = new Probes(ports.machine.probe);
     this.announcements = new Announcements(ports);
   }
 
@@ -88,7 +99,7 @@ export class MeshRoutes {
   readonly apply = sharedTurns(async () => {
     const { range, mode } = this.#ports.ipam();
     if (!this.#isRunning || range === undefined) return;
-    this.#isUsed ??= (await hasRouteGuard()) || this.#heldAddress() !== undefined;
+    this.#isUsed ??= (await this.#ports.machine.hasRouteGuard()) || this.#heldAddress() !== undefined;
     await (mode === "routed" ? this.#applyRouted(range) : this.#applyBridged(range));
     this.#failure = undefined;
   });
@@ -114,7 +125,7 @@ export class MeshRoutes {
   async #hostChanged({ host, rules }: KernelChanges): Promise<void> {
     if (this.#isUsed === false) return;
     const wasRouter = this.#isRouter;
-    this.#isRouter = await forwardsEverywhere();
+    this.#isRouter = await this.#ports.machine.forwardsEverywhere();
     if (!host && !rules && this.#isRouter === wasRouter) return;
     this.#applied = undefined;
     this.#networks = undefined;
@@ -199,7 +210,7 @@ export class MeshRoutes {
     });
     await this.#change(plan, async () => {
       await this.#ports.entrances.apply();
-      await setGatewayRoutes(this.#ports.kernel, plan);
+      await this.#ports.machine.setGatewayRoutes(this.#ports.kernel, plan);
     });
     await this.#useAddress(address);
     this.#reportGateways(elections);
@@ -210,7 +221,7 @@ export class MeshRoutes {
   async #removeBridged(): Promise<void> {
     if (this.#isUsed !== true) return;
     this.#applied = undefined;
-    await removeGatewayRoutes(this.#ports.kernel);
+    await this.#ports.machine.removeGatewayRoutes(this.#ports.kernel);
     this.#address = undefined;
     await this.#ports.allowForwarding();
     await this.#ports.request({ kind: "release", owner, address: undefined });
@@ -248,7 +259,7 @@ export class MeshRoutes {
   }
 
   async #surroundings(): Promise<Surroundings> {
-    this.#networks ??= await ownNetworks();
+    this.#networks ??= await this.#ports.machine.ownNetworks();
     this.#peers ??= [...new Set(this.#ports.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
     return { networks: this.#networks, peers: this.#peers };
   }

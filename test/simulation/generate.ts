@@ -16,6 +16,7 @@ import { Presence } from "./draw-presence.ts";
 import { withTightRange } from "./draw-tight.ts";
 import { drawOperators, drawWork, drawWorkAround } from "./draw-work.ts";
 import { type Fault, type FaultKind, faultKinds } from "./faults.ts";
+import { withFeatures } from "./features/draw.ts";
 import type { LaunchOptions } from "./host-ports.ts";
 import type { Scenario, Step } from "./scenario.ts";
 import { syncedShare } from "./strike.ts";
@@ -51,12 +52,13 @@ export interface Wished {
   /** As `--conn-limit`; 0: none. */
   readonly connectionLimit?: number | undefined;
   readonly closed?: boolean | undefined;
+  readonly features?: boolean | undefined;
   /** These kinds only, `wishedStrikes` times each. */
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
 /** Draws a scenario; the same one for the same arguments. */
-export function generate(seed: number, { hosts, connectionLimit, faults, closed }: Wished = {}): Scenario {
+export function generate(seed: number, { hosts, connectionLimit, faults, closed, features }: Wished = {}): Scenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ (hosts ?? 0));
   const size = hosts ?? drawSize(random);
   assert(size >= hostsMin, "a mesh has two hosts at least");
@@ -84,14 +86,15 @@ export function generate(seed: number, { hosts, connectionLimit, faults, closed 
   }
   const named = launches.map(({ targets }) => targets);
   steps.push(...drawOperators(seededRandom(Math.imul(seed, 0xc2b2ae35) ^ size), named, healAtMs));
-  const scenario = withTightRange({
+  const drawn = {
     seed,
     launches: [...launches, ...spares],
     steps,
     healAt: healAtMs,
     settledAt: healAtMs + settleMs,
-  });
-  return withMembers(scenario, closed);
+  };
+  const scenario = features === true ? drawn : withTightRange(drawn);
+  return withFeatures(withMembers(scenario, closed), features);
 }
 
 function drawSize(random: Random): number {

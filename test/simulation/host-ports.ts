@@ -6,8 +6,8 @@ import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto-port.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
-import type { createRouterCore } from "../../router/core.ts";
-import type { IpamInit, RouterOptions } from "../../router/core-types.ts";
+import type { createRouterCore, RouterCore } from "../../router/core.ts";
+import type { IpamInit, RouterOptions, RouterOutput } from "../../router/core-types.ts";
 import type { Network } from "./network.ts";
 import type { Trace } from "./trace.ts";
 
@@ -36,6 +36,13 @@ export interface DatapathProcess {
   /** A router connects to the process's socket, or is gone. */
   attach(router: ((message: FromProcess) => void) | undefined): void;
   take(message: ToProcess): void;
+}
+
+/** The part of a host above the router's core: its features (`features/site.ts`). */
+export interface HostObserver {
+  launched(core: RouterCore): void;
+  take(output: RouterOutput): void;
+  ended(hasPower: boolean): void;
 }
 
 export interface HostPorts<Process extends DatapathProcess> {

@@ -19,7 +19,7 @@ import type { DatapathTwin } from "./datapath-twin.ts";
 import { Disk, OutputGate } from "./durable.ts";
 import { closedOptions, suitesOf, tellTimeEveryMs, unixStartMs } from "./host-options.ts";
 import { touchesMembers, touchesSpace } from "./host-outputs.ts";
-import type { DatapathProcess, HostPorts, LaunchOptions } from "./host-ports.ts";
+import type { DatapathProcess, HostObserver, HostPorts, LaunchOptions } from "./host-ports.ts";
 import { Inlet } from "./inlet.ts";
 import { routerPort } from "./network.ts";
 
@@ -35,6 +35,7 @@ const claimTimeoutMs: Millis = 3_600_000;
 
 export class Host<Process extends DatapathProcess = DatapathTwin> {
   router: RouterCore | undefined;
+  observer: HostObserver | undefined;
   launch: LaunchOptions;
   identity: Identity;
   /** Set when a takeover gave its space away permanently. */
@@ -57,7 +58,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   readonly #answers = new Map<number, Answer>();
   readonly #clock: HostClock;
   readonly #alarm: Alarm;
-  readonly #inlet: Inlet<RouterInput>;
+  readonly #inlet: Inlet<RouterInput | (() => void)>;
   #slowDiskMs: Millis = 0;
   #gate: OutputGate<RouterOutput> | undefined;
   #members: readonly HostStatus[] | undefined;
@@ -80,7 +81,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.identity = identityOf(ports.crypto, ports.random.bytes(32));
     this.#clock = new HostClock(ports.random.uint32() % uptimeMaxMs);
     this.#alarm = new Alarm(ports.time, this.#clock, () => this.#wake());
-    this.#inlet = new Inlet(ports.time, (input) => this.#step(input));
+    this.#inlet = new Inlet(ports.time, (input) => (typeof input === "function" ? input() : this.#step(input)));
   }
 
   get running(): boolean {
@@ -147,6 +148,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
         if (this.router === router) this.#carryOut(output);
       },
     );
+    this.observer?.launched(router);
     network.start(this.index, (input) => this.#inlet.take(input));
     const containersLive = this.twin.running;
     if (!containersLive) this.twin.start();
@@ -267,6 +269,11 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.replaced++;
   }
 
+  /** Calls `work` in the router's process, so later if that is paused or busy, and never if it ends first. */
+  run(work: () => void): void {
+    this.#inlet.take(work);
+  }
+
   /** A user opens the map of the mesh. */
   look(): void {
     this.#inlet.take({ kind: "look" });
@@ -301,6 +308,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       this.disk.crash(keepsSome ? this.#ports.random : undefined);
       this.#answers.clear();
     }
+    this.observer?.ended(power === "stopped");
     this.#ports.network.end(this.index, power);
     this.#ports.onRing();
   }
@@ -360,9 +368,11 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       case "neighbour-up":
       case "neighbour-down":
       case "ring-known":
+        return;
       case "values-changed":
       case "owners-changed":
       case "members-changed":
+        this.observer?.take(output);
         return;
       case "describe":
         this.#inlet.take({ kind: "description", description: this.#description });

@@ -28,8 +28,16 @@ async function firstFailure(mutant: Mutant): Promise<SeedReport | undefined> {
   return failed[0];
 }
 
-function jobOf({ connectionLimit, hosts, faults, closed }: Mutant, seed: number): SeedJob {
-  return { seed, hosts, connectionLimit, faults, closed: closed ?? false, crypto: "stand-in" };
+function jobOf({ connectionLimit, hosts, faults, closed, features }: Mutant, seed: number): SeedJob {
+  return {
+    seed,
+    hosts,
+    connectionLimit,
+    faults,
+    closed: closed ?? false,
+    features: features ?? false,
+    crypto: "stand-in",
+  };
 }
 
 describe("a mutant", () => {

@@ -20,6 +20,8 @@ export interface Mutant {
   readonly hosts?: number;
   /** Only closed meshes show it. */
   readonly closed?: true;
+  /** It is in a feature. */
+  readonly features?: true;
 }
 
 export const mutants: readonly Mutant[] = [
@@ -283,6 +285,61 @@ export const mutants: readonly Mutant[] = [
     file: "mesh/members/membership.ts",
     find: "this.#standings.delete(value.peer);",
     replace: "",
+  },
+  {
+    name: "a host that stops using a network still counts as its user",
+    seed: 1,
+    features: true,
+    hosts: 4,
+    file: "features/networks/mesh-networks.ts",
+    find: ".map((one) => ({ ...one, used: false }));",
+    replace: ";",
+  },
+  {
+    name: "a restarted router does not read the names that it has stored",
+    seed: 3,
+    features: true,
+    hosts: 4,
+    file: "features/dns/host-names.ts",
+    find: "this.update(Array.from(this.#ports.values.all(), ([name]) => name));",
+    replace: "",
+  },
+  {
+    name: "a withdrawn policy stays in force",
+    seed: 1,
+    features: true,
+    hosts: 4,
+    file: "features/policy/mesh-objects.ts",
+    find: "policies: policies.flatMap(({ id, object }) => (object ? [] : [id])),",
+    replace: "policies: [],",
+  },
+  {
+    name: "a route needs no approval",
+    seed: 1,
+    features: true,
+    hosts: 4,
+    file: "features/subnet-routes/announcements.ts",
+    find: "isApproved && address !== undefined",
+    replace: "address !== undefined",
+  },
+  {
+    name: "a LAN port without a router goes on forwarding beside another one",
+    seed: 6,
+    features: true,
+    hosts: 4,
+    faults: ["kill"],
+    file: "features/lan/lan-rules.ts",
+    find: 'remove(open.name, "iifname")',
+    replace: "drop",
+  },
+  {
+    name: "a restarted router blocks the LAN port that forwarded",
+    seed: 1,
+    features: true,
+    hosts: 4,
+    file: "features/lan/election.ts",
+    find: 'this.#role = isForwarding ? "forwarding" : "standby";',
+    replace: 'this.#role = "standby";',
   },
 ];
 

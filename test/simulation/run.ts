@@ -16,7 +16,8 @@ const usage = `usage: ./test/simulate [--seeds FROM..TO | --soak N [--from S] | 
 Plays random scenarios on the real router core under virtual time: delay, jitter, loss, reorder, duplication, bandwidth,
 cuts, one-way cuts, partitions, clogs, kills, power cuts with torn and lost writes, clocks that skew and step, suspended
 and starved hosts, clones, restored snapshots, hosts that are gone for good. In closed meshes also invitations,
-ejections, and admins that are lost or dismissed.
+ejections, and admins that are lost or dismissed. Some scenarios also run the real features against a model of the
+kernel: networks, names, policies, routes and LAN ports.
   --seeds FROM..TO   which seeds to play, both ends included (default 1..20)
   --seed S           play one seed; with --log every event of every router is printed as it happens
   --soak N           play N seeds however many fail, with a line of progress each minute; an interrupt ends it early
@@ -25,6 +26,7 @@ ejections, and admins that are lost or dismissed.
   --conn-limit N     connections of each host at most, 0 for no limit (default: drawn from the seed)
   --faults KIND,...  these kinds of fault only, several times each (default: drawn from the seed)
   --[no-]closed      closed meshes only, or none (default: drawn from the seed)
+  --[no-]features    run the features in all scenarios, or in none (default: drawn from the seed)
   --keep STEPS       with --seed: these steps of its scenario only, as a shrunk one names them
   --shrink           make each seed that fails as small as it gets, and print the command that replays it
   --show             with --seed: print the scenario instead of playing it
@@ -36,6 +38,7 @@ Exit status: 0 all held, 1 a rule was broken, 64 wrong call.
 examples:
   ./test/simulate --seeds 1..400
   ./test/simulate --seed 17 --shrink
+  ./test/simulate --seeds 1..100 --features
   ./test/simulate --soak 100000 --from 10001
   ./test/simulate --hosts 5 --seed 17 --log
 `;
@@ -82,9 +85,9 @@ async function main(args: readonly string[]): Promise<number> {
     print(report, call.json);
   };
   if (call.soak) await soak(call, summary, take);
-  else if (call.count === 1) take(playSeed(only, call.log ? lines : undefined));
+  else if (call.count === 1) take(await playSeed(only, call.log ? lines : undefined));
   else await playSeeds(jobsOf(call), call.threads, take);
-  for (const { seed } of failing) lines(shrunk({ ...call.settings, seed }));
+  for (const { seed } of failing) lines(await shrunk({ ...call.settings, seed }));
   if (!call.json) lines(`${summary.text()}\n${summary.coverage.text()}`);
   return summary.failed > 0 ? 1 : 0;
 }
@@ -119,6 +122,7 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       allowNegative: true,
       options: {
         closed: { type: "boolean" },
+        features: { type: "boolean" },
         hosts: { type: "string" },
         "conn-limit": { type: "string" },
         faults: { type: "string" },
@@ -153,7 +157,15 @@ function parseCall(args: readonly string[]): Call | string | undefined {
     const single = log || show || keep !== undefined;
     if (single && values.seed === undefined) return "--log, --show and --keep go with --seed";
     const crypto = values["real-crypto"] ? "real" : "stand-in";
-    const settings = { hosts, connectionLimit, faults, closed: values.closed, crypto, keep } as const;
+    const settings = {
+      hosts,
+      connectionLimit,
+      faults,
+      closed: values.closed,
+      features: values.features,
+      crypto,
+      keep,
+    } as const;
     return { ...range, settings, json, log, threads, shrink, show, soak: values.soak !== undefined };
   } catch (cause) {
     return cause instanceof Error ? cause.message : String(cause);

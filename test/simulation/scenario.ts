@@ -8,8 +8,13 @@ import type { Crypto } from "../../crypto/crypto-port.ts";
 import { tapped } from "./broadcast-tap.ts";
 import { checkAlways } from "./checkers.ts";
 import type { Fault } from "./faults.ts";
+import { Lan } from "./features/lan.ts";
+import { checkFeatures } from "./features/rules.ts";
+import { Site } from "./features/site.ts";
+import type { FeatureWork } from "./features/work.ts";
 import type { LaunchOptions } from "./host-ports.ts";
 import { MembersChecker } from "./members-checker.ts";
+import { runPromises } from "./promises.ts";
 import { checkSettled } from "./settled-checkers.ts";
 import { SharedValuesChecker } from "./shared-values-checker.ts";
 import { strike } from "./strike.ts";
@@ -19,13 +24,16 @@ import { World } from "./world.ts";
 export type Step =
   | { readonly at: Millis; readonly launch: number }
   | { readonly at: Millis; readonly fault: Fault }
-  | { readonly at: Millis; readonly work: Work };
+  | { readonly at: Millis; readonly work: Work }
+  | { readonly at: Millis; readonly use: FeatureWork };
 
 export interface Scenario {
   readonly seed: number;
   readonly launches: readonly LaunchOptions[];
   /** The first host founds a closed mesh, and an operator invites the others. */
   readonly closed?: boolean;
+  /** The routers run their features. */
+  readonly features?: boolean;
   readonly steps: readonly Step[];
   /** Faults end here. */
   readonly healAt: Millis;
@@ -63,16 +71,21 @@ export interface PlayPorts {
   readonly log?: ((line: string) => void) | undefined;
 }
 
-/** Plays a scenario to its end, or to the first broken assertion of a router, which counts as a violation. */
+/** Plays a scenario to its end, or to the first broken assertion of a router, which counts as a violation. Needs `inOwnTask`. */
 export function play(scenario: Scenario, ports: PlayPorts): Outcome {
   const world = new World({ ...ports, seed: scenario.seed, launches: scenario.launches, closed: scenario.closed });
   const workload = new Workload(world);
+  // It would end a real router.
+  const unhandled = (cause: unknown) => world.violate(`a promise was rejected unhandled: ${(cause as Error).stack}`);
+  process.on("unhandledRejection", unhandled);
   try {
     const twice = (broadcast: string) => world.violate(`a router took broadcast ${broadcast} for news twice`);
     tapped(twice, () => enact(world, workload, scenario));
   } catch (cause) {
     world.violate(cause instanceof Error ? (cause.stack ?? cause.message) : String(cause));
   }
+  runPromises();
+  process.off("unhandledRejection", unhandled);
   return {
     seed: scenario.seed,
     hosts: hostsOf(scenario),
@@ -94,12 +107,15 @@ export function play(scenario: Scenario, ports: PlayPorts): Outcome {
 function enact(world: World, workload: Workload, scenario: Scenario): void {
   const { time } = world;
   assert(scenario.healAt < scenario.settledAt, "there is time to settle");
-  for (const step of scenario.steps) time.schedule(step.at, () => takeStep(world, workload, step));
+  const lan = new Lan(world);
+  const sites = scenario.features ? world.hosts.map((host) => new Site(world, lan, host)) : [];
+  for (const step of scenario.steps) time.schedule(step.at, () => takeStep(world, workload, sites, step));
   workload.keepSending(scenario.settledAt);
   const values = new SharedValuesChecker(world);
   values.keepTelling(scenario.healAt + lastValuesMs);
   time.schedule(scenario.healAt, () => world.heal());
   time.afterEach = () => {
+    if (scenario.features) runPromises();
     world.ownership.check();
     if (time.ran % checkEvery === 0) checkAlways(world);
   };
@@ -108,11 +124,13 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
   members?.checkSettled();
   checkSettled(world);
   values.check();
+  if (scenario.features) checkFeatures(world, sites);
 }
 
-function takeStep(world: World, workload: Workload, step: Step): void {
+function takeStep(world: World, workload: Workload, sites: readonly Site[], step: Step): void {
   if ("launch" in step) world.launch(world.host(step.launch));
   else if ("work" in step) workload.start(step.work);
+  else if ("use" in step) sites[step.use.host]?.use(step.use);
   else {
     world.log(`FAULT ${JSON.stringify(step.fault)}`);
     strike(world, step.fault);

@@ -5,6 +5,7 @@ import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { FaultKind } from "./faults.ts";
 import { generate } from "./generate.ts";
 import { isolated } from "./isolation.ts";
+import { inOwnTask } from "./promises.ts";
 import { type Outcome, play, type Scenario } from "./scenario.ts";
 import { formatSteps, type Kept, keepSteps, parseSteps, ruleOf, shrink } from "./shrink.ts";
 
@@ -18,6 +19,8 @@ export interface SeedJob {
   readonly faults?: readonly FaultKind[] | undefined;
   /** Whether the mesh is closed, whatever the seed draws. */
   readonly closed?: boolean | undefined;
+  /** Whether the routers run their features, whatever the seed draws. */
+  readonly features?: boolean | undefined;
   readonly crypto: "stand-in" | "real";
   /** Play these steps of the scenario only (`shrink.ts`). */
   readonly keep?: string | undefined;
@@ -32,7 +35,11 @@ export interface SeedReport extends Outcome {
 /** Plays of one shrinking at most. */
 const shrinkPlaysMax = 150;
 
-export function playSeed(job: SeedJob, log?: (line: string) => void): SeedReport {
+export function playSeed(job: SeedJob, log?: (line: string) => void): Promise<SeedReport> {
+  return inOwnTask(() => playNow(job, log));
+}
+
+function playNow(job: SeedJob, log?: (line: string) => void): SeedReport {
   const began = performance.now();
   const scenario = scenarioOf(job);
   const crypto = job.crypto === "real" ? realCrypto : standInCrypto;
@@ -62,26 +69,31 @@ export function showScenario(job: SeedJob): string {
 }
 
 /** Shrinks a failing seed. Returns the command that replays it, and the violation. */
-export function shrunk(job: SeedJob): string {
-  const [first = ""] = playSeed(job).violations;
+export function shrunk(job: SeedJob): Promise<string> {
+  return inOwnTask(() => shrunkNow(job));
+}
+
+function shrunkNow(job: SeedJob): string {
+  const [first = ""] = playNow(job).violations;
   const rule = ruleOf(first);
   const withKept = (kept: Kept): SeedJob => ({ ...job, keep: formatSteps(kept) });
-  const fails = (kept: Kept) => playSeed(withKept(kept)).violations.some((violation) => ruleOf(violation) === rule);
+  const fails = (kept: Kept) => playNow(withKept(kept)).violations.some((violation) => ruleOf(violation) === rule);
   const kept = shrink(drawnFor(job), fails, shrinkPlaysMax);
-  const small = playSeed(withKept(kept));
+  const small = playNow(withKept(kept));
   return [
     `seed ${job.seed} shrunk to ${kept.steps.length} steps: ${small.replay}`,
     ...small.violations.slice(0, 3),
   ].join("\n  ");
 }
 
-export function replayOf({ seed, hosts, connectionLimit, faults, closed, crypto, keep }: SeedJob): string {
+export function replayOf({ seed, hosts, connectionLimit, faults, closed, features, crypto, keep }: SeedJob): string {
   const size = hosts === undefined ? "" : ` --hosts ${hosts}`;
   const limit = connectionLimit === undefined ? "" : ` --conn-limit ${connectionLimit}`;
   const only = faults === undefined ? "" : ` --faults ${faults.join()}`;
   const mesh = closed === undefined ? "" : ` --${closed ? "" : "no-"}closed`;
+  const above = features === undefined ? "" : ` --${features ? "" : "no-"}features`;
   const kept = keep === undefined ? "" : ` --keep ${keep}`;
-  return `./test/simulate --seed ${seed}${size}${limit}${only}${mesh}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
+  return `./test/simulate --seed ${seed}${size}${limit}${only}${mesh}${above}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
 }
 
-parentPort?.on("message", (job: SeedJob) => parentPort?.postMessage(playSeed(job)));
+parentPort?.on("message", (job: SeedJob) => void playSeed(job).then((report) => parentPort?.postMessage(report)));

@@ -93,7 +93,7 @@ function reduce(
 }
 
 function isWork(step: Step): boolean {
-  return "work" in step;
+  return "work" in step || "use" in step;
 }
 
 function isFault(step: Step): boolean {
@@ -112,6 +112,7 @@ function launchesIn(scenario: Scenario, steps: readonly number[]): number {
 function concerns(step: Step, host: number): boolean {
   if ("launch" in step) return step.launch === host;
   if ("work" in step) return step.work.host === host;
+  if ("use" in step) return step.use.host === host;
   return hostsOfFault(step.fault).includes(host);
 }
 

@@ -36,7 +36,7 @@ async function failuresOf(jobs: readonly SeedJob[]): Promise<{ failures: string[
   const failures = failed.map((report) => `${report.violations.join("\n  ")}\nagain: ${report.replay}`);
   const [first] = failed;
   const job = jobs.find((one) => replayOf(one) === first?.replay);
-  if (job) failures.unshift(shrunk(job));
+  if (job) failures.unshift(await shrunk(job));
   return { failures, summary };
 }
 
@@ -102,13 +102,13 @@ describe("a mesh of simulated hosts", () => {
   it.each([
     ["a claimed address goes to another container, resting", { seed: 26, hosts: 3, faults: ["suspend", "one-way"] }],
     ["a claimed address comes too late, resting", { seed: 8, hosts: 4, faults: ["one-way", "suspend", "clog"] }],
-  ] as const)("keeps every rule where it once did not: %s", (_, job) => {
-    expect(playSeed({ closed: false, ...job, crypto: "stand-in" }).violations).toEqual([]);
+  ] as const)("keeps every rule where it once did not: %s", async (_, job) => {
+    expect((await playSeed({ closed: false, features: false, ...job, crypto: "stand-in" })).violations).toEqual([]);
   });
 
-  it("plays a seed the same way twice, and another seed another way", { timeout: 5 * minutes }, () => {
-    const play = (seed: number) => playSeed({ seed, hosts: 4, crypto: "stand-in" });
-    const [first, again, other] = [play(7), play(7), play(8)];
+  it("plays a seed the same way twice, and another seed another way", { timeout: 5 * minutes }, async () => {
+    const play = (seed: number) => playSeed({ seed, hosts: 4, features: true, crypto: "stand-in" });
+    const [first, again, other] = [await play(7), await play(7), await play(8)];
     expect(again.trace).toBe(first.trace);
     expect(again.events).toBe(first.events);
     expect(other.trace).not.toBe(first.trace);

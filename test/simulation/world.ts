@@ -11,6 +11,7 @@ import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto-port.ts";
 import { createRouterCore } from "../../router/core.ts";
+import { isWithinNetworks, validateValue } from "../../router/shared-values.ts";
 import { AddressLedger } from "./address-ledger.ts";
 import { DatapathTwin } from "./datapath-twin.ts";
 import { Excuses } from "./excuses.ts";
@@ -42,6 +43,9 @@ const takeOverPatienceMs: Millis = 20_000;
 const fencedAgainMs: Millis = 4_000;
 const fencedWithinMs: Millis = 4_000;
 
+const createRouter: typeof createRouterCore = (ports, options) =>
+  createRouterCore({ ...ports, validateValue, isWithinNetworks }, options);
+
 interface Clone {
   readonly original: Host;
   /** The original's, when the copy came up. */
@@ -69,7 +73,7 @@ export class World {
   readonly violations: string[] = [];
   /** How often each kind of fault struck. */
   readonly faultCounts = new Map<string, number>();
-  /** How often each event of each name came. */
+  /** How often each event came, and each kind of command to a feature succeeded. */
   readonly eventCounts = new Map<string, number>();
   healed = false;
   /** From now on no removal of a peer is started: without a majority it would be retried for ever. */
@@ -103,7 +107,7 @@ export class World {
       const { crypto } = options;
       const random = this.random(`host ${index}`);
       const onRing = () => this.ownership.changed(host);
-      const onEvent = (event: EventOutput) => this.#onEvent(host, event);
+      const onEvent = (event: EventOutput) => this.onEvent(host, event);
       const holdings = () =>
         [...this.ledger.holdings()].filter(([, holder]) => holder.host === index && !holder.orphan);
       const ports = {
@@ -113,7 +117,7 @@ export class World {
         crypto,
         random,
         trace,
-        createRouter: createRouterCore,
+        createRouter,
         onEvent,
         onRing,
         holdings,
@@ -341,8 +345,12 @@ export class World {
     }
   }
 
-  #onEvent(host: Host, event: EventOutput): void {
-    this.eventCounts.set(event.name, (this.eventCounts.get(event.name) ?? 0) + 1);
+  count(name: string): void {
+    this.eventCounts.set(name, (this.eventCounts.get(name) ?? 0) + 1);
+  }
+
+  onEvent(host: Host, event: EventOutput): void {
+    this.count(event.name);
     if (event.name === "connection-up" || event.name === "connection-down") this.linksChangedAt = this.time.now;
     if (event.name === "store-outdated") this.#catchingUp.add(host);
     if ((event.name === "store-confirmed" || event.name === "store-unconfirmed") && this.#catchingUp.delete(host))

@@ -1,0 +1,69 @@
+/** Turns on the features in a part of the scenarios, and draws what their users do. */
+import { type Random, seededRandom } from "../../../base/random.ts";
+import type { Millis } from "../../../base/time.ts";
+import { defaultNetworkName } from "../../../features/networks/network.ts";
+import { between, chance, pick } from "../draw.ts";
+import type { Scenario, Step } from "../scenario.ts";
+import { portNames } from "./machine.ts";
+import { containerNames, destinations, type FeatureWork, networkNames, policyNames } from "./work.ts";
+
+const apps = ["front", "back"];
+const containerIds = ["f1", "f2", "f3"];
+
+/** Of the scenarios that are small enough. Features double the time of a seed. */
+const share = 0.4;
+const hostsMax = 8;
+const worksPerHost = 16;
+/** The first hosts have met by then. */
+const workFromMs: Millis = 2_000;
+const afterHealingMs: Millis = 5_000;
+
+/** Uses its own random stream, so that other scenarios do not change. `wished` overrides the draw. */
+export function withFeatures(scenario: Scenario, wished: boolean | undefined): Scenario {
+  const hosts = scenario.launches.filter(({ spare }) => !spare).length;
+  const random = seededRandom(Math.imul(scenario.seed, 0x2545f491) ^ hosts);
+  // The ledger of a tight range must know every address.
+  const hasRoom = scenario.launches.every(({ range }) => range.prefixLength <= 24);
+  const drawn = chance(random, share) && hosts <= hostsMax;
+  if (!hasRoom || !(wished ?? drawn)) return scenario;
+  const steps = Array.from({ length: worksPerHost * hosts }, (): Step => {
+    const at = between(random, workFromMs, scenario.healAt + afterHealingMs);
+    return { at, use: drawWork(random, hosts) };
+  });
+  return { ...scenario, features: true, steps: [...scenario.steps, ...steps] };
+}
+
+function drawWork(random: Random, hosts: number): FeatureWork {
+  const [host, gateway] = [between(random, 0, hosts - 1), between(random, 0, hosts - 1)];
+  const destination = pick(random, destinations);
+  // Most hosts have one cable. In a closed mesh the first host is the admin.
+  const port = portNames[chance(random, 0.8) ? 0 : 1] as string;
+  const approval = { host: chance(random, 0.7) ? 0 : host, destination, gateway };
+  const [network, container, policy] = [networkNames, containerIds, policyNames].map((all) => pick(random, all)) as [
+    string,
+    string,
+    string,
+  ];
+  const [name, app, from] = [pick(random, containerNames), pick(random, apps), pick(random, apps)];
+  const start = { kind: "start-container", host, container, name, app } as const;
+  const weighted: readonly (readonly [number, FeatureWork])[] = [
+    [3, { kind: "create-network", host, network }],
+    [2, { kind: "remove-network", host, network }],
+    [4, { ...start, network }],
+    [4, { ...start, network: defaultNetworkName }],
+    [4, { kind: "stop-container", host, container }],
+    [2, { kind: "apply-policy", host, policy, to: app, from }],
+    [1, { kind: "withdraw-policy", host, policy }],
+    [4, { kind: "add-route", host, destination }],
+    [1, { kind: "remove-route", host, destination }],
+    [3, { kind: "approve-route", ...approval }],
+    [1, { kind: "revoke-route", ...approval }],
+    [2, { kind: "bridge", host, port, network: chance(random, 0.8) ? defaultNetworkName : network }],
+    [1, { kind: "unbridge", host, port, network }],
+    [1, { kind: "unplug", host, port, forMs: between(random, 100, 5_000) }],
+  ];
+  return pick(
+    random,
+    weighted.flatMap(([weight, work]) => Array.from({ length: weight }, () => work)),
+  );
+}

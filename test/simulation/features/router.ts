@@ -1,0 +1,288 @@
+/**
+ * The features of one launch of a simulated router: the real ones, with a context that leads to the router's core, virtual time and the
+ * model of the kernel. It takes the place of `router/launch.ts` and `router/features.ts`.
+ */
+import { formatIpv4, type Ipv4 } from "../../../base/address.ts";
+import { WeaveError } from "../../../base/error.ts";
+import type { EventOutput } from "../../../base/machine.ts";
+import type { Clock, Millis } from "../../../base/time.ts";
+import { Directory } from "../../../features/dns/directory.ts";
+import { namesFeature } from "../../../features/dns/feature.ts";
+import type { NameThread } from "../../../features/dns/service.ts";
+import type { FromThread, ToThread } from "../../../features/dns/thread.ts";
+import type { DatapathContext, FeatureContext } from "../../../features/feature.ts";
+import { lanFeature } from "../../../features/lan/feature.ts";
+import { networksFeature } from "../../../features/networks/feature.ts";
+import { policyFeature } from "../../../features/policy/feature.ts";
+import type { PolicyKernel } from "../../../features/policy/host-policy.ts";
+import { routesFeature } from "../../../features/subnet-routes/feature.ts";
+import type { RoutesKernel } from "../../../features/subnet-routes/mesh-routes.ts";
+import type { Kernel } from "../../../host/kernel/state.ts";
+import type { KernelChanges } from "../../../host/kernel/watch.ts";
+import type { Task } from "../../../host/periodic.ts";
+import type { RouterCore } from "../../../router/core.ts";
+import type { RouterOutput } from "../../../router/core-types.ts";
+import type { Drive } from "../../../router/drive.ts";
+import { meshContextOf } from "../../../router/feature-context.ts";
+import { FeatureList } from "../../../router/feature-list.ts";
+import type { Host } from "../host.ts";
+import { routerPort } from "../network.ts";
+import type { World } from "../world.ts";
+import type { Lan, Member } from "./lan.ts";
+import type { Machine } from "./machine.ts";
+
+export const domain = "weave.local";
+
+/** The time that the kernel takes to answer, during which other events happen. */
+const kernelMs: Millis = 3;
+
+export class FeatureRouter {
+  readonly context: FeatureContext;
+  readonly list = new FeatureList((event) => this.#report(event));
+  readonly networks;
+  readonly names;
+  readonly policy;
+  readonly lan;
+  /** Of its DNS server. */
+  readonly directory = new Directory(() => true);
+  /** All features have begun, so the API answers. */
+  isReady = false;
+  readonly #world: World;
+  readonly #host: Host;
+  readonly #core: RouterCore;
+  readonly #machine: Machine;
+  readonly #others: readonly Member[];
+
+  constructor(world: World, lan: Lan, site: Member, core: RouterCore) {
+    this.#others = lan.members;
+    this.#world = world;
+    this.#host = site.host;
+    this.#core = core;
+    this.#machine = site.machine;
+    const context = this.#context();
+    this.context = context;
+    const networks = networksFeature(context);
+    this.networks = networks;
+    const policyConfig = { policyEstablished: "keep", expectPolicy: false } as const;
+    this.policy = policyFeature(context, policyConfig, () => {}, this.#policyKernel());
+    const dns = { domain, ttl: 1, listenAt: ["169.254.67.83"], startThread: () => this.#nameThread() };
+    this.names = namesFeature(context, dns, { networks, containers: undefined as never });
+    this.lan = lanFeature(
+      context,
+      networks,
+      lan.kernelOf(site, (call) => this.inKernel(call)),
+    );
+    const entrances = { apply: async () => {}, routes: undefined as never };
+    const routes = routesFeature(context, { entrances }, this.#routesKernel());
+    const containers = { name: "containers", begin: () => this.#claim() };
+    this.list.all.push(networks, this.policy, this.lan, containers, this.names, routes);
+  }
+
+  async begin(): Promise<void> {
+    await this.list.begin(await this.context.attached());
+    for (const task of this.list.all.flatMap(({ tasks = [] }) => tasks)) void this.#repeat(task);
+    this.isReady = true;
+  }
+
+  take(output: RouterOutput): void {
+    if (output.kind === "values-changed") this.list.notify((feature) => feature.update?.(output.names));
+    if (output.kind === "owners-changed") this.list.notify((feature) => feature.ownersChanged?.());
+    if (output.kind === "members-changed") this.list.notify((feature) => feature.membersChanged?.());
+  }
+
+  /** A call to the kernel: it takes effect now, and returns a moment later. A router that has ended changes nothing. */
+  async inKernel<T>(call: () => T): Promise<T> {
+    this.#machine.calls++;
+    const result = this.#isAlive ? call() : undefined;
+    await this.context.clock.sleep(kernelMs);
+    return result as T;
+  }
+
+  get #isAlive(): boolean {
+    return this.#host.router === this.#core;
+  }
+
+  #context(): FeatureContext {
+    const [world, host] = [this.#world, this.#host];
+    const config = { range: host.launch.range, defaultSubnet: host.launch.range, mode: "bridged" } as const;
+    return {
+      ...meshContextOf(this.#core, this.#request, config),
+      identity: host.identity,
+      mac: host.identity.name,
+      mtu: 1_400,
+      port: routerPort,
+      kernel: this.#kernel(),
+      attached: () => this.inKernel(() => this.#machine.attached()),
+      clock: this.#clock(),
+      random: world.random(`features ${host.index} ${host.launches}`),
+      crypto: world.crypto,
+      // Only Kubernetes' objects are written to it.
+      store: { get: () => undefined, keys: () => [], write: () => {} },
+      event: (event) => this.#report(event),
+      datapath: this.#datapath(),
+      hooks: this.list,
+      allowForwarding: async () => {},
+    };
+  }
+
+  readonly #request = ((body, timeoutMs) =>
+    new Promise((resolve, reject) => {
+      if (!this.#isAlive) return;
+      const avoid = () => this.list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []);
+      this.#host.request(
+        body.kind === "allocate" ? { ...body, avoid: avoid() } : body,
+        (reply) => (reply.ok ? resolve(reply as never) : reject(new WeaveError(reply.code, reply.message))),
+        timeoutMs,
+      );
+    })) as Drive<unknown>["request"];
+
+  /** Its timers wait while the router is paused or starved, and end with it. */
+  #clock(): Clock {
+    const host = this.#host;
+    const after = (ms: Millis, run: () => void) => {
+      const dueAt = host.localNow + ms;
+      let isCancelled = false;
+      const isWanted = () => this.#isAlive && !isCancelled;
+      const wait = (left: Millis) => this.#world.time.after(left, () => isWanted() && host.run(fire));
+      const fire = () => {
+        if (host.localNow < dueAt - 0.001) wait(dueAt - host.localNow + 0.01);
+        else if (isWanted()) run();
+      };
+      wait(ms);
+      return () => {
+        isCancelled = true;
+      };
+    };
+    return { now: () => host.localNow, after, sleep: (ms) => new Promise((resolve) => after(ms, resolve)) };
+  }
+
+  #kernel(): Kernel {
+    return {
+      set: (owner, wanted) => this.inKernel(() => void this.#machine.declared.set(owner, wanted)),
+      watch: (reconcile, everyMs = 500) =>
+        void this.#repeat({ everyMs, run: async (changed) => (changed.interfaces ? reconcile(changed) : undefined) }),
+    };
+  }
+
+  #datapath(): DatapathContext {
+    const machine = this.#machine;
+    const change = (call: () => unknown) =>
+      this.inKernel(() => {
+        const before = machine.bridges.size;
+        call();
+        if (machine.bridges.size !== before) machine.announcements++;
+      });
+    return {
+      status: () => this.#core.status().datapath,
+      send: () => {},
+      acceptMtu: () => {},
+      isRouted: () => false,
+      changedOver: async () => {},
+      devices: {
+        ensure: (network) => change(() => machine.bridges.add(network)),
+        remove: (network) => change(() => machine.bridges.delete(network)),
+        present: () => [...machine.bridges],
+      },
+    };
+  }
+
+  #policyKernel(): PolicyKernel {
+    const nothing = async () => {};
+    return {
+      enforcement: {
+        enforce: (rules) =>
+          this.inKernel(() => {
+            this.#machine.policyRules = rules;
+          }),
+        align: nothing,
+        doubt: nothing,
+        counts: async () => new Map(),
+      },
+      filterBridgedFrames: nothing,
+      releaseBridgedFrames: () => {},
+      forgetConnections: nothing,
+      openDropLog: () => ({ take: () => [], close: () => {} }),
+    };
+  }
+
+  #routesKernel(): RoutesKernel {
+    const machine = this.#machine;
+    const set = (routes: Machine["routes"]) =>
+      this.inKernel(() => {
+        machine.routes = routes;
+      });
+    return {
+      hasRouteGuard: () => this.inKernel(() => machine.routes !== undefined),
+      setGatewayRoutes: (_kernel, routes) => set(routes),
+      removeGatewayRoutes: () => set(undefined),
+      ownNetworks: async () => [],
+      forwardsEverywhere: async () => false,
+      probe: (address, answered) => {
+        if (this.#answers(address)) this.context.clock.after(kernelMs, answered);
+      },
+    };
+  }
+
+  /** The gateway's kernel answers a probe, over the datapath and without its router. */
+  #answers(address: Ipv4): boolean {
+    const text = formatIpv4(address);
+    const own = this.#host.twin;
+    const twins = this.#others.flatMap(({ host, machine }) => (machine.routes?.address === text ? host.twin : []));
+    return twins.some((twin) => own.send(twin.shortId) && twin.send(own.shortId));
+  }
+
+  /** The DNS server's thread without its sockets. */
+  #nameThread(): NameThread {
+    const counts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
+    const listeners = new Map<string, (state: FromThread) => void>();
+    const postMessage = (message: ToThread) => {
+      if (message.kind === "page") this.directory.set(message.page, message.registrations, message.isAway);
+      if (message.kind !== "listen") return;
+      const state = { addresses: message.addresses, failures: {}, counts, upstream: [] };
+      void Promise.resolve(state).then(listeners.get("message"));
+    };
+    const on = (kind: string, listener: (state: FromThread) => void) => listeners.set(kind, listener);
+    return { postMessage, on, unref: () => {}, terminate: async () => 0 } as unknown as NameThread;
+  }
+
+  /** As `features/containers/adoption.ts`: the store may have forgotten the addresses that containers have. */
+  #claim(): void {
+    for (const { containerId, interface: name, addresses } of this.#machine.attached())
+      for (const address of addresses)
+        this.#request({ kind: "claim", owner: { container: containerId, interface: name }, address }).catch(() => {});
+  }
+
+  /** As `host/periodic.ts`. No other program changes the model's tables. */
+  async #repeat({ everyMs, run }: Task): Promise<void> {
+    for (let seen: number | undefined; ; ) {
+      await this.context.clock.sleep(everyMs);
+      const is = seen !== this.#machine.announcements;
+      seen = this.#machine.announcements;
+      const changed: KernelChanges = {
+        interfaces: is,
+        routes: is,
+        ports: is,
+        host: is,
+        settings: false,
+        rules: false,
+        table: () => false,
+      };
+      await run(changed).catch((error: unknown) => {
+        seen = undefined;
+        this.failed("a task", error);
+      });
+    }
+  }
+
+  /** A refusal with a code is part of normal work. Any other exception is a bug. */
+  failed(what: string, error: unknown): void {
+    const { nickname } = this.#host;
+    if (error instanceof WeaveError) this.#world.log(`${nickname}: ${what} failed: ${error.code} ${error.message}`);
+    else this.#world.violate(`${nickname}: ${what} threw ${(error as Error).stack}`);
+  }
+
+  #report(event: EventOutput): void {
+    if (event.name === "values-not-read") this.failed("a feature", new Error(JSON.stringify(event.facts)));
+    if (event.level !== "debug") this.#world.onEvent(this.#host, event);
+  }
+}

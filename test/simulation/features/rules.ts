@@ -1,0 +1,256 @@
+/**
+ * The rules for features once the mesh has settled. The truth is the containers in the kernels' models and the shared values, on which
+ * the hosts agree (`shared-values-checker.ts`). The rules do not use the features' own logic to compute what they expect.
+ */
+import { type Cidr, formatCidr, formatIpv4 } from "../../../base/address.ts";
+import type { Millis } from "../../../base/time.ts";
+import { numberOf } from "../../../features/networks/network.ts";
+import { type Whole, wholeOf } from "../../../features/policy/compiler/rule-set.ts";
+import { policySpecs } from "../../../features/policy/objects/shared-values.ts";
+import { announcements } from "../../../features/subnet-routes/announcement.ts";
+import { routeApprovals } from "../../../features/subnet-routes/approval.ts";
+import type { Attachment } from "../../../host/attachment.ts";
+import { bridgeOf, defaultNetwork } from "../../../host/network-devices.ts";
+import { overlaps, rangeOf } from "../../../ipam-crdt/range.ts";
+import { lets } from "../../policy/interpret.ts";
+import { pick } from "../draw.ts";
+import { componentsOf } from "../topology-checker.ts";
+import type { World } from "../world.ts";
+import type { Container } from "./machine.ts";
+import { domain, type FeatureRouter } from "./router.ts";
+import type { Site } from "./site.ts";
+import { containerNames, destinations, networkNames, policyNames } from "./work.ts";
+
+/** A host whose features have begun. */
+type Running = Site & { readonly router: FeatureRouter };
+/** Yields what is wrong on one host. `all`: the hosts that it reaches, with itself. */
+type Rule = (site: Running, all: readonly Running[]) => Iterable<string>;
+
+/** The slowest task of a feature runs every 20 s. */
+const patienceMs: Millis = 25_000;
+const checkEveryMs: Millis = 500;
+/** Down for less than the silence after which another LAN port takes over. */
+const restart = { downMs: 500, watchedMs: 3_000 };
+
+export function checkFeatures(world: World, sites: readonly Site[]): void {
+  const awaitRules = (...rules: readonly Rule[]) => {
+    const end = world.time.now + patienceMs;
+    while (world.time.now < end && brokenRules(world, sites, rules).length > 0)
+      world.time.runUntil(world.time.now + checkEveryMs);
+    for (const rule of brokenRules(world, sites, rules)) world.violate(rule);
+  };
+  awaitRules(networksAgree, bridgesMatch, namesResolve, policiesHold, routesLead, lanHasForwarder);
+  if (world.violations.length === 0) checkRestart(world, sites);
+}
+
+/** While a router restarts in a mesh that is at rest, the state in its kernel does not change. */
+function checkRestart(world: World, sites: readonly Site[]): void {
+  const site = sites[pick(world.random("restart"), world.runningHosts).index] as Site;
+  const before = kernelStateOf(site, sites);
+  const { time } = world;
+  const { afterEach } = time;
+  let seen = site.machine.calls;
+  time.afterEach = () => {
+    afterEach();
+    if (seen === site.machine.calls || world.violations.length > 0) return;
+    seen = site.machine.calls;
+    for (const [part, text] of Object.entries(kernelStateOf(site, sites)))
+      if (text !== before[part])
+        world.violate(`a restart of ${site.host.nickname} changes its ${part}\n  from ${before[part]}\n  to ${text}`);
+  };
+  site.host.kill();
+  time.runUntil(time.now + restart.downMs);
+  site.host.start();
+  time.runUntil(time.now + restart.watchedMs);
+}
+
+function kernelStateOf(site: Site, all: readonly Site[]): Readonly<Record<string, string>> {
+  const { machine } = site;
+  const addressesOf = (one: Site) => one.machine.attached().map(addressOf);
+  const rules = wholeOf(machine.policyRules.values());
+  const dropped = addressesOf(site).flatMap((to) =>
+    all.flatMap(addressesOf).flatMap((from) => (passes(rules, from, to) ? [] : `${from}>${to}`)),
+  );
+  const tables = [...machine.declared.values()].flatMap(({ tables = [] }) => tables.filter(({ chains }) => chains[0]));
+  return {
+    bridges: [...machine.bridges].join(),
+    tables: tables
+      .map(({ name }) => name)
+      .toSorted()
+      .join(),
+    "dropped connections": dropped.join(),
+    routes: JSON.stringify([machine.routes?.address, machine.routes?.hostRoutes]),
+    "forwarding ports": site.lan
+      .forwardersOf(site)
+      .map(({ name }) => name)
+      .join(),
+  };
+}
+
+function addressOf({ addresses }: Attachment): string {
+  return formatIpv4((addresses[0] as Cidr).address);
+}
+
+function passes(rules: Whole, from: string, to: string): boolean {
+  return lets(rules, { from, to, protocol: "TCP", port: 80 });
+}
+
+function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[]): readonly string[] {
+  return [...componentsOf(world)].flatMap(([host, component]) => {
+    const all = sites.filter((site) => component.includes(site.host));
+    // A fenced host publishes nothing.
+    if (component.some(({ fenced }) => fenced)) return [];
+    if (!all.every((site): site is Running => site.router?.isReady === true))
+      return ["a router's features never begin"];
+    const site = sites[host.index] as Running;
+    return rules.flatMap((rule) => [...rule(site, all)].map((text) => `${host.nickname}: ${text}`));
+  });
+}
+
+/**
+ * All hosts list the same networks with their true users. Hosts that were apart can give a network two subnets, or two networks one
+ * subnet (decision 0042). Then a host must warn of it.
+ */
+function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<string> {
+  const [first] = all as readonly [Running];
+  const listed = router.networks.list();
+  for (const name of networkNames) {
+    const [here, there] = [listed, first.router.networks.list()].map((list) => list.find((one) => one.name === name));
+    const users = all.filter((site) => usedNetworks(site).has(numberOf(name))).map(({ host }) => host.nickname);
+    if ((here === undefined) !== (there === undefined))
+      yield `only one of it and ${first.host.nickname} has the network ${name}`;
+    if (String(here?.hosts ?? []) !== String(users.toSorted()))
+      yield `network ${name} is used on [${users.join()}], and listed with [${here?.hosts?.join() ?? ""}]`;
+    if (here === undefined || here.warnings.length > 0) continue;
+    if (there !== undefined && here.subnet !== there.subnet)
+      yield `network ${name} has another subnet on ${first.host.nickname}, without a warning`;
+    const { subnet } = router.networks.get(name);
+    for (const other of router.networks.separate())
+      if (other.name !== name && (other.number === here.number || overlaps(rangeOf(other.subnet), rangeOf(subnet))))
+        yield `network ${name} at ${formatCidr(subnet)} collides with ${other.name}, without a warning`;
+  }
+}
+
+function usedNetworks({ machine, router }: Running): ReadonlySet<number> {
+  const numbers = [
+    ...machine.attached().map(({ network }) => network),
+    ...usablePorts(router).map(({ network }) => numberOf(network)),
+  ];
+  return new Set(numbers.filter((network) => network !== defaultNetwork));
+}
+
+/** A host has the bridges of the networks that it uses, and rules that separate exactly these. */
+function* bridgesMatch(site: Running): Iterable<string> {
+  const textOf = (networks: Iterable<number>) => Array.from(networks, bridgeOf).toSorted().join();
+  const { machine } = site;
+  const used = usedNetworks(site);
+  if (textOf(machine.bridges) !== textOf(used))
+    yield `it has the bridges [${textOf(machine.bridges)}], and uses [${textOf(used)}]`;
+  const elements = machine.table("weave_networks")?.sets?.[0]?.elements ?? [];
+  const separated = elements.map(({ key }) => (key as readonly string[])[0] as string).toSorted();
+  if (separated.join() !== (used.size === 0 ? "" : textOf([defaultNetwork, ...used])))
+    yield `its rules separate [${separated.join()}], and it uses [${textOf(used)}]`;
+}
+
+interface Placed extends Container {
+  readonly site: Site;
+  readonly address: string;
+  /**
+   * Other hosts need not know its name and label: its host's disk was put back to an earlier day, or its address is no longer its
+   * host's.
+   */
+  readonly isDoubtful: boolean;
+}
+
+function containersOf({ router }: Running, all: readonly Running[]): readonly Placed[] {
+  const { addressOwners } = router.context.ipam();
+  return all.flatMap((site) =>
+    Array.from(site.machine.containers.values(), (container) => {
+      const address = addressOf(container.attachment);
+      const isDoubtful = site.wasRestored || addressOwners?.isOwner(site.host.identity.key, address) !== true;
+      return { ...container, site, address, isDoubtful };
+    }),
+  );
+}
+
+/** In each network a name resolves to exactly the containers that have it. Only without any, those of absent hosts may remain. */
+function* namesResolve(site: Running, all: readonly Running[]): Iterable<string> {
+  const containers = containersOf(site, all);
+  for (const network of [defaultNetwork, ...networkNames.map(numberOf)])
+    for (const name of containerNames) {
+      const holdings = site.router.directory.seenFrom([network]).named(`${name}.${domain}`) ?? [];
+      const found = holdings.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
+      const named = containers.filter((one) => one.name === name && one.attachment.network === network);
+      for (const { address, isDoubtful } of named)
+        if (!isDoubtful && !found.includes(address)) yield `the name ${name} does not resolve to ${address}`;
+      for (const address of found)
+        if (!named.some((one) => one.address === address))
+          yield `the name ${name} resolves to ${address}, which no such container has`;
+    }
+}
+
+interface Selecting {
+  readonly podSelector: { readonly matchLabels: { readonly app: string } };
+}
+
+/** The rules in the kernel pass a connection to a container of this host exactly if the policies allow it. */
+function* policiesHold(site: Running, all: readonly Running[]): Iterable<string> {
+  const policies = policyNames.flatMap((name) => {
+    const spec = policySpecs.read(site.router.context.values.get(policySpecs.nameOf({ id: `default/${name}` })));
+    if (spec === undefined) return [];
+    const { podSelector, ingress } = spec as Selecting & { readonly ingress: [{ readonly from: [Selecting] }] };
+    return { to: podSelector.matchLabels.app, from: ingress[0].from[0].podSelector.matchLabels.app };
+  });
+  const rules = wholeOf(site.machine.policyRules.values());
+  const everyone = containersOf(site, all);
+  const hasOwnAddress = (one: Placed) => everyone.every((other) => other === one || other.address !== one.address);
+  const containers = everyone.filter((one) => !one.isDoubtful && hasOwnAddress(one));
+  for (const to of containers.filter((one) => one.site === site)) {
+    const selecting = policies.filter((policy) => policy.to === to.app);
+    for (const from of containers.filter((one) => one !== to)) {
+      const isAllowed = selecting.length === 0 || selecting.some((policy) => policy.from === from.app);
+      if (passes(rules, from.address, to.address) !== isAllowed)
+        yield `its rules ${isAllowed ? "drop" : "pass"} a connection from ${from.address} to ${to.address}, against the policies`;
+    }
+  }
+}
+
+/** All hosts use the same gateway for a destination: a running, approved one, if there is any. They never use another kind. */
+function* routesLead(site: Running, all: readonly Running[]): Iterable<string> {
+  const { values } = site.router.context;
+  for (const destination of destinations) {
+    const announcers = [...values.all()].flatMap(([name, value]) => {
+      const host = announcements.keyOf(name)?.host;
+      const { address, routes = [] } = (host && announcements.read(value)) ?? {};
+      if (host === undefined || !routes.some(({ network }) => formatCidr(network) === destination)) return [];
+      const isApproved = values.get(routeApprovals.nameOf({ host, id: destination })) !== undefined;
+      const running = all.find((one) => one.host.identity.key === host);
+      return { isApproved, running, address: address === undefined ? undefined : formatIpv4(address) };
+    });
+    // A host that announces the destination reaches it directly.
+    const [first, ...users] = all.filter((one) => !announcers.some(({ running }) => running === one));
+    if (first !== site && !users.includes(site)) continue;
+    const [hop, firstHop] = [site, first].map((one) => one?.machine.routes?.hostRoutes[destination]);
+    const approved = announcers.filter(({ isApproved }) => isApproved);
+    const live = approved.flatMap(({ running }) => running ?? []);
+    if (hop !== undefined && !approved.some(({ address }) => address === hop))
+      yield `its route to ${destination} leads to ${hop}, which is not an approved gateway`;
+    if (live.length > 0 && !live.some(({ machine }) => hop !== undefined && machine.routes?.address === hop))
+      yield `its route to ${destination} leads to ${hop ?? "nothing"}, and not to a gateway that runs`;
+    if (hop !== firstHop) yield `it has another gateway to ${destination} than ${first?.host.nickname}`;
+  }
+}
+
+/** Exactly one of the hosts' ports forwards, and its router knows that. */
+function* lanHasForwarder(site: Running, all: readonly Running[]): Iterable<string> {
+  const forwarding = site.lan.forwardersOf(site).map(({ name }) => name);
+  const shown = usablePorts(site.router).flatMap(({ port, state }) => (state === "forwarding" ? port : []));
+  if (forwarding.join() !== shown.join())
+    yield `the ports [${forwarding.join()}] forward, and it shows [${shown.join()}]`;
+  const count = all.flatMap((one) => site.lan.forwardersOf(one)).length;
+  if (usablePorts(site.router).length > 0 && count !== 1) yield `its LAN has ${count} ports that forward`;
+}
+
+function usablePorts({ lan }: FeatureRouter): ReturnType<FeatureRouter["lan"]["list"]> {
+  return lan.list().filter(({ state }) => state !== "unusable");
+}

@@ -1,0 +1,170 @@
+/** One host with features: its kernel, the features of its router while that runs, and the commands of its users. */
+import type { Handlers } from "../../../api/routes.ts";
+import type { Cidr } from "../../../base/address.ts";
+import { derivedMac } from "../../../base/derived-mac.ts";
+import type { Network } from "../../../features/networks/network.ts";
+import { type Attachment, hostInterfaceName } from "../../../host/attachment.ts";
+import type { RouterCore } from "../../../router/core.ts";
+import type { RouterOutput } from "../../../router/core-types.ts";
+import type { Host } from "../host.ts";
+import type { HostObserver } from "../host-ports.ts";
+import type { World } from "../world.ts";
+import type { Lan } from "./lan.ts";
+import { Machine } from "./machine.ts";
+import { FeatureRouter } from "./router.ts";
+import type { FeatureWork } from "./work.ts";
+
+type Start = Extract<FeatureWork, { readonly kind: "start-container" }>;
+
+const namespace = "default";
+const ethwe = "ethwe";
+
+export class Site implements HostObserver {
+  readonly host: Host;
+  machine = new Machine();
+  router: FeatureRouter | undefined;
+  readonly lan: Lan;
+  readonly #world: World;
+  /** Containers for which a command runs. */
+  #busy = new Set<string>();
+
+  constructor(world: World, lan: Lan, host: Host) {
+    this.lan = lan;
+    lan.members.push(this);
+    this.#world = world;
+    this.host = host;
+    host.observer = this;
+  }
+
+  get wasRestored(): boolean {
+    return this.#world.wasRestored(this.host);
+  }
+
+  launched(core: RouterCore): void {
+    const router = new FeatureRouter(this.#world, this.lan, this, core);
+    this.router = router;
+    router.begin().catch((error: Error) => this.#world.violate(`${this.host.nickname} cannot launch: ${error.stack}`));
+  }
+
+  take(output: RouterOutput): void {
+    this.router?.take(output);
+  }
+
+  /** A runtime removes a container whose attach got no answer. */
+  ended(hasPower: boolean): void {
+    this.router = undefined;
+    this.#busy = new Set();
+    if (!hasPower) this.machine = new Machine();
+    for (const [id, { isStarted }] of this.machine.containers) if (!isStarted) this.machine.removeContainer(id);
+  }
+
+  /** Without a router only a container can stop, and a cable can be pulled. */
+  use(work: FeatureWork): void {
+    const { router } = this;
+    if (!router && work.kind === "stop-container") this.machine.removeContainer(work.container);
+    if (work.kind === "unplug") this.#unplug(work.port, work.forMs);
+    if (work.kind === "unplug" || !router?.isReady || this.host.leaving) return;
+    const [busy, container] = [this.#busy, "container" in work ? work.container : undefined];
+    if (container !== undefined && busy.has(container)) return;
+    if (container !== undefined) busy.add(container);
+    this.host.run(() => {
+      this.#world.log(`USE ${JSON.stringify(work)}`);
+      this.#command(router, work)
+        .then(() => this.#world.count(work.kind))
+        .catch((error: unknown) => router.failed(work.kind, error))
+        .finally(() => busy.delete(container ?? ""));
+    });
+  }
+
+  async #command(router: FeatureRouter, work: Exclude<FeatureWork, { readonly kind: "unplug" }>): Promise<unknown> {
+    const api = router.list.handlers() as Handlers;
+    const { signal } = new AbortController();
+    switch (work.kind) {
+      case "create-network":
+        return router.networks.create(work.network);
+      case "remove-network":
+        return router.networks.remove(work.network);
+      case "start-container":
+        await this.#stop(router, work.container);
+        return this.#start(router, work);
+      case "stop-container":
+        return this.#stop(router, work.container);
+      case "apply-policy": {
+        const selecting = (app: string) => ({ podSelector: { matchLabels: { app } } });
+        const spec = { ...selecting(work.to), ingress: [{ from: [selecting(work.from)] }] };
+        const metadata = { namespace, name: work.policy };
+        return router.policy.apply([{ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec }]);
+      }
+      case "withdraw-policy":
+        return router.policy.withdraw({ namespace, name: work.policy });
+      case "add-route":
+        return api["PUT /v1/routes"]({ network: work.destination, twoWay: false }, signal);
+      case "remove-route":
+        return api["DELETE /v1/routes"]({ network: work.destination }, signal);
+      case "approve-route":
+      case "revoke-route": {
+        const request = { network: work.destination, host: this.#world.host(work.gateway).identity.name };
+        return api[`${work.kind === "approve-route" ? "PUT" : "DELETE"} /v1/routes/approvals`](request, signal);
+      }
+      case "bridge":
+        return router.lan.bridge({ port: work.port, network: work.network, shareDhcp: false });
+      case "unbridge":
+        return router.lan.unbridge(work.port);
+    }
+  }
+
+  #unplug(port: string, forMs: number): void {
+    const { machine } = this;
+    this.#world.log(`${this.host.nickname}: ${port} is unplugged for ${forMs} ms`);
+    machine.changePort(port, { isPlugged: false });
+    this.#world.time.after(forMs, () => machine.changePort(port, { isPlugged: true }));
+  }
+
+  /** Calls the features as `features/containers/attach.ts` does. */
+  async #start(router: FeatureRouter, work: Start): Promise<void> {
+    const { container: id, name } = work;
+    const { machine } = this;
+    try {
+      const attachment = await router.networks.during(work.network, (network) => this.#attach(router, work, network));
+      const container = { id, name, netns: id, identity: id, pid: undefined, runtime: "docker" } as const;
+      await router.list.afterAttach(container, attachment, [name]);
+      machine.containers.set(id, { ...work, attachment, isStarted: true });
+    } catch (error) {
+      await this.#stop(router, id);
+      throw error;
+    }
+  }
+
+  async #attach(router: FeatureRouter, work: Start, network: Network): Promise<Attachment> {
+    const { container: containerId, app } = work;
+    const { machine } = this;
+    const owner = { container: containerId, interface: ethwe };
+    const subnet = network.number === 0 ? undefined : network.subnet;
+    const { addresses } = await router.context.request({ kind: "allocate", owner, subnet });
+    const attachment: Attachment = {
+      containerId,
+      interface: ethwe,
+      hostInterface: hostInterfaceName(containerId, ethwe),
+      network: network.number,
+      mac: derivedMac(new Uint8Array(12), (addresses[0] as Cidr).address),
+      addresses,
+      ipv6: [],
+    };
+    const labelled = { namespace, name: `${containerId}-${this.host.nickname}`, labels: { app } };
+    await router.list.beforeAttach({ ...attachment, labelled }, undefined);
+    await router.inKernel(() => {
+      machine.containers.set(containerId, { ...work, attachment, isStarted: false });
+      machine.announcements++;
+    });
+    return attachment;
+  }
+
+  async #stop(router: FeatureRouter, containerId: string): Promise<void> {
+    const { machine } = this;
+    await router.inKernel(() => machine.removeContainer(containerId));
+    router.list.afterDetach({ containerId, interface: ethwe });
+    await router.networks.prune();
+    const owner = { container: containerId, interface: ethwe };
+    await router.context.request({ kind: "release", owner, address: undefined });
+  }
+}

@@ -1,0 +1,27 @@
+/** The commands that users give to the features of a host. */
+import type { Millis } from "../../../base/time.ts";
+
+export type FeatureWork = { readonly host: number } & (
+  | { readonly kind: "create-network" | "remove-network"; readonly network: string }
+  | {
+      readonly kind: "start-container";
+      readonly container: string;
+      readonly network: string;
+      readonly name: string;
+      readonly app: string;
+    }
+  | { readonly kind: "stop-container"; readonly container: string }
+  /** Containers with the label `to` accept connections only from those with the label `from`. */
+  | { readonly kind: "apply-policy"; readonly policy: string; readonly to: string; readonly from: string }
+  | { readonly kind: "withdraw-policy"; readonly policy: string }
+  | { readonly kind: "add-route" | "remove-route"; readonly destination: string }
+  | { readonly kind: "approve-route" | "revoke-route"; readonly destination: string; readonly gateway: number }
+  | { readonly kind: "bridge" | "unbridge"; readonly port: string; readonly network: string }
+  | { readonly kind: "unplug"; readonly port: string; readonly forMs: Millis }
+);
+
+/** Few of each, so that users get in each other's way. */
+export const networkNames = ["red", "green", "blue"];
+export const containerNames = ["web", "db", "cache"];
+export const policyNames = ["first", "second"];
+export const destinations = ["192.168.1.0/24", "192.168.2.0/24"];
