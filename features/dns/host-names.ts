@@ -112,10 +112,17 @@ export class HostNames {
   }
 
   async #look({ ports, host }: KernelChanges): Promise<void> {
-    if (ports || host) await Promise.all([this.keep(this.#ports.attached), this.readClients()]);
+    if (ports || host) await Promise.all([this.#keepAttached(), this.readClients()]);
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));
+  }
+
+  readonly #keepAttached = sharedTurns(() => this.keep(this.#ports.attached));
+
+  /** The task would miss a container that is attached again at once, and leave it its former names. It retries after a failure. */
+  afterDetach({ containerId }: Pick<Attachment, "containerId">): void {
+    if ([...this.#own.values()].some(({ owner }) => owner === containerId)) this.#keepAttached().catch(() => {});
   }
 
   /** Sends each container's networks to the name server. Without separate networks it does not ask the kernel. */

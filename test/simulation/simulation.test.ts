@@ -102,6 +102,10 @@ describe("a mesh of simulated hosts", () => {
   it.each([
     ["a claimed address goes to another container, resting", { seed: 26, hosts: 3, faults: ["suspend", "one-way"] }],
     ["a claimed address comes too late, resting", { seed: 8, hosts: 4, faults: ["one-way", "suspend", "clog"] }],
+    [
+      "a container that is attached again keeps its former name",
+      { seed: 6, hosts: 4, faults: ["kill", "suspend"], features: true },
+    ],
   ] as const)("keeps every rule where it once did not: %s", async (_, job) => {
     expect((await playSeed({ closed: false, features: false, ...job, crypto: "stand-in" })).violations).toEqual([]);
   });
