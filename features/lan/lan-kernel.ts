@@ -16,8 +16,16 @@ import { type LanFrames, LanSocket } from "./lan-socket.ts";
 export type LanKernel = typeof lanKernel;
 
 export const lanKernel = {
-  ...{ getLink, refusalOf, takeInterface, releaseInterface, releaseLanPorts, joinBridge, leaveBridge },
-  ...{ listLanMacs, setLanMacs, forgetBehindTap },
+  getLink,
+  refusalOf,
+  takeInterface,
+  releaseInterface,
+  releaseLanPorts,
+  joinBridge,
+  leaveBridge,
+  listLanMacs,
+  setLanMacs,
+  forgetBehindTap,
   /** Whether the port's rules let frames pass. */
   isOpen: async (port: string) => ((await listElements(lanTableOf(port), lanSets.open))?.length ?? 0) > 0,
   /** `port`: the index of the interface. @throws HOST_REQUIREMENT_MISSING */

@@ -253,9 +253,9 @@ export class FeatureRouter {
   }
 
   /** As `host/periodic.ts`. No other program changes the model's tables. */
-  async #repeat({ everyMs, run }: Task): Promise<void> {
+  async #repeat(task: Task): Promise<void> {
     for (let seen: number | undefined; ; ) {
-      await this.context.clock.sleep(everyMs);
+      await this.context.clock.sleep(task.everyMs);
       const is = seen !== this.#machine.announcements;
       seen = this.#machine.announcements;
       const changed: KernelChanges = {
@@ -267,7 +267,7 @@ export class FeatureRouter {
         rules: false,
         table: () => false,
       };
-      await run(changed).catch((error: unknown) => {
+      await task.run(changed).catch((error: unknown) => {
         seen = undefined;
         this.failed("a task", error);
       });
