@@ -10,9 +10,9 @@ import { containerNames, destinations, type FeatureWork, networkNames, policyNam
 const apps = ["front", "back"];
 const containerIds = ["f1", "f2", "f3"];
 
-/** Of the scenarios that are small enough. Features double the time of a seed. */
-const share = 0.4;
-const hostsMax = 8;
+/** Of the scenarios that are small enough. Features triple the time of a seed. */
+const share = 0.5;
+const hostsMax = 5;
 const worksPerHost = 16;
 /** The first hosts have met by then. */
 const workFromMs: Millis = 2_000;
