@@ -34,6 +34,7 @@ export class HostLan {
   readonly #unusable = new Map<string, string>();
   /** By port, the JSON of the filter that its rules have. */
   readonly #written = new Map<string, string>();
+  #hasBegun = false;
   #isClosed = false;
 
   constructor(parts: HostLanParts) {
@@ -50,13 +51,34 @@ export class HostLan {
   async begin(): Promise<void> {
     // The router may have ended in the middle of `weave bridge` or `weave unbridge`.
     await this.#parts.machine.releaseLanPorts(this.#settings.map(({ port }) => port));
-    await this.#inTurn(() => this.#look(true));
+    this.#hasBegun = true;
+    await this.#inTurn(() => this.#readSettings());
     this.#parts.kernel.watch(() => this.#inTurn(() => this.#look(true)), pauseMs);
   }
 
   /** The filter depends on the ring's range. */
   ownersChanged(): void {
-    this.#inTurn(() => this.#look(false)).catch(({ message }: Error) =>
+    this.#inBackground(() => this.#look(false));
+  }
+
+  /** After a host's disk was put back to an earlier day, the mesh returns the settings that the host stored since. */
+  update(names: ReadonlySet<string>): void {
+    if (this.#hasBegun && names.has(lanPorts.nameOf({ host: this.#parts.self })))
+      this.#inBackground(() => this.#readSettings());
+  }
+
+  async #readSettings(): Promise<void> {
+    const stored = this.#shared.get({ host: this.#parts.self })?.ports ?? [];
+    for (const { port, network } of this.#settings)
+      if (!this.#isClosed && !stored.some((one) => one.port === port && one.network === network))
+        await this.#release(port);
+    this.#settings = stored;
+    this.beforeConnect();
+    await this.#look(true);
+  }
+
+  #inBackground(work: () => Promise<void>): void {
+    this.#inTurn(work).catch(({ message }: Error) =>
       this.#parts.event(event("warn", "kernel-not-restored", { reason: message })),
     );
   }

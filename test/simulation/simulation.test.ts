@@ -103,6 +103,10 @@ describe("a mesh of simulated hosts", () => {
     ["a claimed address goes to another container, resting", { seed: 26, hosts: 3, faults: ["suspend", "one-way"] }],
     ["a claimed address comes too late, resting", { seed: 8, hosts: 4, faults: ["one-way", "suspend", "clog"] }],
     [
+      "a restored host ignores its newer LAN settings until a restart",
+      { seed: 218, hosts: 4, closed: undefined, features: true },
+    ],
+    [
       "a container that is attached again keeps its former name",
       { seed: 6, hosts: 4, faults: ["kill", "suspend"], features: true },
     ],
