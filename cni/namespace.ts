@@ -4,8 +4,8 @@ import { hostError } from "../host/error.ts";
 import { netnsIdentity, netnsIdentityIfAny, ownNetnsIdentity } from "../host/netns.ts";
 
 /**
- * Uses the plugin's open file if it is the same namespace here, because we may not see the runtime's files; else the
- * runtime's path. @throws HOST_NAMESPACE_INVALID, HOST_CONTAINER_IN_HOST_NETWORK
+ * Uses the plugin's open file if it is the same namespace here, because we may not see the runtime's files; else the runtime's path.
+ * @throws HOST_NAMESPACE_INVALID, HOST_CONTAINER_IN_HOST_NETWORK
  */
 export async function namespaceOf(
   call: Pick<CniRequest, "netns" | "namespace" | "namespaceIdentity">,

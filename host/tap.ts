@@ -17,8 +17,8 @@ export const overlayTap = "weave-tap";
 const framesPerQueue = 500;
 
 /**
- * Makes the device when there is none, with a queue for each container (datapath/native/tap_queues.h), and sets its
- * MTU. @throws HOST_INTERFACE_TAKEN if another kind of interface has the name
+ * Makes the device when there is none, with a queue for each container (datapath/native/tap_queues.h), and sets its MTU.
+ * @throws HOST_INTERFACE_TAKEN if another kind of interface has the name
  */
 export async function ensureTap(name: string, mtu: number, netns?: string): Promise<void> {
   const found = await getLink(name, netns);

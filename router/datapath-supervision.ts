@@ -38,8 +38,8 @@ export interface SupervisionPorts {
 
 export interface DatapathSupervision {
   /**
-   * Resolves when the first connection is up. @throws the error of `open`, so that the launch fails if the datapath
-   * does not start
+   * Resolves when the first connection is up.
+   * @throws the error of `open`, so that the launch fails if the datapath does not start
    */
   start(): Promise<void>;
   /** Dropped while there is no process: the machine sends everything again after `process-up`. */

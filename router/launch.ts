@@ -24,7 +24,7 @@ import type { FeatureContext } from "../features/feature.ts";
 import { listAttached } from "../host/attachment.ts";
 import { systemClock } from "../host/clock.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
-import { watchKernel } from "../host/kernel/watch.ts";
+import { announceUnknownChanges, watchKernel } from "../host/kernel/watch.ts";
 import { startTasks } from "../host/periodic.ts";
 import { assertRequirements } from "../host/preflight.ts";
 import { sparingly } from "../host/turns.ts";
@@ -252,6 +252,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
 
   await list.begin(network.attached);
+  // Other programs may have changed the kernel before a feature began to watch it.
+  announceUnknownChanges();
   startTasks(
     list.all.flatMap((feature) => feature.tasks ?? []),
     report,

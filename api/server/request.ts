@@ -50,8 +50,8 @@ interface Field {
 }
 
 /**
- * Converts the query's strings to the types of the schema, where possible. @throws API_REQUEST_INVALID for an unknown
- * field, which may be a misspelt filter of a deletion
+ * Converts the query's strings to the types of the schema, where possible.
+ * @throws API_REQUEST_INVALID for an unknown field, which may be a misspelt filter of a deletion
  */
 function fieldsOfQuery(schema: object, url: string): Fields {
   const query = new URLSearchParams(url.split("?", 2)[1]);

@@ -69,8 +69,8 @@ export async function listFastPathEntries(netns?: string): Promise<FastPathEntri
 }
 
 /**
- * Changes `present` into `wanted`. A failure leaves less steered, never more. @throws HOST_NETLINK_REFUSED,
- * HOST_NFTABLES_REFUSED
+ * Changes `present` into `wanted`. A failure leaves less steered, never more.
+ * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
  */
 export async function changeFastPathEntries(
   present: FastPathEntries,

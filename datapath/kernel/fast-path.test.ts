@@ -1,14 +1,18 @@
 /** The fast path's device, guard and steering, in two namespaces with an underlay between them; needs root. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
+import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { everythingChanged } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ensureTap } from "../../host/tap.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import {
+  closeHostPorts,
   ensureFastPath,
   ensureFastPathDevices,
   type FastPathDevices,
@@ -186,6 +190,15 @@ test("frames take the device only between a flip that renews and one that ends, 
   expect(await reach()).toBe(0);
 });
 
+test("other hosts' control ports stay closed after each repair", async () => {
+  await using host = await ground("h");
+  await closeHostPorts(settings, [{ host: "10.99.0.2", port: 7000 }], host.path);
+  await ensureFastPath(settings, host.path);
+  await host.run("nft", "flush", "ruleset");
+  await kernelOf(host.path).restore(everythingChanged);
+  expect((await host.run("nft", "list", "set", "inet", "weave_host_ports", "control_ports")).stdout).toContain("7000");
+});
+
 test("a guard alone has no device and lets no VXLAN in or out", async () => {
   await using host = await ground("h");
   expect(await ensureFastPath({ ...settings, mode: "guarded" }, host.path)).toBeUndefined();
@@ -213,7 +226,7 @@ test("no VXLAN of another network of the host leaves with the host's address, wh
   await host.run("sysctl", "-qw", "net.ipv4.ip_forward=1");
   await host.run("nft", "add table ip t; add chain ip t c { type nat hook postrouting priority 100; }");
   await host.run("nft", "add rule ip t c ip saddr 172.17.0.0/24 masquerade");
-  await ensureFastPath({ ...settings, mode: "off" }, host.path);
+  await guardFastPath({ ...settings, mode: "off" }, host.path);
   await outer.run("nft", "add table ip t; add chain ip t c { type filter hook input priority 0; }");
   const arrives = async (from: ScratchNamespace, port: number) => {
     await outer.run("nft", "flush chain ip t c");

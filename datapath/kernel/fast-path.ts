@@ -73,16 +73,21 @@ export interface FastPathUnusable {
 }
 
 /**
- * The first step of a launch: installs the guard, and blocks traffic that another mode or port allowed. Traffic of a launch in
- * the same mode continues. If the guard cannot be installed there is no device, and the result gives the reason. @throws
- * HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
+ * The first step of a launch: installs the guard, and blocks traffic that another mode or port allowed. Traffic of a launch in the
+ * same mode continues. If the guard cannot be installed there is no device, and the result gives the reason.
+ * @throws HOST_NFTABLES_REFUSED for the rules that keep containers from the hosts' ports, which every host needs
  */
 export async function guardFastPath(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
+  const unusable = await ensureGuard(settings, netns);
+  // Also without a fast path here: other hosts may have one.
+  await closeHostPorts(settings, undefined, netns);
+  return unusable;
+}
+
+async function ensureGuard(settings: FastPathSettings, netns?: string): Promise<FastPathUnusable | undefined> {
   const unusable = await usable(() => guard(settings, netns), netns);
   // Another program would lose its datagrams by the guard, or the kernel has refused it.
   if (unusable !== undefined) await remove(guardTable, netns);
-  // Also without a fast path here: other hosts may have one.
-  await closeHostPorts(settings, undefined, netns);
   return unusable;
 }
 
@@ -103,7 +108,7 @@ export async function ensureFastPath(
   settings: FastPathSettings,
   netns?: string,
 ): Promise<FastPathDevices | FastPathUnusable | undefined> {
-  return (await guardFastPath(settings, netns)) ?? (await ensureFastPathDevices(settings, netns));
+  return (await ensureGuard(settings, netns)) ?? (await ensureFastPathDevices(settings, netns));
 }
 
 async function usable<T>(work: () => Promise<T>, netns: string | undefined): Promise<T | FastPathUnusable> {

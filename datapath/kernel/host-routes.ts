@@ -113,7 +113,8 @@ export class HostRoutes {
     const meanwhile = [...wanted].flatMap(([block, route]) =>
       plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
     );
-    await declareRoutes(meanwhile);
+    // The kernel may refuse an outdated route. That must not keep the consent and the new routes from changing.
+    await declareRoutes(meanwhile).catch(() => {});
     await this.#allow(now, ingredients);
     this.#declared = wanted;
     await declareRoutes([...wanted.values()]);

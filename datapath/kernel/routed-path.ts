@@ -46,8 +46,6 @@ const lookEveryMs = 200;
 const retryMs = 5_000;
 const devices = { route: overlayTap, ...tunnelDevices } as const;
 
-/** The name of the guard for `protecting`. */
-
 export interface RoutedParts {
   readonly settings: RoutedSettings;
   readonly tunnels: TunnelSettings;

@@ -91,7 +91,7 @@ export interface Containers extends Feature {
   releaseIfGone(owner: AddressOwner): Promise<void>;
   list(): Promise<readonly ContainerView[]>;
   /**
-   * Restores missing anti-spoofing rules, repeats refused claims, adds IPv6 addresses to containers that are older than
+   * Repeats refused claims, adds IPv6 addresses to containers that are older than
    * the ring, and releases the addresses of containers that are gone. Reads the kernel only when it changed.
    */
   sweep(changed: Pick<KernelChanges, "interfaces">): Promise<void>;

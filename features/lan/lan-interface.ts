@@ -41,7 +41,7 @@ export async function refusalOf(link: Link): Promise<string | undefined> {
   const address = (await listAddresses(name)).find((one) => !one.address.startsWith("fe80:"))?.address;
   if (address !== undefined)
     return `it has the address ${address}. Use an interface that the host does not use, or remove the address`;
-  const route = await routeThrough(name);
+  const route = await routeThrough(link);
   if (route !== undefined) return `the route ${route} uses it. Use an interface that the host does not use`;
   return undefined;
 }
@@ -53,9 +53,9 @@ async function isWireless(name: string): Promise<boolean> {
 }
 
 /** The destination of a route, other than those that come with a link-local address. Without address and route it carries no underlay. */
-async function routeThrough(name: string): Promise<string | undefined> {
+async function routeThrough({ name, index }: Link): Promise<string | undefined> {
   for (const family of ipFamilies) {
-    const routes = await listRoutes({ family });
+    const routes = await listRoutes({ family, deviceIndex: index });
     const found = routes.find(
       ({ destination, devices }) => devices.includes(name) && !/^(fe80|ff00):/.test(destination),
     );

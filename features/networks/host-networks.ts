@@ -219,9 +219,9 @@ export class HostNetworks {
   }
 
   /**
-   * Keeps the network on this host until `release`. Its bridge exists when this returns. Holds do not survive the
-   * router. @param holder for display, such as "LAN port eth1" @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors
-   * of `devices.ensure`
+   * Keeps the network on this host until `release`. Its bridge exists when this returns. Holds do not survive the router.
+   * @param holder for display, such as "LAN port eth1"
+   * @throws NETWORK_UNKNOWN, NETWORK_REFUSED, and the errors of `devices.ensure`
    */
   async hold(name: string, holder: string | symbol): Promise<Network> {
     this.#assertMayUse(name);

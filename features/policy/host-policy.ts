@@ -198,9 +198,10 @@ export class HostPolicy {
 
   /**
    * Call it before a container's interface is made. Only a container that the runtime identified as a pod waits for its object: a
-   * static pod must start without the API server, and some runtimes do not identify pods. Any container becomes a pod as soon as
-   * an object has its address. Other containers without labels are outside policies. A host that cannot enforce its policies
-   * admits no container. @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
+   * static pod must start without the API server, and some runtimes do not identify pods. Any container becomes a pod as soon as an
+   * object has its address. Other containers without labels are outside policies. A host that cannot enforce its policies admits no
+   * container.
+   * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
    */
   async beforeAttach(
     container: PodInterface & { readonly labelled?: Labelled | undefined },

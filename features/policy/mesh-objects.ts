@@ -185,8 +185,8 @@ export class MeshObjects {
   }
 
   /**
-   * Labels a container that is about to be attached; without `labelled` it keeps its earlier labels. False: it has
-   * none. @throws POLICY_INVALID if the labels are not valid, or this host has more than it can share
+   * Labels a container that is about to be attached; without `labelled` it keeps its earlier labels. False: it has none.
+   * @throws POLICY_INVALID if the labels are not valid, or this host has more than it can share
    */
   async label(id: string, labelled: Labelled | undefined, addresses: readonly string[]): Promise<boolean> {
     const before = this.#own.get(id);

@@ -15,8 +15,9 @@ export async function forwardsEverywhere(): Promise<boolean> {
 }
 
 /**
- * Makes these interfaces forward, and turns forwarding off where an earlier call turned it on. `guard` must replace the
- * guard; it gets the interfaces that forward only for this reason. @throws the errors of `guard`
+ * Makes these interfaces forward, and turns forwarding off where an earlier call turned it on. `guard` must replace the guard; it gets
+ * the interfaces that forward only for this reason.
+ * @throws the errors of `guard`
  */
 export async function forwardFrom(
   wanted: readonly string[],

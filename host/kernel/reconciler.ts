@@ -19,6 +19,8 @@ import { announceUnknownChanges, everythingChanged, type KernelChanges, watchKer
 /** Limits the cost of a program that undoes our changes again and again. */
 const defaultPauseMs: Millis = 500;
 const retryMs: Millis = 2_000;
+/** A host whose notifications overflow again and again spends one part in this many of its time on rewriting tables. */
+const overflowShare = 20;
 /** The only timer that polls the kernel. */
 const unannouncedEveryMs: Millis = 120_000;
 
@@ -76,6 +78,7 @@ export class Reconciler implements Kernel {
     const run = async () => {
       while (isDue && !this.#isClosed) {
         const changed = watch.take();
+        const began = performance.now();
         isDue = false;
         try {
           await this.#restore?.();
@@ -85,7 +88,8 @@ export class Reconciler implements Kernel {
           if (!hasFailed) this.#report(event("warn", "kernel-not-restored", { reason: (error as Error).message }));
           isDue = hasFailed = true;
         }
-        await sleep(hasFailed ? Math.max(pauseMs, retryMs) : pauseMs, undefined, { ref: false });
+        const overflowPauseMs = changed.allTables ? overflowShare * (performance.now() - began) : 0;
+        await sleep(Math.max(pauseMs, hasFailed ? retryMs : 0, overflowPauseMs), undefined, { ref: false });
       }
       isBusy = false;
     };

@@ -13,9 +13,11 @@ function textOf(route: Route): string {
 /** Pure. Only routes in `ownTables` can be stale. A route that changes is replaced, never deleted, so that no packet misses it. */
 export function routeChanges<Present extends Route>(
   present: readonly Present[],
-  wanted: readonly Route[],
+  declared: readonly Route[],
   ownTables: readonly number[],
 ): Difference<Route, Present> {
+  // Two routes with one key would replace each other for ever. The first one counts.
+  const wanted = [...Map.groupBy(declared, keyOf).values()].flatMap((same) => same.slice(0, 1));
   const presentTexts = new Set(present.map(textOf));
   const wantedTexts = new Set(wanted.map(textOf));
   const missing = wanted.filter((route) => !presentTexts.has(textOf(route)));

@@ -1,8 +1,10 @@
 /** Addresses, routes, routing rules and sysctls in the reconciler, on a real kernel. */
+
 import { expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../scratch-namespace.ts";
 import { scratchProgram } from "../scratch-program.ts";
 import { Reconciler } from "./reconciler.ts";
+import { routeChanges } from "./routes.ts";
 import { removeAllRouting } from "./routing.ts";
 import type { KernelState } from "./state.ts";
 
@@ -98,4 +100,9 @@ test("routes that the kernel removes with an owner's address are back when that 
   await kernel.set("address", {});
   expect(await listing(host)).toContain("10.1.0.0/16");
   expect(await listing(host)).not.toContain("10.0.0.1");
+});
+
+test("of two routes with one key only the first is written", () => {
+  const [first, second] = ["a", "b"].map((device) => ({ table: 6784, destination: "10.0.0.0/24", device }));
+  expect(routeChanges([first!], [first!, second!], [6784])).toEqual({ missing: [], stale: [] });
 });

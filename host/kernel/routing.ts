@@ -46,10 +46,10 @@ export class Routing {
     [this.#wanted, this.#text, this.#isDue] = [wanted, text, true];
   }
 
-  /** True if the state must be compared again. A link that goes down loses its routes, and one with a new MAC its neighbours. */
+  /** True if the state must be compared again. A link silently loses routes and neighbours with its MAC, its state or its last address. */
   doubt({ interfaces, routes }: Pick<KernelChanges, "interfaces" | "routes">): boolean {
     if (this.#text === "{}" || !(interfaces || routes)) return false;
-    if (interfaces) this.#macEntries = new Set();
+    this.#macEntries = new Set();
     this.#isDue = true;
     return true;
   }
@@ -109,7 +109,7 @@ export class Routing {
       [...entries].flatMap(([text, entry]) => (known.has(text) ? [] : entry)),
       this.#netns,
     );
-    // Unless an interface changed meanwhile.
+    // Unless the kernel changed meanwhile.
     if (this.#macEntries === known) this.#macEntries = new Set(entries.keys());
   }
 

@@ -10,7 +10,7 @@ const setUp = `
   import { commit } from "${new URL("../nftables/kernel.ts", import.meta.url).pathname}";
   import { Transaction } from "${new URL("../nftables/transaction.ts", import.meta.url).pathname}";
   const watch = watchKernel();
-  const takeFrom = (one) => { const { table, settings, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
+  const takeFrom = (one) => { const { table, allTables, settings, ...rest } = one.take(); return { ...rest, policy: table("weave_policy") }; };
   const addChains = (from, to) => {
     const transaction = new Transaction("inet", "weave_policy");
     for (let at = from; at < to; at++) transaction.addChain("ours" + at);

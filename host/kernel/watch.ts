@@ -18,6 +18,8 @@ export interface KernelChanges {
   readonly host: boolean;
   /** The sysctls for forwarding and the reverse-path filter, also those of a new interface. The kernel announces few others. */
   readonly settings: boolean;
+  /** Messages were lost, so any table may have changed. */
+  readonly allTables: boolean;
   /** Whether another program changed a table of ours with this name. */
   table(name: string): boolean;
 }
@@ -103,6 +105,7 @@ function changesOf(changed: number, tables: ReadonlySet<string>): KernelChanges 
     ports: has("ports"),
     host: has("host"),
     settings: has("settings"),
+    allTables: has("allTables"),
     table: (name) => has("allTables") || tables.has(name),
   };
 }

@@ -28,7 +28,8 @@ namespace weave {
 namespace {
 
 // The kernel's memory for unread messages. After an overflow everything is read again, so no change is lost.
-constexpr int bufferBytes = 1 << 20;
+// kube-proxy rewrites thousands of rules at once, and each overflow makes the router write all its tables.
+constexpr int bufferBytes = 16 << 20;
 
 // The bits that `takeChanges` returns; watch.ts has the same.
 constexpr uint32_t interfaces = 1;

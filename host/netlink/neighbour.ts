@@ -53,7 +53,11 @@ export function deleteMacEntries(entries: readonly MacEntry[], netns?: string): 
   return change(entries, { type: RTM.DELNEIGH }, netns);
 }
 
-async function change(entries: readonly MacEntry[], how: Pick<Request, "type" | "flags">, netns?: string): Promise<void> {
+async function change(
+  entries: readonly MacEntry[],
+  how: Pick<Request, "type" | "flags">,
+  netns?: string,
+): Promise<void> {
   const indexOf = await indexesOf(
     entries.map(({ device }) => device),
     netns,

@@ -60,13 +60,15 @@ export interface RouteSelection {
   readonly family: IpFamily;
   readonly table?: number;
   readonly protocol?: number;
+  /** The index of an interface that the route uses. */
+  readonly deviceIndex?: number;
   /** The kernel cannot select by this, but the other routes are not decoded. */
   readonly prefixLength?: number;
 }
 
 /** The kernel selects, so the routes of a full BGP table cost little unless they are asked for. @throws HOST_NETLINK_REFUSED */
 export async function listRoutes(
-  { family, table, protocol = 0, prefixLength }: RouteSelection,
+  { family, table, protocol = 0, deviceIndex, prefixLength }: RouteSelection,
   netns?: string,
 ): Promise<readonly ListedRoute[]> {
   const wanted = family === "IPv4" ? AF_INET : AF_INET6;
@@ -74,7 +76,10 @@ export async function listRoutes(
     what: "list routes",
     type: RTM.GETROUTE,
     header: struct(rtmsgBytes, [wanted, 0, 0, 0, 0, protocol]),
-    attributes: (to) => to.hostU32(RTA.TABLE, table),
+    attributes(to) {
+      to.hostU32(RTA.TABLE, table);
+      to.hostU32(RTA.OIF, deviceIndex);
+    },
     // A table exists only after its first route.
     tolerated: ["ENOENT"],
   };

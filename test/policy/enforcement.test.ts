@@ -96,8 +96,8 @@ test("while rules cannot be read nothing is taken to be in force", async () => {
     await enforcement.enforce(rules);
     rmSync(path);
     await enforcement.doubt();
-    await expect(enforcement.enforce(new Map())).rejects.toThrow("no such file");
-    await expect(enforcement.counts()).rejects.toThrow("no such file");
+    await expect(enforcement.enforce(new Map())).rejects.toThrow(path);
+    await expect(enforcement.counts()).rejects.toThrow(path);
     symlinkSync(host.path, path);
     await enforcement.enforce(rules);
     expect(await holds(rules, host.path)).toBe(true);

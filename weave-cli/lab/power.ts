@@ -40,8 +40,9 @@ export interface LabStartOptions {
 }
 
 /**
- * Brings a host back to where `up` left it: powered on, its line in, its router running, its containers attached.
- * Running parts are not touched. @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_NOT_READY
+ * Brings a host back to where `up` left it: powered on, its line in, its router running, its containers attached. Running parts are
+ * not touched.
+ * @throws LAB_UNKNOWN, LAB_MEMBER_UNKNOWN, LAB_NOT_READY
  */
 export async function labStart(name: string, hostName: string, options: LabStartOptions = {}): Promise<void> {
   const lab = await readLab(name);

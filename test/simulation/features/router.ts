@@ -265,6 +265,7 @@ export class FeatureRouter {
         host: is,
         settings: false,
         rules: false,
+        allTables: false,
         table: () => false,
       };
       await task.run(changed).catch((error: unknown) => {
