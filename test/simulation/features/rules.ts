@@ -155,10 +155,7 @@ function* bridgesMatch(site: Running): Iterable<string> {
 interface Placed extends Container {
   readonly site: Site;
   readonly address: string;
-  /**
-   * Other hosts need not know its name and label: its host's disk was put back to an earlier day, or its address is no longer its
-   * host's.
-   */
+  /** Hosts need not know its name and label: its host may have lost them, or no longer owns its address. */
   readonly isDoubtful: boolean;
 }
 
@@ -167,7 +164,7 @@ function containersOf({ router }: Running, all: readonly Running[]): readonly Pl
   return all.flatMap((site) =>
     Array.from(site.machine.containers.values(), (container) => {
       const address = addressOf(container.attachment);
-      const isDoubtful = site.wasRestored || addressOwners?.isOwner(site.host.identity.key, address) !== true;
+      const isDoubtful = site.mayHaveLostValues || addressOwners?.isOwner(site.host.identity.key, address) !== true;
       return { ...container, site, address, isDoubtful };
     }),
   );

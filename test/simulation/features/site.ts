@@ -36,8 +36,9 @@ export class Site implements HostObserver {
     host.observer = this;
   }
 
-  get wasRestored(): boolean {
-    return this.#world.wasRestored(this.host);
+  /** Its disk was put back to an earlier day, or a clone without its containers may have withdrawn their names and labels. */
+  get mayHaveLostValues(): boolean {
+    return this.#world.wasRestored(this.host) || this.#world.wasCloned(this.host);
   }
 
   launched(core: RouterCore): void {
