@@ -161,15 +161,16 @@ export async function removeFastPath(netns?: string): Promise<void> {
   await remove(hostPortsTable, netns);
 }
 
-/** Whether the default network still has these VXLAN devices. */
+/** Whether the default network still has these VXLAN devices, up and in its bridge. */
 export async function hasDevices(devices: FastPathDevices, netns?: string): Promise<boolean> {
   // A recreated device has another index, which the rules do not match.
   const wanted = [
     [vxlanDevices.IPv4, devices.vxlan],
     [vxlanDevices.IPv6, devices.vxlan6],
   ] as const;
-  const found = await Promise.all(wanted.map(async ([name]) => (await getLink(name, netns))?.index ?? 0));
-  return wanted.every(([, index], at) => index === 0 || found[at] === index);
+  const found = await Promise.all(wanted.map(([name]) => getLink(name, netns)));
+  const indexes = found.map((link) => (link?.isUp && link.master === bridgeOf(defaultNetwork) ? link.index : 0));
+  return wanted.every(([, index], at) => index === 0 || indexes[at] === index);
 }
 
 /** Those of the separate networks whose VXLAN devices another program has changed. `devices`: the default network's. */

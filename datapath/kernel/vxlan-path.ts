@@ -137,7 +137,8 @@ export class FastPathShell {
       if (isTableChanged || !isIntact) this.#tell(await ensureFastPath(settings));
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];
       if (!isIntact || damaged.length > 0) this.#parts.event(event("warn", "kernel-restored", { owner: "fast path" }));
-      else if (!isTableChanged) return;
+      // No event announces forwarding entries, so the reconciler's timer must lead to a comparison.
+      else if (!isTableChanged && !(changed.routes && changed.rules)) return;
       this.#listAgain();
       for (const network of damaged) await ensureNetworkDevices(network, settings);
     });

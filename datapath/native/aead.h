@@ -1,4 +1,4 @@
-// Authenticated encryption in place, with the tag behind the content. build.sh links one of two implementations:
+// Authenticated encryption in place, with the tag behind the content. The Makefile links one of two implementations:
 // aead_boringssl.cc if BoringSSL is installed, as in every package, and otherwise aead_openssl.cc. Both libraries choose their
 // code at run time by the processor's features.
 #pragma once

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds BoringSSL's AEAD interface into build/boringssl, where build.sh finds it (decision 0053). The sources come from the
+# Builds BoringSSL's AEAD interface into build/boringssl, where the Makefile finds it (decision 0053). The sources come from the
 # crate boring-sys, without its patches and its Rust code.
 set -eu
 cd "$(dirname "$0")/../.."

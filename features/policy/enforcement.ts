@@ -34,12 +34,22 @@ export class Enforcement {
   }
 
   async #enforce(rules: RuleSet): Promise<void> {
-    const isKnown = this.#inForce !== undefined;
-    const before = this.#inForce === undefined ? await readTable(this.#netns) : this.#inForce;
-    if (rules.size === 0) return before === null ? this.#know(null) : this.#remove();
+    if (this.#inForce !== undefined) return this.#change(this.#inForce, rules, "known");
+    const found = await readTable(this.#netns);
+    if (found === null) return this.#change(null, rules, "known");
+    // The kernel refuses a change if one of our names has another type.
+    const replace = () => this.#change(null, rules, "replace");
+    return found.hasForeignChain ? replace() : this.#change(found, rules, "read").catch(replace);
+  }
+
+  /** `read`: the rules in `before` are unknown. `replace`: deletes the kernel's table in the same transaction. */
+  async #change(before: TableState | null, rules: RuleSet, how: "known" | "read" | "replace"): Promise<void> {
+    const isKnown = how === "known";
+    if (rules.size === 0) return before === null && isKnown ? this.#know(null) : this.#remove();
     const { entered, copies } = before ?? { entered: "b" as const, copies: { a: nothing, b: nothing } };
     const next = entered === "a" ? "b" : "a";
     let update = newUpdate();
+    if (how === "replace") update.deleteTable();
     if (before === null || !isKnown) update.addTable();
     const hadHostEntry = (before?.hostEntryRules ?? 0) > 0;
     if (hadHostEntry && !rules.has(toHost)) {
@@ -50,7 +60,7 @@ export class Enforcement {
     const isInForce = copies.a === copies.b ? update.changes.length === 0 : isSame(copies[entered], rules);
     if (before !== null && isKnown && isInForce) return this.#know(before);
     await this.#left;
-    if (update.makesIntervals) {
+    if (update.makesIntervals && how !== "replace") {
       await this.#write(update);
       update = newUpdate();
     }

@@ -27,11 +27,16 @@ export interface TableState extends EntryState {
   readonly copies: Readonly<Record<Copy, RuleSet>>;
 }
 
+interface ListedState extends TableState {
+  /** The table has a base chain that is not ours. */
+  readonly hasForeignChain: boolean;
+}
+
 /** Rules are counted, not compared. No rule of ours is empty, so a chain with such rules is written again before it is used. */
 const unread: Rule = [];
 
 /** Null: there is no table. @throws HOST_NFTABLES_REFUSED */
-export async function readTable(netns?: string): Promise<TableState | null> {
+export async function readTable(netns?: string): Promise<ListedState | null> {
   if (!(await hasTable(policyTable, netns))) return null;
   const [chains, rules, counters, sets] = await Promise.all([
     listChains(netns),
@@ -59,6 +64,7 @@ export async function readTable(netns?: string): Promise<TableState | null> {
   };
   return {
     ...entryStateOf(rulesOf.get(entry) ?? [], rulesOf.get(hostEntry) ?? []),
+    hasForeignChain: own.some(({ name, base }) => base !== undefined && name !== entry && name !== hostEntry),
     copies: { a: copyOf("a"), b: copyOf("b") },
   };
 }

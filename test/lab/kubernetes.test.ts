@@ -177,15 +177,17 @@ test("pods are kept away while packets do not pass, and what runs can be stopped
   timeout: 2 * patienceMs,
 }, async () => {
   await lab.ok("h3", "weave", "detach", podOf("h3"));
-  // Again and again, since the router puts it right.
-  const spoiling = "while ip link set weave down; do sleep 0.2; done";
-  const spoilers = ["h2", "h3"].map((host) => lab.start(host, "sh", "-c", spoiling));
+  // The router brings an interface up again at once, but not one with another name.
+  const rename = async (from: string, to: string) => {
+    const script = `while ip link set ${from} down; do ip link set ${from} name ${to}; done; true`;
+    for (const host of ["h2", "h3"]) await lab.ok(host, "sh", "-c", script);
+  };
+  await rename("weave-tap", "away");
   await until(async () => !existsSync(networkFileOf("h3")), { what: "the network to go", timeoutMs: patienceMs });
   for (const host of ["h2", "h3"])
     await until(async () => (await networkUnavailable(host)) === "True", { what: "the condition", everyMs: 500 });
   expect(existsSync(networkFileOf("h2"))).toBe(true);
-  for (const spoiler of spoilers) await spoiler.stop();
-  for (const host of ["h2", "h3"]) await lab.ok(host, "ip", "link", "set", "weave", "up");
+  await rename("away", "weave-tap");
   await until(async () => existsSync(networkFileOf("h3")), { what: "the network to come", timeoutMs: patienceMs });
   await until(async () => (await networkUnavailable("h2")) === "False", { what: "the condition", everyMs: 500 });
 });

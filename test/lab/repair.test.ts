@@ -131,6 +131,13 @@ describe("a bridged mesh with all features", () => {
     ]);
   });
 
+  test("a VXLAN device returns to its bridge", async () => {
+    await lab.ok("h1", "ip", "link", "set", "weave-vxlan", "nomaster");
+    const device = () => lab.ok("h1", "ip", "link", "show", "weave-vxlan");
+    await expect.poll(device, { timeout: timeoutMs }).toContain("master weave ");
+    await until(pings(lab, "h2c1", "h1c1"), { what: "containers to reach each other" });
+  });
+
   test("weave reset leaves nothing", () => expectCleanReset(lab));
 });
 

@@ -56,6 +56,8 @@ test("after a foreign change all rules are written again", async () => {
     "insert rule inet weave_policy forward accept",
     "add chain inet weave_policy forward { policy drop; }",
     "add table inet weave_policy { flags dormant; }",
+    "add chain inet weave_policy other { type filter hook input priority 0; policy drop; }",
+    `delete table inet weave_policy; add table inet weave_policy; ${["a", "b"].map((copy) => `add set inet weave_policy ${copy}_${table} { type ether_addr; }`).join("; ")}`,
     `delete element inet weave_policy COPY_${table} { ${element!.split(" ").join(" . ")} }`,
   ];
   for (const harm of harms) {
@@ -65,7 +67,7 @@ test("after a foreign change all rules are written again", async () => {
     await enforcement.enforce(rules);
     expect(await holds(rules, host.path), harm).toBe(true);
     expect(await listed(), harm).toMatch(/chain forward \{\n.*policy accept;\n\s*goto [ab]_start\n\s*\}/);
-    expect(await listed(), harm).not.toContain("dormant");
+    expect(await listed(), harm).not.toMatch(/dormant|chain other/);
   }
 });
 
