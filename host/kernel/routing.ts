@@ -137,7 +137,7 @@ export class Routing {
   }
 }
 
-/** Removes the routing rules and tables that have our numbers, whoever wrote them. Our other routes go with our interfaces. */
+/** Removes the routing rules and tables that have our numbers, also those of an earlier router. Our other routes go with our interfaces. */
 export async function removeAllRouting(netns?: string): Promise<void> {
   const routing = new Routing(netns);
   routing.want({ claims: { routingNumbers } });

@@ -117,7 +117,7 @@ export async function removeTable(table: Table, netns?: string): Promise<void> {
   await commit(removal, netns);
 }
 
-/** Removes the tables that have our names, whoever wrote them. @throws HOST_NFTABLES_REFUSED */
+/** Removes the tables that have our names, also those of an earlier router. @throws HOST_NFTABLES_REFUSED */
 export async function removeAllTables(netns?: string): Promise<void> {
   for (const table of await listTables(netns)) if (/^weave(_|$)/.test(table.name)) await removeTable(table, netns);
 }

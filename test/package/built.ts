@@ -48,18 +48,20 @@ export function hashOf(file: string): string {
 
 /**
  * The datapath in the folder `tree` has BoringSSL with the fast code of its architecture, and agrees with OpenSSL. `node` is the
- * command that runs programs of that architecture.
+ * command that runs programs of that architecture. `builtIn`: the clone that compiled it.
  */
-export async function expectBoringSsl(tree: string, architecture: string = process.arch, node = [process.execPath]) {
+export async function expectBoringSsl(
+  tree: string,
+  architecture: string = process.arch,
+  node = [process.execPath],
+  builtIn = clone,
+) {
   const addon = join(tree, "build/datapath.node");
   const fastCode = architecture === "arm64" ? "aes_gcm_enc_kernel" : "aes_gcm_enc_update_vaes_avx2";
   expect(readFileSync(addon).includes(fastCode), `${addon} contains ${fastCode}`).toBe(true);
   // The shipped addon does not export its ciphers. The test hooks are linked from the same objects.
-  const hooks = join(
-    clone,
-    architecture === "arm64" && process.arch !== "arm64" ? "build/arm64" : "",
-    "build/testing/hooks.node",
-  );
+  const isCrossCompiled = architecture === "arm64" && process.arch !== "arm64";
+  const hooks = join(isCrossCompiled ? join(builtIn, "build/arm64") : clone, "build/testing/hooks.node");
   const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), hooks];
   expect((await run(program, words, { timeoutMs: 10 * minute })).stdout).toBe("BoringSSL\n");
 }

@@ -176,7 +176,12 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
       expect(await inside(`${node} --jitless -e '${load}'`)).toBe("object\nobject\n");
       expect(await inside("usr/bin/ip -Version")).toContain("iproute2");
       const emulator = architecture === "arm64" ? ["qemu-aarch64", "-L", root] : [];
-      await expectBoringSsl(join(root, "usr/lib/weave"), architecture, [...emulator, join(root, node)]);
+      await expectBoringSsl(
+        join(root, "usr/lib/weave"),
+        architecture,
+        [...emulator, join(root, node)],
+        join(folder, "fork"),
+      );
     },
   );
 

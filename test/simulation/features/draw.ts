@@ -10,7 +10,7 @@ import { containerNames, destinations, type FeatureWork, networkNames, policyNam
 const apps = ["front", "back"];
 const containerIds = ["f1", "f2", "f3"];
 
-/** Of the scenarios that are small enough. Features triple the time of a seed. */
+/** The share of the small scenarios. Features triple the time of a seed. */
 const share = 0.5;
 const hostsMax = 5;
 const worksPerHost = 16;
