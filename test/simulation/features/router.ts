@@ -43,7 +43,7 @@ export class FeatureRouter {
   readonly names;
   readonly policy;
   readonly lan;
-  /** Of its DNS server. */
+  /** Belongs to the DNS server. */
   readonly directory = new Directory(() => true);
   /** All features have begun, so the API answers. */
   isReady = false;
