@@ -10,6 +10,9 @@ export const RegisteredName = v.object({
   ),
   addresses: v.array(v.string()),
   services: about(v.record(v.string(), integer), "Ports by service: `_http._tcp`."),
+  unhealthy: v.optional(
+    about(v.boolean(), "The container's health check has not passed. It is only used if no healthy one has the name."),
+  ),
   owner: about(
     v.string(),
     "A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.",

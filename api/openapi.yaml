@@ -2174,6 +2174,9 @@ components:
                 propertyNames: {type: string}
                 additionalProperties: {type: integer}
                 description: "Ports by service: `_http._tcp`."
+              unhealthy:
+                type: boolean
+                description: The container's health check has not passed. It is only used if no healthy one has the name.
               owner:
                 type: string
                 description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
@@ -2637,6 +2640,9 @@ components:
           propertyNames: {type: string}
           additionalProperties: {type: integer}
           description: "Ports by service: `_http._tcp`."
+        unhealthy:
+          type: boolean
+          description: The container's health check has not passed. It is only used if no healthy one has the name.
         owner:
           type: string
           description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.

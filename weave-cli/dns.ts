@@ -90,12 +90,12 @@ export function namesText({ domain, listening, failures, upstream, names, approv
   const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
   const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
   const approved = approvals.map(({ name, host }) => [short(name), host.nickname || "(gone)"]);
-  const rows = names.map(({ name, network, addresses, owner, host, away }) => [
+  const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy }) => [
     short(name),
     ...(hasSeparate ? [network ?? "weave"] : []),
     addresses.join(" "),
     /^[0-9a-f]{64}$/.test(owner) ? owner.slice(0, 12) : owner,
-    `${host.nickname}${away ? " (away)" : ""}`,
+    `${host.nickname}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
   ]);
   return [
     `names of ${domain} are ${where}; ${others}`,

@@ -9,13 +9,17 @@ import { namePages } from "./registration-pages.ts";
 const readPage = (value: Uint8Array | undefined) => namePages.read(value) ?? [];
 const names = ["a.w", "b.a.w", "*.a.w", "c.b.a.w", "*.w", "d.w"];
 const questions = [...names, "x.a.w", "x.b.a.w", "x.y.w", "x.d.w", "x.x.d.w", "w", "other"];
-const aRegistration = fc.record({
-  owner: fc.constantFrom("one", "two"),
-  name: fc.constantFrom(...names),
-  network: fc.constantFrom(0, 0, 1, 11),
-  addresses: fc.uniqueArray(fc.constantFrom("10.0.0.1", "10.0.0.2", "fd00::1"), { minLength: 1 }),
-  services: fc.constant({}),
-});
+const aRegistration = fc.record(
+  {
+    owner: fc.constantFrom("one", "two"),
+    name: fc.constantFrom(...names),
+    network: fc.constantFrom(0, 0, 1, 11),
+    addresses: fc.uniqueArray(fc.constantFrom("10.0.0.1", "10.0.0.2", "fd00::1"), { minLength: 1 }),
+    services: fc.constant({}),
+    unhealthy: fc.constant(true as const),
+  },
+  { requiredKeys: ["owner", "name", "network", "addresses", "services"] },
+);
 const aPage = fc.record({
   page: fc.constantFrom("p", "q", "r"),
   registrations: fc.array(aRegistration, { maxLength: 4 }),
@@ -31,7 +35,8 @@ function search(pages: readonly Page[], name: string, network: number): string |
   const isThere = (node: string) => all.some((one) => one.name === node || one.name.endsWith(`.${node}`));
   const shown = (found: typeof all) => {
     const here = found.filter(({ isAway }) => !isAway);
-    return (here.length > 0 ? here : found)
+    const healthy = here.filter(({ unhealthy }) => !unhealthy);
+    return ([healthy, here].find((rank) => rank.length > 0) ?? found)
       .flatMap(({ addresses }) => addresses)
       .toSorted()
       .join();

@@ -23,19 +23,18 @@ export interface Names {
 /** The limit for one name or address: an answer of 64 KiB has no room for more records. */
 export const recordsMax = 2_048;
 
-/** Holdings by a key, kept separately for reachable and unreachable hosts. */
+/** Holdings by a key, kept separately for each rank: healthy, unhealthy, and on an unreachable host. */
 class Index {
-  readonly #here = new Map<string, Set<Holding>>();
-  readonly #away = new Map<string, Set<Holding>>();
+  readonly #ranks = [0, 1, 2].map(() => new Map<string, Set<Holding>>());
 
   has(key: string): boolean {
-    return this.#here.has(key) || this.#away.has(key);
+    return this.#ranks.some((rank) => rank.has(key));
   }
 
-  /** The holdings of reachable hosts, or of unreachable ones if there are no others. */
+  /** The holdings of the best rank that has any. */
   find(key: string): readonly Holding[] {
     const found: Holding[] = [];
-    for (const holding of this.#here.get(key) ?? this.#away.get(key) ?? []) {
+    for (const holding of this.#ranks.find((rank) => rank.has(key))?.get(key) ?? []) {
       if (found.length === recordsMax) break;
       found.push(holding);
     }
@@ -55,8 +54,8 @@ class Index {
     if (holdings?.size === 0) map.delete(key);
   }
 
-  #mapOf({ isAway }: Holding) {
-    return isAway ? this.#away : this.#here;
+  #mapOf({ isAway, unhealthy }: Holding) {
+    return this.#ranks[isAway ? 2 : unhealthy ? 1 : 0] as Map<string, Set<Holding>>;
   }
 }
 

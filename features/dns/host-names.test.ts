@@ -175,3 +175,19 @@ test("a member's wildcards and outside addresses count only while it is an admin
   names.ownersChanged();
   expect(shown()).toEqual([outside]);
 });
+
+test("all names of a container have its health, also later ones, and after a restart of the router", async () => {
+  const told = new Map<string, Uint8Array | undefined>();
+  const web = attached("c", 1);
+  const health = (names: HostNames) => {
+    names.update(told.keys());
+    return names.status().names.map(({ unhealthy }) => unhealthy === true);
+  };
+  await namesOn(told).publish(web, ["web"], undefined, false);
+  const names = namesOn(told);
+  await names.begin([web]);
+  await names.add(named("c", "www", 1));
+  expect(health(names)).toEqual([true, true]);
+  await names.setHealth("c", true);
+  expect(health(names)).toEqual([false, false]);
+});

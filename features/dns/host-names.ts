@@ -78,6 +78,8 @@ export class HostNames {
   readonly #fresh = new Set<string>();
   /** The addresses of each container at the last listing. */
   #here = new Map<string, ReadonlySet<string>>();
+  /** Owners whose health check has not passed. */
+  readonly #unhealthy = new Set<string>();
   readonly #hosts = new Map<PeerKey, HostPages>();
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** As of the last `#review`. */
@@ -154,7 +156,9 @@ export class HostNames {
       if (isSame(value, this.#shared.get(name))) continue;
       for (const one of namePages.read(value) ?? []) {
         const isHere = one.owner.startsWith(hostsOwn) || this.#here.has(one.owner);
-        if (isHere && this.#own.get(one) === undefined) this.#own.set(one);
+        if (!isHere || this.#own.get(one) !== undefined) continue;
+        this.#own.set(one);
+        if (one.unhealthy) this.#unhealthy.add(one.owner);
       }
       this.#own.recall(Number(namePages.keyOf(name)?.id));
     }
@@ -186,13 +190,31 @@ export class HostNames {
     ];
   }
 
-  /** Names that a runtime gave an interface, whether DNS can have them or not. `former`: one that it took away. */
-  async publish(attachment: Attachment, names: readonly string[], former: string | undefined): Promise<void> {
+  /**
+   * Names that a runtime gave an interface, whether DNS can have them or not. `former`: one that it took away. `isHealthy`: as for
+   * `setHealth`; undefined: unchanged.
+   */
+  async publish(attachment: Attachment, names: readonly string[], former?: string, isHealthy?: boolean): Promise<void> {
     const { domain } = this.#options;
     const [{ containerId: owner, network }, addresses] = [attachment, addressesOn(attachment)];
     this.#saw(owner, addresses);
+    if (isHealthy !== undefined) await this.setHealth(owner, isHealthy);
     if (former !== undefined) await this.remove((one) => one.owner === owner && one.name === nameFor(former, domain));
     for (const name of names) await this.add({ owner, name: nameFor(name, domain), network, addresses, services: {} });
+  }
+
+  /** Applies to all names of the owner, also to later ones. A container without a health check is healthy. */
+  async setHealth(owner: string, isHealthy: boolean): Promise<void> {
+    this.#fresh.add(owner);
+    if (isHealthy) this.#unhealthy.delete(owner);
+    else this.#unhealthy.add(owner);
+    const changed = [...this.#own.values()].filter((one) => one.owner === owner && isHealthy !== !one.unhealthy);
+    for (const one of changed) this.#own.set(this.#withHealth(one));
+    await this.#share();
+  }
+
+  #withHealth({ unhealthy: _, ...registration }: Registration): Registration {
+    return this.#unhealthy.has(registration.owner) ? { ...registration, unhealthy: true } : registration;
   }
 
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
@@ -219,7 +241,7 @@ export class HostNames {
     this.#fresh.add(registration.owner);
     const before = this.#own.get(registration);
     const merged = {
-      ...registration,
+      ...this.#withHealth(registration),
       addresses: [...new Set([...(before?.addresses ?? []), ...registration.addresses])],
       services: { ...before?.services, ...registration.services },
     };
@@ -259,6 +281,7 @@ export class HostNames {
     for (const one of attached) this.#saw(one.containerId, addressesOn(one));
     // A container that started during the listing may be missing from it.
     for (const owner of this.#fresh) this.#saw(owner, before.get(owner) ?? []);
+    for (const owner of this.#unhealthy) if (!this.#here.has(owner)) this.#unhealthy.delete(owner);
     await this.remove(({ owner }) => !owner.startsWith(hostsOwn) && !this.#here.has(owner));
     for (const [owner, addresses] of before) {
       const lost = [...addresses].filter((address) => this.#here.get(owner)?.has(address) === false);

@@ -13,6 +13,8 @@ export interface Registration {
   readonly addresses: readonly string[];
   /** Ports by service, `_http._tcp`; at most `servicesMax`. */
   readonly services: Readonly<Record<string, number>>;
+  /** The container's health check fails, or has not passed yet. It is in an answer only if no healthy one has the name. */
+  readonly unhealthy?: true;
 }
 
 export const addressesMax = 256;

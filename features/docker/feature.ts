@@ -17,7 +17,7 @@ export function dockerFeature(
     {
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
-      publish: (attachment, wanted, former) => names.publish(attachment, wanted, former),
+      publish: (...given) => names.publish(...given),
       event,
     },
   );

@@ -36,14 +36,22 @@ export interface DockerPorts {
   /** Creates a separate network of the mesh, unless it exists. */
   createNetwork(name: string, subnet: Cidr | undefined): Promise<unknown>;
   /** `former`: a name that the container has no longer. */
-  publish(attachment: Attachment, names: readonly string[], former: string | undefined): Promise<void>;
+  publish(
+    attachment: Attachment,
+    names: readonly string[],
+    former: string | undefined,
+    isHealthy: boolean,
+  ): Promise<void>;
   event(event: EventOutput): void;
 }
 
 /** `weave launch` waits for the network. Without Docker a check costs one system call. */
 const lookMs: Millis = 1_000;
 const sweepMs: Millis = 20_000;
-const followed = { type: ["container", "network"], event: ["start", "rename", "connect", "create", "destroy"] };
+const followed = {
+  type: ["container", "network"],
+  event: ["start", "rename", "connect", "create", "destroy", "health_status"],
+};
 
 export class HostDocker {
   readonly name = "docker";
@@ -168,9 +176,9 @@ export class HostDocker {
 
   #publish(id: string, former?: string): Promise<void> {
     return this.#byContainer(id, async () => {
-      for (const { attachment, names, servers } of await namedEndpointsOf(id)) {
+      for (const { attachment, names, servers, isHealthy } of await namedEndpointsOf(id)) {
         if (this.#isClosed) return;
-        await this.#ports.publish(attachment, names, former);
+        await this.#ports.publish(attachment, names, former, isHealthy);
         if (
           attachment.network === defaultNetwork ||
           this.#options.domain === undefined ||

@@ -8,6 +8,8 @@ export interface NamedEndpoint {
   readonly attachment: Attachment;
   /** The container's name, and its aliases on this network. */
   readonly names: readonly string[];
+  /** True also without a health check. */
+  readonly isHealthy: boolean;
   /** The container's `--dns` servers. */
   readonly servers: readonly unknown[];
 }
@@ -27,6 +29,7 @@ export async function namedEndpointsOf(id: string): Promise<readonly NamedEndpoi
   return endpointsOf(container, await listAttached()).map(({ attachment, aliases }) => ({
     attachment,
     names: [name, ...(Array.isArray(aliases) ? aliases.filter(isAlias).slice(0, aliasesMax) : [])],
+    isHealthy: !["starting", "unhealthy"].includes(String(fieldsAt(fieldsAt(container, "State"), "Health")["Status"])),
     servers: listAt(fieldsAt(container, "HostConfig"), "Dns"),
   }));
 }
