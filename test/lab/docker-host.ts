@@ -5,17 +5,41 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rmdir } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { run } from "../../host/run.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 
-/** By path: another client may come first. */
+/** By path: another client may come first. In a host it is the client of the host's release, and so is /usr/bin/docker-compose. */
 export const dockerClient = "/usr/bin/docker";
+
+const releases = [20, 26, 28] as const;
+/** 20 is Debian 12's, which is installed. 26 is Debian 13's, and 28 is from Debian's next release. */
+export type DockerRelease = (typeof releases)[number];
+
+function chosenRelease(): DockerRelease {
+  const chosen = process.env["WEAVE_TEST_DOCKER"] ?? "20";
+  const release = releases.find((one) => String(one) === chosen);
+  if (release === undefined) throw new Error(`WEAVE_TEST_DOCKER is ${chosen}. Use one of ${releases.join(", ")}`);
+  return release;
+}
+
+/** The release that `startDocker` starts by default. WEAVE_TEST_DOCKER changes it. */
+export const dockerRelease: DockerRelease = chosenRelease();
+
+/** The folder with a release's programs, which the first call downloads. Empty for the installed release. */
+async function programsOf(release: DockerRelease): Promise<string> {
+  if (release === 20) return "";
+  const installer = fileURLToPath(new URL("docker-release.sh", import.meta.url));
+  return (await run("sh", [installer, String(release)], { timeoutMs: 280_000 })).stdout.trim();
+}
 
 const cgroupRoot = existsSync("/sys/fs/cgroup/unified") ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
 const cgroupOf = (folder: string) => join(cgroupRoot, basename(folder));
 
 const script = `set -e
-own=$1
+own=$1 group=$2 programs=$3
+shift 3
 mkdir -p "$own/etc" "$own/data"
 if [ ! -e /run/own ]; then
   for name in weave weave-lab netns; do
@@ -27,19 +51,40 @@ if [ ! -e /run/own ]; then
   mkdir -p /etc/docker
   mount --bind "$own/etc" /etc/docker
 fi
+if [ -n "$programs" ]; then
+  PATH=$programs:$PATH
+  mkdir -p /usr/libexec/docker/cli-plugins "$own/plugins"
+  ln -sf "$programs/docker-compose" "$own/plugins"
+  mount --bind "$own/plugins" /usr/libexec/docker/cli-plugins
+  for name in docker docker-compose; do mount --bind "$programs/$name" "/usr/bin/$name"; done
+fi
 # A control group of its own, as under systemd.
-mkdir -p "$2"
-echo $$ >"$2/cgroup.procs"
+mkdir -p "$group"
+echo $$ >"$group/cgroup.procs"
 # It died with its daemon. Without a parent that reads its status, it still seems to run.
 rm -f /run/docker/containerd/containerd.pid
-exec dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storage-driver overlay2 >>"$own/log" 2>&1`;
+exec dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storage-driver overlay2 "$@" >>"$own/log" 2>&1`;
+
+/** Which Docker a host runs. */
+export interface DockerOptions {
+  readonly release?: DockerRelease;
+  /** More flags for dockerd. */
+  readonly flags?: readonly string[];
+}
 
 /** Starts Docker, with any earlier daemon's state, and waits until it answers. The caller removes `folder`. */
-export async function startDocker(lab: MeshLab, host: string, folder: string): Promise<LabProgram> {
+export async function startDocker(
+  lab: MeshLab,
+  host: string,
+  folder: string,
+  options: DockerOptions = {},
+): Promise<LabProgram> {
+  const { release = dockerRelease, flags = [] } = options;
+  const programs = await programsOf(release);
   const own = join(folder, host);
   await mkdir(own, { recursive: true });
   await filterBridges(lab, host);
-  const daemon = lab.start(host, "sh", "-c", script, "sh", own, join(cgroupOf(folder), host));
+  const daemon = lab.start(host, "sh", "-c", script, "sh", own, join(cgroupOf(folder), host), programs, ...flags);
   const answers = async () => (await lab.exec(host, dockerClient, "version")).status === 0;
   await until(answers, { what: `Docker of ${host}`, everyMs: 300 });
   return daemon;

@@ -9,27 +9,8 @@ flock 9
 if [ ! -x "$root/nft" ]; then
   new=$root.new
   rm -rf "$new"
-  mkdir -p "$new/lists/partial" "$new/archives/partial"
-  : >"$new/status"
-  mirror=$(sed -n 's/^URIs: //p' /etc/apt/sources.list.d/debian.sources 2>/dev/null | head -n 1)
-  keys=/usr/share/keyrings/debian-archive-keyring.gpg
-  echo "deb [signed-by=$keys] ${mirror:-http://deb.debian.org/debian} trixie main" >"$new/list"
-  cat >"$new/conf" <<EOF
-Dir::Etc::sourcelist "$new/list";
-Dir::Etc::sourceparts "-";
-Dir::State::lists "$new/lists";
-Dir::State::status "$new/status";
-Dir::Cache "$new";
-APT::Sandbox::User "root";
-EOF
-  (
-    cd "$new"
-    export APT_CONFIG="$new/conf"
-    apt-get -qq update
-    apt-get -qq download nftables libnftables1 libnftnl11 libmnl0 libjansson4 libc6 libedit2 libgmp10 libxtables12 \
-      libtinfo6 libbsd0 libmd0
-    for package in *.deb; do dpkg-deb -x "$package" files; done
-  ) >&2
+  sh test/unpack-debian.sh trixie "$new/files" nftables libnftables1 libnftnl11 libmnl0 libjansson4 libc6 libedit2 libgmp10 \
+    libxtables12 libtinfo6 libbsd0 libmd0
   # Its own loader, because the machine's C library is older.
   loader=$(cd "$new/files" && ls usr/lib*/ld-linux-*.so.* | head -n 1)
   libraries=$(cd "$new/files" && echo usr/lib/*-linux-gnu)
@@ -38,7 +19,7 @@ EOF
 exec "$root/files/$loader" --library-path "$root/files/$libraries" "$root/files/usr/sbin/nft" "\$@"
 EOF
   chmod +x "$new/nft"
-  rm -rf "$new"/*.deb "$new/lists" "$new/archives" "$new"/*.bin "$root"
+  rm -rf "$root"
   mv "$new" "$root"
 fi
 echo "$root/nft"
