@@ -36,10 +36,11 @@ export const AttachRequest = v.object({
       "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change.",
     ),
   ),
-  labelled: v.optional(
+  namespace: v.optional(about(word, "The namespace for policies. Absent: no change, or `default`.")),
+  labels: v.optional(
     about(
-      v.object({ namespace: word, name: word, labels }),
-      "How NetworkPolicy identifies the container. Absent: policies do not apply to it.",
+      labels,
+      "Labels for policies, beside those in Docker or podman. Policies ignore other containers that have none. Absent: no change.",
     ),
   ),
   names: v.optional(about(listOf(word), "DNS names. Absent: the name that its runtime gives it; empty: none.")),
@@ -49,7 +50,7 @@ export type ContainerView = Json<typeof ContainerView>;
 /** An attached container, or a container that is gone and still has addresses. */
 export const ContainerView = v.object({
   id: v.string(),
-  name: v.optional(about(v.string(), "Its name in Docker.")),
+  name: v.optional(about(v.string(), "Its name in Docker or podman.")),
   interface: v.string(),
   network: v.optional(about(v.string(), "The name of its separate network. Absent: the default network.")),
   hostInterface: about(v.nullable(v.string()), "Null: the interface is gone."),

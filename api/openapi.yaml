@@ -1358,14 +1358,17 @@ components:
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
           description: "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change."
-        labelled:
+        namespace:
+          type: string
+          minLength: 1
+          maxLength: 4096
+          description: "The namespace for policies. Absent: no change, or `default`."
+        labels:
           type: object
-          properties:
-            namespace: {type: string, minLength: 1, maxLength: 4096}
-            name: {type: string, minLength: 1, maxLength: 4096}
-            labels: {type: object, propertyNames: {type: string}, additionalProperties: {type: string}}
-          required: [namespace, name, labels]
-          description: "How NetworkPolicy identifies the container. Absent: policies do not apply to it."
+          propertyNames: {type: string}
+          additionalProperties: {type: string}
+          description: "Labels for policies, beside those in Docker or podman. Policies ignore other containers that have none.
+            Absent: no change."
         names:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
@@ -1376,7 +1379,7 @@ components:
       type: object
       properties:
         id: {type: string}
-        name: {type: string, description: Its name in Docker.}
+        name: {type: string, description: Its name in Docker or podman.}
         interface: {type: string}
         network: {type: string, description: "The name of its separate network. Absent: the default network."}
         hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}
@@ -1506,7 +1509,7 @@ components:
       type: object
       properties:
         id: {type: string}
-        name: {type: string, description: Its name in Docker.}
+        name: {type: string, description: Its name in Docker or podman.}
         interface: {type: string}
         network: {type: string, description: "The name of its separate network. Absent: the default network."}
         hostInterface: {anyOf: [{type: string}, {type: "null"}], description: "Null: the interface is gone."}

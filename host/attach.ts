@@ -57,6 +57,8 @@ export interface AttachExtras {
   readonly chain?: "chained" | "shaped" | undefined;
   /** The runtime itself takes the inner end into the container and configures it, as Docker does: under this name it waits. */
   readonly waitsAs?: string | undefined;
+  /** Only recorded here, as `Attachment.isPending`. */
+  readonly isPending?: boolean | undefined;
 }
 
 export interface AttachRequest extends AttachExtras {
@@ -309,7 +311,7 @@ async function existingPair(
   return outside.alias !== undefined && outside.master === bridgeOf(request.network) ? { inside } : undefined;
 }
 
-function arePair(outside: Link, inside: Link): boolean {
+export function arePair(outside: Link, inside: Link): boolean {
   return outside.parent?.index === inside.index && inside.parent?.index === outside.index;
 }
 
@@ -361,6 +363,7 @@ function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostIn
     masquerade,
     usesRoutes,
     ...(request.isMachine === true && { isMachine: true }),
+    ...(request.isPending === true && { isPending: true }),
   };
 }
 

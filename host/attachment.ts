@@ -38,6 +38,10 @@ export interface Attachment {
   readonly isMachine?: boolean | undefined;
   /** Where the runtime hides the container's id, as Docker does: a tag that all interfaces of the container share. */
   readonly sandbox?: string | undefined;
+  /** There, too: the container's short id, once it is known. */
+  readonly runtimeId?: string | undefined;
+  /** Its port is closed, because the container's labels are not known yet. */
+  readonly isPending?: boolean | undefined;
   /** Counts from 0, and differs between the interfaces of a sandbox. */
   readonly rank?: number | undefined;
   /** Traffic that leaves the host from its subnet gets the host's address. */
@@ -56,7 +60,7 @@ export interface AttachmentsFound {
   readonly halfMade: readonly string[];
 }
 
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y";
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y" | "o" | "u";
 
 /** The prefix of the names of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -69,6 +73,16 @@ export function hostInterfaceName(containerId: string, containerInterface: strin
   const hash = createHash("sha256").update(`${containerId}\0${containerInterface}`).digest();
   const digits = hash.readBigUInt64BE(0).toString(36).padStart(7, "0");
   return namePrefix + digits.slice(-7);
+}
+
+/** The same for all interfaces of a container, whoever made them. A runtime's id is shortened, as its own commands do. */
+export function identityOf({ containerId, runtimeId }: Pick<Attachment, "containerId" | "runtimeId">): string {
+  return runtimeId ?? (isRuntimeId(containerId) ? containerId.slice(0, 12) : containerId);
+}
+
+/** Docker, podman and containerd all have ids of this form. */
+export function isRuntimeId(id: string): boolean {
+  return /^[0-9a-f]{64}$/.test(id);
 }
 
 /** Packets that passed containers' interfaces, both ways, since these were made; a super-frame is one. */
@@ -141,6 +155,8 @@ function recordText(record: {
   readonly pod?: string | undefined;
   readonly sandbox?: string | undefined;
   readonly rank?: number | undefined;
+  readonly runtimeId?: string | undefined;
+  readonly isPending?: boolean | undefined;
   readonly masquerade?: boolean | undefined;
   readonly usesRoutes?: boolean | undefined;
   readonly isMachine?: boolean | undefined;
@@ -150,8 +166,9 @@ function recordText(record: {
   const w = record.network === defaultNetwork ? undefined : record.network;
   const r = record.usesRoutes === true ? 1 : undefined;
   const v = record.isMachine === true ? 1 : undefined;
-  const { sandbox: x, rank: y } = record;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, q: masquerade === true ? 1 : undefined });
+  const u = record.isPending === true ? 1 : undefined;
+  const { sandbox: x, rank: y, runtimeId: o } = record;
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, o, u, q: masquerade === true ? 1 : undefined });
 }
 
 /** The common 12 bytes of the IPv6 addresses, if the rest follows from the IPv4 addresses. That saves room in the record. */
@@ -201,6 +218,8 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       ...(record.v === 1 && { isMachine: true }),
       ...(record.r === 1 && { usesRoutes: true }),
       ...(typeof record.x === "string" && typeof record.y === "number" && { sandbox: record.x, rank: record.y }),
+      ...(typeof record.o === "string" && { runtimeId: record.o }),
+      ...(record.u === 1 && { isPending: true }),
       ...(record.q === 1 && { masquerade: true }),
     };
   } catch {

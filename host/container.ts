@@ -25,6 +25,10 @@ export interface Container {
   readonly runtime: ContainerRuntime;
   /** Its host name, if its runtime reports one. */
   readonly hostname?: string | undefined;
+  /** In Docker and podman, with those of its image: see `ownLabelsOf`. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** The id of that image. */
+  readonly image?: string | undefined;
 }
 
 /**
@@ -119,8 +123,13 @@ async function podmanContainer(text: string): Promise<readonly Candidate[]> {
 interface Inspected {
   readonly Id: string;
   readonly Name: string;
+  readonly Image?: string;
   readonly State: { readonly Running: boolean; readonly Pid: number };
-  readonly Config?: { readonly Hostname?: string; readonly Domainname?: string };
+  readonly Config?: {
+    readonly Hostname?: string;
+    readonly Domainname?: string;
+    readonly Labels?: Container["labels"] | null;
+  };
 }
 
 function fromInspection(inspected: Inspected, runtime: "podman" | "docker"): Candidate {
@@ -128,7 +137,8 @@ function fromInspection(inspected: Inspected, runtime: "podman" | "docker"): Can
   const netns = isUp && pid > 0 ? netnsOfProcess(pid) : undefined;
   const hostname = [inspected.Config?.Hostname, inspected.Config?.Domainname].filter(Boolean).join(".");
   const name = inspected.Name.replace(/^\//, "");
-  return { id: inspected.Id, name, netns, pid: isUp ? pid : undefined, runtime, hostname };
+  const [labels, image] = [inspected.Config?.Labels ?? {}, inspected.Image];
+  return { id: inspected.Id, name, netns, pid: isUp ? pid : undefined, runtime, hostname, labels, image };
 }
 
 async function dockerContainer(text: string): Promise<readonly Candidate[]> {

@@ -31,6 +31,8 @@ export type HostErrorCode =
   | "HOST_NAMESPACE_INVALID"
   /** No namespace, process or runtime knows such a container. Facts: container. */
   | "HOST_CONTAINER_UNKNOWN"
+  /** The runtime does not describe a container's image. Facts: container, image. */
+  | "HOST_IMAGE_UNKNOWN"
   /** Several different namespaces answer to the text. Facts: container, matches. */
   | "HOST_CONTAINER_AMBIGUOUS"
   /** The container exists and does not run. Facts: container, runtime. */

@@ -11,7 +11,6 @@ import { VirtualMachines } from "../features/containers/machines.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
-import { besideDocker } from "../features/docker/docker.ts";
 import { dockerFeature } from "../features/docker/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { flowsFeature } from "../features/flows/feature.ts";
@@ -35,7 +34,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
   const networks = networksFeature(context);
   const policy = policyFeature(context, config, restAfterWork);
   const machines = new VirtualMachines({ ...context, policy });
-  const containers = besideDocker(containersOf({ ...context, networks, machines }, context));
+  const containers = containersOf({ ...context, networks, machines }, context);
   const names = namesFeature(context, config.dns, { networks, containers });
   const entrances = new Entrances({ ...context, networks }, config.exposeFrom);
   const routes = routesFeature(context, { entrances });
@@ -52,7 +51,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     endOf: endsKnown(status(), names.status().names, await containers.list()),
     judge: policy.judge(),
   }));
-  const refusedSenders = new RefusedSenders(context.event);
+  const refusedSenders = new RefusedSenders(context);
 
   // Features begin in this order, and their hooks run in it. The order is a safety property.
   const list: readonly Feature[] = [

@@ -146,7 +146,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "features/multicast": {
     job: "which hosts listen to which multicast groups",
-    imports: ["features/networks"],
+    imports: ["features/containers", "features/networks"],
   },
   "features/subnet-routes": {
     job: "routes to networks behind hosts: announcements, the choice of gateways, failover",

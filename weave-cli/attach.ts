@@ -16,7 +16,7 @@ export interface AttachOptions {
   readonly route?: readonly string[];
   /** `app=web`. */
   readonly label?: readonly string[];
-  readonly namespace: string;
+  readonly namespace?: string;
   readonly name?: string;
   readonly withoutDns?: boolean;
 }
@@ -26,8 +26,6 @@ export async function attach(words: readonly string[], options: AttachOptions): 
   const { addresses, container } = splitWords(words);
   const { namespace, label } = options;
   const names = options.withoutDns === true ? [] : options.name === undefined ? undefined : [options.name];
-  const name = container.split("/").at(-1) ?? container;
-  const labelled = label && { namespace, name, labels: Object.fromEntries(label.map(splitLabel)) };
   const client = new WeaveClient();
   const attaching = client.call("POST /v1/containers", {
     container,
@@ -36,7 +34,8 @@ export async function attach(words: readonly string[], options: AttachOptions): 
     interface: options.interface,
     ...(options.allowAddress && { allowedAddresses: options.allowAddress }),
     routes: options.route,
-    labelled,
+    namespace,
+    labels: label && Object.fromEntries(label.map(splitLabel)),
     names,
   });
   const json = options.json ?? false;

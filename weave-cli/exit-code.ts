@@ -110,6 +110,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   HOST_NAMESPACE_INVALID: "unknown",
   HOST_CONTAINER_UNKNOWN: "unknown",
   HOST_CONTAINER_AMBIGUOUS: "refused",
+  HOST_IMAGE_UNKNOWN: "failed",
   HOST_CONTAINER_NOT_RUNNING: "refused",
   HOST_CONTAINER_IN_HOST_NETWORK: "refused",
   HOST_REQUIREMENT_MISSING: "unavailable",

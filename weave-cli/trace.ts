@@ -5,7 +5,7 @@ import type { TraceEndView, TraceView } from "../api/diagnosis.ts";
 import type { PolicyOpeningsView, PolicyVerdictView } from "../api/policy.ts";
 import type { Protocol } from "../api/policy-types.ts";
 import { WeaveError } from "../base/error.ts";
-import { ipOf, isIp } from "../base/ip.ts";
+import { familyOf, ipOf, isIp } from "../base/ip.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { print } from "./output.ts";
 import { parseTarget } from "./policy.ts";
@@ -21,6 +21,22 @@ interface Trace {
   readonly policy: Verdict | undefined;
 }
 
+interface Place {
+  readonly address: string;
+  /** Undefined: the user gave the address. */
+  readonly network: string | undefined;
+}
+
+interface Checked {
+  readonly start: string;
+  readonly goal: string;
+  readonly verdict: Verdict;
+}
+
+const defaultNetworkName = "weave";
+/** Each pair costs a call. Replicas have the same labels, so further ones add nothing. */
+const pairsMax = 256;
+
 export async function trace(
   ends: readonly string[],
   { json = false, protocol = "tcp" }: { readonly json?: boolean; readonly protocol?: string },
@@ -30,17 +46,45 @@ export async function trace(
     throw new WeaveError("API_REQUEST_INVALID", "weave trace needs one or two ends: weave trace [FROM] TO[:PORT]");
   const client = new WeaveClient({ timeoutMs: 15_000 });
   const { to, port } = parseTarget(target);
-  const [source, end] = await Promise.all([from, to].map((place) => addressOf(client, place)));
-  const found = await client.call("GET /v1/trace", { from: source ?? from, to: end ?? to });
+  const [sources = [], targets = []] = await Promise.all([from, to].map((place) => addressesOf(client, place)));
+  const pairs = pairsOf(sources, targets);
+  const [source = sources[0], end = onDefaultNetwork(targets) ?? targets[0]] = pairs[0] ?? [];
+  const found = await client.call("GET /v1/trace", { from: source?.address ?? from, to: end?.address ?? to });
   const hasPolicies = (await client.call("GET /v1/status")).router.policy.state !== "unused";
-  const policy = hasPolicies
-    ? await verdictBetween(client, source, end, port, protocol.toUpperCase() as Protocol)
-    : undefined;
-  const isUnchecked = hasPolicies && source === undefined && end !== undefined;
-  const unchecked = `policies were not checked; name the container that connects: weave trace CONTAINER ${target}`;
-  const path = isUnchecked ? { ...found, notes: [...found.notes, unchecked] } : found;
+  const checked: Checked[] = [];
+  for (const [{ address: start }, { address: goal }] of hasPolicies ? pairs : [])
+    checked.push({
+      start,
+      goal,
+      verdict: await verdictBetween(client, start, goal, port, protocol.toUpperCase() as Protocol),
+    });
+  // One allowed address is enough to get in.
+  const policy = (checked.find(({ verdict }) => isAllowed(verdict)) ?? checked[0])?.verdict;
+  const refused = isAllowed(policy) ? checked.filter(({ verdict }) => !isAllowed(verdict)) : [];
+  const notes = [
+    ...found.notes,
+    ...refused.map(({ start, goal }) => `policies refuse the connection from ${start} to ${goal}`),
+    ...(hasPolicies && source === undefined && end !== undefined
+      ? [`policies were not checked; name the container that connects: weave trace CONTAINER ${target}`]
+      : []),
+  ];
+  // The user named the ends, and need not know their addresses.
+  const path = { ...found, from: { ...found.from, text: from }, to: { ...found.to, text: to }, notes };
   print({ json }, { path, policy }, traceText);
   if (!path.reachable || !isAllowed(policy)) process.exitCode = exitStatuses.failed.status;
+}
+
+/** The pairs of addresses between which packets can pass. */
+function pairsOf(sources: readonly Place[], targets: readonly Place[]): readonly (readonly [Place, Place])[] {
+  const share = (a: Place, b: Place) =>
+    familyOf(a.address) === familyOf(b.address) &&
+    (a.network === b.network || a.network === undefined || b.network === undefined);
+  const pairs = sources.flatMap((a) => targets.filter((b) => share(a, b)).map((b) => [a, b] as const));
+  return pairs.slice(0, pairsMax);
+}
+
+function onDefaultNetwork(places: readonly Place[]): Place | undefined {
+  return places.find(({ network }) => network === defaultNetworkName);
 }
 
 function isAllowed(policy: Verdict | undefined): boolean {
@@ -79,24 +123,26 @@ function endText({ text, kind, name, nickname, self }: TraceEndView): string {
   return kind === "host" ? host : `${text} on ${host}`;
 }
 
-async function verdictBetween(
+function verdictBetween(
   client: WeaveClient,
-  from: string | undefined,
-  to: string | undefined,
+  from: string,
+  to: string,
   port: number | undefined,
   protocol: Protocol,
-): Promise<Verdict | undefined> {
-  if (from === undefined || to === undefined) return undefined;
+): Promise<Verdict> {
   return port === undefined
     ? client.call("GET /v1/policy/openings", { from, to })
     : client.call("GET /v1/policy/verdict", { from, to, port, protocol });
 }
 
-/** The address of a container of this host, by id or name, or of a DNS name. Undefined: neither. */
-async function addressOf(client: WeaveClient, end: string): Promise<string | undefined> {
-  if (isIp(end)) return end;
-  const [here] = attachedAs(end, await client.call("GET /v1/containers"));
-  if (here !== undefined) return here.addresses.map(ipOf)[0];
+/** All addresses of a container of this host, by id or name, or of a DNS name. Empty: neither. */
+async function addressesOf(client: WeaveClient, end: string): Promise<readonly Place[]> {
+  if (isIp(end)) return [{ address: end, network: undefined }];
+  const placed = (addresses: readonly string[], network = defaultNetworkName) =>
+    addresses.map((address) => ({ address: ipOf(address), network }));
+  const here = attachedAs(end, await client.call("GET /v1/containers"));
+  if (here.length > 0) return here.flatMap(({ addresses, ipv6, network }) => placed([...addresses, ...ipv6], network));
   const { names, domain } = await client.call("GET /v1/names");
-  return names.find(({ name }) => name === end || name === `${end}.${domain}`)?.addresses[0];
+  const meant = names.filter(({ name }) => name === end || name === `${end}.${domain}`);
+  return meant.flatMap(({ addresses, network }) => placed(addresses, network));
 }

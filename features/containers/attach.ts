@@ -21,10 +21,18 @@ import { formatCidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type AttachExtras, attachContainer, detachContainer } from "../../host/attach.ts";
-import { type Attachment, assertRoomForAddresses, findAttachment, listAttached } from "../../host/attachment.ts";
-import { resolveContainer } from "../../host/container.ts";
+import {
+  type Attachment,
+  assertRoomForAddresses,
+  findAttachment,
+  identityOf,
+  isRuntimeId,
+  listAttached,
+} from "../../host/attachment.ts";
+import { type Container, resolveContainer } from "../../host/container.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import { assertProtected } from "../../host/protections.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
@@ -33,15 +41,27 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressesFor, addressRequestsOf, distinct, giveBack, heldBy, longestOf } from "./address-requests.ts";
 import { adoptionOf, claimBorne } from "./adoption.ts";
+import { changesOf, interfaceToChange, labelledBy } from "./attach-request.ts";
 import { idOf, notAttached } from "./container-id.ts";
 import { assertOwnMacs, macFor, takeMac } from "./container-mac.ts";
 import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
+import { type Described, DescribedInterfaces } from "./described-interfaces.ts";
+import {
+  describe,
+  descriptionOf,
+  forgetDescription,
+  labelledIn,
+  type Reported,
+  settingsIn,
+  storeDescription,
+} from "./descriptions.ts";
 import { routingWarnings } from "./floating.ts";
 import type { MachinePod } from "./machine-plan.ts";
 import type { VirtualMachines } from "./machines.ts";
 import { hostsPrefix, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
+import type { Settings } from "./settings.ts";
 
 export interface AttachPorts extends FeatureContext {
   readonly networks: Networks;
@@ -80,6 +100,13 @@ export interface Containers extends Feature {
   attach(request: ApiAttachRequest, signal?: AbortSignal): Promise<AttachedView>;
   /** The same for callers that know the container's id and namespace. */
   join(joining: Joining, signal?: AbortSignal): Promise<Attachment>;
+  /**
+   * Applies the labels of a container to one of its interfaces, and opens a port that `isPending` closed.
+   * @throws as `DescribedInterfaces.apply`
+   */
+  describe(owner: AddressOwner, container: Reported | Container, changes?: Settings): Promise<Described>;
+  /** The networks that any container of this host, running or not, sends to its host. */
+  destinationsOfAll(): readonly string[];
   detach(container: string, interfaceName: string | undefined, network?: string): Promise<DetachedView>;
   /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
@@ -145,6 +172,8 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     assertProtected();
   };
 
+  const described = new DescribedInterfaces(ports, prepare);
+
   function join(joining: Joining, signal?: AbortSignal): Promise<Attachment> {
     return ports.networks.during(joining.network ?? defaultNetworkName, (network) => joinTo(network, joining, signal));
   }
@@ -187,6 +216,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           tag: existing?.tag,
           masquerade: existing?.masquerade,
           usesRoutes: existing?.usesRoutes,
+          isPending: existing?.isPending,
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
           // Chosen here, because the container's link-local address follows from it.
@@ -199,6 +229,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           ...placeOf(ports.ipam(), addresses, joining.ipv6),
         };
         assertOwnMacs(ports.ipam(), request);
+        if (request.isPending) await described.close([name]);
         await prepare(request, signal);
         const attachment = await inKernel(() => attachContainer(request));
         // Clean up within the container's turn, because the next operation belongs to another caller.
@@ -209,6 +240,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         return attachment;
       } catch (error) {
         if (existing === undefined) ports.hooks.afterDetach(name);
+        if (existing === undefined) await described.forget(owner).catch(() => {});
         await giveBack(
           ports.request,
           owner,
@@ -225,6 +257,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const gone = { containerId: owner.container, interface: owner.interface };
     await inKernel(() => detachContainer(gone));
     ports.hooks.afterDetach(gone);
+    await described.forget(owner);
+    // Only a runtime's id means the same container later.
+    if (!isRuntimeId(owner.container)) forgetDescription(ports.store, owner.container);
     departures++;
     swept = swept.filter((one) => !isOf(one, owner));
     await ports.networks.prune();
@@ -235,26 +270,62 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     await ports.request({ kind: "release", owner, address: undefined });
   }
 
+  /** Makes an interface of `weave attach`, or changes one. */
+  async function attachInterface(
+    container: Container,
+    network: Network,
+    request: ApiAttachRequest,
+    signal?: AbortSignal,
+  ) {
+    const { id, netns } = container;
+    const changes = changesOf(request);
+    const description = container.labels && (await describe(ports.store, container, changes));
+    const settings = description ? settingsIn(description) : changes;
+    const routes = network.number === defaultNetwork ? settings.routes : undefined;
+    const labelled = description ? labelledIn(description) : labelledBy(request);
+    const extras = { labelled, allowed: settings.allowed, ...routesOf({ routes }) };
+    const name = request.interface ?? interfaceFor(network);
+    const addressRequests = addressRequestsOf(request.addresses ?? []);
+    const joining = { id, netns, interface: name, network: network.name, addressRequests, mtu: request.mtu, extras };
+    const attachment = await join(joining, signal);
+    if (description) storeDescription(ports.store, description, await listAttached());
+    const labelNames = request.names === undefined ? (settings.names ?? []) : [];
+    const warnings = [
+      ...(await ports.hooks.afterAttach(container, attachment, request.names)),
+      ...(labelNames.length === 0 ? [] : await ports.hooks.afterAttach(container, attachment, labelNames)),
+    ];
+    return { attachment, warnings };
+  }
+
+  function view(attachment: Attachment): ContainerView {
+    const description = descriptionOf(ports.store, attachment);
+    return {
+      ...viewOf(attachment, ports.networks),
+      ...(description && { id: description.id, name: description.name }),
+      interface: described.nameInside(attachment),
+    };
+  }
+
   const containers: Containers = {
     name: "containers",
     tasks: [{ everyMs: sweepEveryMs, run: (changed) => containers.sweep(changed) }],
 
     async attach(request, signal) {
-      const addressRequests = addressRequestsOf(request.addresses ?? []);
       const container = await resolveContainer(request.container);
-      const { id, netns } = container;
-      const { network = defaultNetworkName, mtu } = request;
-      const name = request.interface ?? interfaceFor(ports.networks.get(network));
-      const extras = { labelled: request.labelled, allowed: request.allowedAddresses, ...routesOf(request) };
-      const attachment = await join({ id, netns, interface: name, network, addressRequests, mtu, extras }, signal);
-      const warnings = await ports.hooks.afterAttach(container, attachment, request.names);
-      return {
-        ...viewOf(attachment, ports.networks),
-        warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())],
-      };
+      const network = ports.networks.get(request.network ?? defaultNetworkName);
+      // Refuses routes that are wrong, or on a separate network.
+      routesOf(request);
+      const existing = await interfaceToChange(ports.store, container, network, request);
+      const { attachment, warnings } = await (existing === undefined
+        ? attachInterface(container, network, request, signal)
+        : containers.describe(ownerOf(existing.attachment), existing.container, changesOf(request)));
+      return { ...view(attachment), warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())] };
     },
 
     join,
+    describe: (owner, container, changes) =>
+      oneAtATime(owner.container, () => described.apply(owner, container, changes)),
+    destinationsOfAll: () => described.destinationsOfAll(),
 
     async detach(text, interfaceName, networkName) {
       const network = networkName === undefined ? undefined : ports.networks.get(networkName);
@@ -277,6 +348,8 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         const names = new Set([...interfaces, ...owned.map(({ owner }) => owner.interface)]);
         for (const name of names) await remove({ container: id, interface: name });
         if (names.size === 0) throw notAttached(text, interfaceName, networkName);
+        if (!(await listAttached()).some((one) => identityOf(one) === identityOf({ containerId: id })))
+          forgetDescription(ports.store, id);
         const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
         return { id, interface: [...names].join(","), released };
       });
@@ -295,18 +368,16 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     async list() {
       const attached = await listAttached();
       const gone = ports.ipam().allocations.filter(({ owner }) => !attached.some((one) => isOf(one, owner)));
-      return [
-        ...attached.map((one) => viewOf(one, ports.networks)),
-        ...gone.map((one) => viewOfHeld(one, options.mac, ports.networks)),
-      ];
+      return [...attached.map(view), ...gone.map((one) => viewOfHeld(one, options.mac, ports.networks))];
     },
 
-    begin(attached) {
+    async begin(attached) {
       swept = attached;
       adoption.look(attached);
+      await described.close(attached.filter(({ isPending }) => isPending));
     },
 
-    warnings: () => adoption.warnings(),
+    warnings: () => [...adoption.warnings(), ...described.warnings()],
 
     async sweep(changed) {
       // Read again if a container left meanwhile, or its address would be claimed for a container that is gone.
@@ -333,6 +404,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     },
   };
   return containers;
+}
+
+function ownerOf({ containerId, interface: name }: Attachment): AddressOwner {
+  return { container: containerId, interface: name };
 }
 
 function isOf(attachment: Attachment, owner: AddressOwner): boolean {

@@ -1,6 +1,6 @@
 /** Finds the attached container that a user names. */
 import { apiError } from "../../api/error.ts";
-import type { Attachment } from "../../host/attachment.ts";
+import { type Attachment, identityOf } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 
@@ -14,6 +14,10 @@ export async function idOf(text: string, attached: readonly Attachment[], ipam: 
   if (beginning.length === 1) return beginning[0] as string;
   const resolved = await resolveContainer(text);
   if (ids.includes(resolved.id)) return resolved.id;
+  if (attached.some(({ runtimeId }) => runtimeId === identityOf({ containerId: resolved.id }))) {
+    const reason = `Docker put ${text} on the mesh, and takes it off: docker network disconnect`;
+    throw apiError("DETACH_REFUSED", reason, { container: resolved.id });
+  }
   throw notAttached(text);
 }
 

@@ -10,7 +10,9 @@ import { defaultNetworkName } from "../networks/network.ts";
 const halvesOfDefault = ["0.0.0.0/1", "128.0.0.0/1"];
 
 /** A request without routes changes nothing. @throws ROUTE_INVALID, ROUTE_REFUSED */
-export function routesOf(request: AttachRequest): Pick<AttachExtras, "routes" | "usesRoutes"> {
+export function routesOf(
+  request: Pick<AttachRequest, "network" | "routes">,
+): Pick<AttachExtras, "routes" | "usesRoutes"> {
   const { network = defaultNetworkName } = request;
   if (request.routes === undefined) return {};
   if (network !== defaultNetworkName) {
@@ -23,7 +25,8 @@ export function routesOf(request: AttachRequest): Pick<AttachExtras, "routes" | 
   return { routes, usesRoutes: routes.length > 0 };
 }
 
-function destinationsOf(text: string): readonly string[] {
+/** @throws ROUTE_INVALID */
+export function destinationsOf(text: string): readonly string[] {
   const network = parseCidr(text === "default" ? "0.0.0.0/0" : text);
   if (network !== undefined) return network.prefixLength === 0 ? halvesOfDefault : [formatCidr(network)];
   const reason = `${text} is not a valid IPv4 network. Use a form such as 192.168.5.0/24, or default`;

@@ -23,7 +23,7 @@ export interface DualAddress {
   readonly ipv6: string | undefined;
 }
 
-export interface Overlay {
+export interface Overlay extends Pick<Containers, "describe" | "destinationsOfAll"> {
   readonly machines: Pick<VirtualMachines, "podOf">;
   readonly networks: Networks;
   /** The default MTU of containers' interfaces. */
@@ -95,6 +95,8 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
       await parts.names.readClients();
       return attachment;
     },
+    describe: (...given) => containers.describe(...given),
+    destinationsOfAll: () => containers.destinationsOfAll(),
     recordsChanged: () => parts.names.readClients(),
     takeMac: (owner, mac) => containers.takeMac(owner, mac),
     leave: (owner) => containers.leave(owner),

@@ -6,7 +6,7 @@
 import { formatCidr } from "../../base/address.ts";
 import { familyOf, ipOf } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { type EventOutput, event } from "../../base/machine.ts";
+import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { isAllowed } from "../../host/allowed-address.ts";
 import { containerInterface } from "../../host/attach.ts";
@@ -15,7 +15,8 @@ import { sameAddress } from "../../host/inside.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { type RefusedSender, readPortDrops } from "../../host/spoof.ts";
-import { isDockers } from "./owners.ts";
+import type { FeatureContext } from "../feature.ts";
+import { containerName, type Description, descriptionOf } from "./descriptions.ts";
 
 /** Shorter than the kernel remembers them. */
 const lookMs: Millis = 60_000;
@@ -32,16 +33,22 @@ export interface Refusal {
   readonly text: string;
 }
 
-export function refusalsAmong(attached: readonly Attachment[], refused: readonly RefusedSender[]): readonly Refusal[] {
+/** `known` gives a container's id and name, as `weave ps` shows them. */
+export function refusalsAmong(
+  attached: readonly Attachment[],
+  refused: readonly RefusedSender[],
+  known: (attachment: Attachment) => Pick<Description, "id" | "name"> | undefined = () => undefined,
+): readonly Refusal[] {
   return refused.flatMap(({ port, mac, address }) => {
     const attachment = attached.find(({ hostInterface }) => hostInterface === port);
     // Gone meanwhile, or an interface that has no address yet.
     if (attachment === undefined || address === "0.0.0.0" || address === "::") return [];
-    const { containerId: container, interface: name, allowed = [] } = attachment;
+    const { containerId, interface: name, allowed = [] } = attachment;
+    const { id: container = containerId, name: shown = containerId } = known(attachment) ?? {};
     const isCutOff = mac !== attachment.mac && !isAllowed(allowed, mac);
     // Allowed since.
     if (!isCutOff && (mac !== attachment.mac || isAllowed(allowed, address))) return [];
-    const text = `container ${container} ${textOf(attachment, { mac, address, isCutOff })}`;
+    const text = `container ${shown} ${textOf({ ...attachment, containerId: shown }, { mac, address, isCutOff })}`;
     return [{ container, interface: name, mac, address, isCutOff, text }];
   });
 }
@@ -62,8 +69,8 @@ function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
   return [linkLocalOfMac(mac), ...addresses.map(formatCidr), ...ipv6].some((own) => sameAddress(ipOf(own), address));
 }
 
-function remedy({ containerId, interface: name, tag, network }: Attachment, allowed: string): string {
-  if (isDockers({ container: containerId })) return "";
+function remedy({ containerId, runtimeId, interface: name, tag, network }: Attachment, allowed: string): string {
+  if (runtimeId !== undefined) return `. To allow them, give the container the label weave.allow-address=${allowed}`;
   if (tag !== undefined) return `. To allow them, add "allowAddresses": ["${allowed}"] to its network's configuration`;
   const where = network === defaultNetwork ? "" : " --network NAME";
   const flag = where + (name === containerInterface ? "" : ` --interface ${name}`);
@@ -74,11 +81,11 @@ function remedy({ containerId, interface: name, tag, network }: Attachment, allo
 export class RefusedSenders {
   readonly name = "refused senders";
   readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: () => this.#look() }];
-  readonly #event: (event: EventOutput) => void;
+  readonly #ports: Pick<FeatureContext, "event" | "store">;
   #told: ReadonlySet<string> = new Set();
 
-  constructor(tell: (event: EventOutput) => void) {
-    this.#event = tell;
+  constructor(ports: Pick<FeatureContext, "event" | "store">) {
+    this.#ports = ports;
   }
 
   /** Only logs the refusals. */
@@ -88,10 +95,20 @@ export class RefusedSenders {
 
   /** Reads the host's interfaces only if there are refusals. */
   async refusals(refused: readonly RefusedSender[]): Promise<readonly Refusal[]> {
-    const refusals = refused.length === 0 ? [] : refusalsAmong(await listAttached(), refused);
+    const refusals =
+      refused.length === 0
+        ? []
+        : refusalsAmong(await listAttached(), refused, (one) => descriptionOf(this.#ports.store, one));
     for (const { container, interface: name, mac, address, text } of refusals)
       if (!this.#told.has(text))
-        this.#event(event("warn", "sender-refused", { container, interface: name, mac, address }));
+        this.#ports.event(
+          event("warn", "sender-refused", {
+            container: containerName(this.#ports.store, { containerId: container }),
+            interface: name,
+            mac,
+            address,
+          }),
+        );
     this.#told = new Set(refusals.map(({ text }) => text));
     return refusals;
   }

@@ -176,10 +176,10 @@ export class HostNames {
   ): Promise<readonly string[]> {
     const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
     const addresses = addressesOn(attachment);
-    this.#saw(container.id, addresses);
+    const { containerId: owner, network } = attachment;
+    this.#saw(owner, addresses);
     await this.readClients();
-    const { network } = attachment;
-    for (const name of new Set(names)) await this.add({ owner: container.id, name, network, addresses, services: {} });
+    for (const name of new Set(names)) await this.add({ owner, name, network, addresses, services: {} });
     const refusals = names.flatMap((name) => this.refusalOf({ name, addresses })?.message ?? []);
     const [name] = names;
     if (wanted !== undefined || name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`))

@@ -4,16 +4,19 @@
  * Nothing is remembered here: an interface's record names its endpoint. A network has the same name in Docker and in
  * the mesh (decision 0043).
  */
+
 import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, textAt, wrong } from "../../base/fields.ts";
 import { writeRecord } from "../../host/attach.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers } from "../containers/owners.ts";
 import { addressSpace, interfacePrefix, ownerFor, ownerOf } from "./addresses.ts";
 import { dockerError, unsupported, wrongIpam } from "./error.ts";
+import { containerOfEndpoint } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
 /** The same option as in Weave Net. */
@@ -64,6 +67,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
         tag: recordTag(endpointOf(request)),
         waitsAs: waitingName(owner),
         mac: mac?.toLowerCase(),
+        isPending: true,
       },
     },
     signal,
@@ -115,10 +119,25 @@ export async function joinEndpoint(request: Fields, overlay: Overlay): Promise<o
     throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
   await writeRecord({ ...attachment, sandbox, rank });
   await overlay.recordsChanged();
+  const throughHost = await openIfKnown(request, attachment, overlay);
   return {
     InterfaceName: { SrcName: waitingName(ownerBy(attachment)), DstPrefix: interfacePrefix },
-    StaticRoutes: onLinkRoutes(rank).map((Destination) => ({ Destination, RouteType: 1 })),
+    StaticRoutes: [
+      ...onLinkRoutes(rank).map((Destination) => ({ Destination, RouteType: 1 })),
+      ...throughHost.map((Destination) => ({ Destination, RouteType: 0, NextHop: linkLocalAddress })),
+    ],
   };
+}
+
+/**
+ * Applies the container's labels before it starts, and returns the networks that it must send to its host. If Docker does not
+ * answer, the port stays closed until it does. Meanwhile the routes of all containers lead into that port, so that no packet
+ * leaves by Docker's own bridge that should not.
+ */
+async function openIfKnown(request: Fields, attachment: Attachment, overlay: Overlay): Promise<readonly string[]> {
+  const container = await containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
+  if (container !== undefined) return (await overlay.describe(ownerBy(attachment), container)).destinations;
+  return attachment.network === defaultNetwork ? overlay.destinationsOfAll() : [];
 }
 
 /**

@@ -1,5 +1,8 @@
 /** The router as the network and address plugin of this host's Docker. */
+
 import { formatCidr } from "../../base/address.ts";
+import { resolveContainer } from "../../host/container.ts";
+import { forgetDescription } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { HostNames } from "../dns/host-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -18,6 +21,14 @@ export function dockerFeature(
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
       publish: (...given) => names.publish(...given),
+      describe: ({ containerId: container, interface: name }, id) =>
+        resolveContainer(`docker:${id}`)
+          .then((running) => overlay.describe({ container, interface: name }, running))
+          .then(
+            () => true,
+            () => false,
+          ),
+      forget: (id) => forgetDescription(store, id),
       event,
     },
   );

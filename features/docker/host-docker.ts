@@ -42,6 +42,10 @@ export interface DockerPorts {
     former: string | undefined,
     isHealthy: boolean,
   ): Promise<void>;
+  /** Applies the labels of the running container with this id, and opens its port. False: that failed, and was reported. */
+  describe(attachment: Attachment, id: string): Promise<boolean>;
+  /** Docker has removed the container. */
+  forget(id: string): void;
   event(event: EventOutput): void;
 }
 
@@ -65,6 +69,8 @@ export class HostDocker {
   readonly #network = new DockerNetworkKeeper();
   readonly #inTurn = oneAtATime();
   readonly #byContainer = queuesByName();
+  /** Ids of containers whose ports are still closed. The next check tries again. */
+  readonly #undescribed = new Set<string>();
   /** Ends the subscription to Docker's events; undefined: there is none. */
   #unfollow: (() => void) | undefined;
   /** When a container of Docker was last known to be on the default network. Without one, Docker's questions are not redirected. */
@@ -109,6 +115,8 @@ export class HostDocker {
   async #look(): Promise<void> {
     if (this.#isClosed) return;
     if (this.#unfollow === undefined && !(await this.#follow())) return;
+    for (const id of [...this.#undescribed])
+      if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#ports.subnet();
     const before = this.#network.trouble;
     if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#options.socket)))
@@ -143,6 +151,8 @@ export class HostDocker {
       const actor = fieldsAt(happened, "Actor");
       const { container, oldName } = fieldsAt(actor, "Attributes");
       if (happened["Action"] === "create" || happened["Action"] === "destroy") {
+        if (happened["Type"] === "container" && happened["Action"] === "destroy")
+          this.#ports.forget(String(actor["ID"]));
         if (happened["Type"] !== "network") return;
         if (happened["Action"] === "destroy") this.#network.doubt();
         return this.#networkChanged(actor["ID"]);
@@ -178,6 +188,7 @@ export class HostDocker {
     return this.#byContainer(id, async () => {
       for (const { attachment, names, servers, isHealthy } of await namedEndpointsOf(id)) {
         if (this.#isClosed) return;
+        if (!(await this.#ports.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
         await this.#ports.publish(attachment, names, former, isHealthy);
         if (
           attachment.network === defaultNetwork ||

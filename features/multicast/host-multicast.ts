@@ -9,6 +9,7 @@ import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { listAttached } from "../../host/attachment.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
+import { containerName } from "../containers/descriptions.ts";
 import type { FeatureContext } from "../feature.ts";
 import { listGroupPorts } from "./group-ports.ts";
 import { memberships } from "./memberships.ts";
@@ -69,7 +70,8 @@ export class HostMulticast {
       }));
     const rates =
       this.#rates !== undefined && this.#ports.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
-    return multicastView({ hosts, groupPorts, attached, rates }, networkName);
+    const named = attached.map((one) => ({ ...one, containerId: containerName(this.#ports.store, one) }));
+    return multicastView({ hosts, groupPorts, attached: named, rates }, networkName);
   }
 
   #connected(): void {

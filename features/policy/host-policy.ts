@@ -23,7 +23,7 @@ import { formatIpv4 } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, hostInterfaceName, recordTag } from "../../host/attachment.ts";
+import { type Attachment, hostInterfaceName, identityOf, recordTag } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -128,7 +128,7 @@ export class HostPolicy {
 
   /** Labels of this host's containers that the mesh remembers and this host does not. A router with a twin publishes nothing. */
   async #recall(): Promise<void> {
-    const containers = Array.from(this.#here.values(), ({ containerId }) => containerId);
+    const containers = Array.from(this.#here.values(), identityOf);
     await this.#mesh.recall(containers).catch(ignoring("ROUTER_FENCED"));
   }
 
@@ -207,10 +207,11 @@ export class HostPolicy {
     container: PodInterface & { readonly labelled?: Labelled | undefined },
     signal?: AbortSignal,
   ): Promise<void> {
-    const { pod, labelled, containerId } = container;
+    const { pod, labelled } = container;
+    const identity = identityOf(container);
     if (pod !== undefined && this.#isOfKubernetes) await this.#objectOf(pod, signal);
     this.#here.set(nameOf(container), placed(container));
-    const isLabelled = await this.#mesh.label(containerId, labelled, this.#addressesOf(containerId));
+    const isLabelled = await this.#mesh.label(identity, labelled, this.#addressesOf(identity));
     if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
   }
 
@@ -234,11 +235,9 @@ export class HostPolicy {
     const ended = gone.texts.filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
     if (this.#isFiltering) this.#forgetConnections(ended);
     // The next container with this address must not have the labels.
-    const { containerId } = container;
-    const left = this.#addressesOf(containerId);
-    (left.length === 0 ? this.#mesh.forget(containerId) : this.#mesh.label(containerId, undefined, left)).catch(
-      () => {},
-    );
+    const identity = identityOf(gone);
+    const left = this.#addressesOf(identity);
+    (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() => {});
     this.#settle().catch(() => {});
   }
 
@@ -309,7 +308,7 @@ export class HostPolicy {
     for (const one of this.#here.values()) {
       const tag = this.#isOfKubernetes
         ? (one.pod ?? this.#handedIn.podWith(one.texts))
-        : this.#mesh.uidOf(one.containerId);
+        : this.#mesh.uidOf(identityOf(one));
       if (tag !== undefined) here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
     }
     this.#objects.place(here);
@@ -354,10 +353,8 @@ export class HostPolicy {
   }
 
   /** The addresses of all of a container's interfaces. */
-  #addressesOf(container: string): readonly string[] {
-    return [...this.#here.values()]
-      .filter(({ containerId }) => containerId === container)
-      .flatMap(({ texts }) => texts);
+  #addressesOf(identity: string): readonly string[] {
+    return [...this.#here.values()].filter((one) => identityOf(one) === identity).flatMap(({ texts }) => texts);
   }
 
   /** Some of this host's pods are isolated. */

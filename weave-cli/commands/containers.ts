@@ -15,7 +15,7 @@ export function addContainerCommands(program: Command): void {
   command(program, {
     usage: "attach <words...>",
     summary: "Connect a container to the mesh",
-    details: `CONTAINER is an id or name in podman, Docker or containerd, a process id, or the path or name of a network namespace. ${addressHelp}`,
+    details: `CONTAINER is an id or name in podman, Docker or containerd, a process id, or the path or name of a network namespace. If it is on the network already, the command changes its settings and adds no interface. ${addressHelp}`,
     examples: [
       ["attach web", ""],
       ["attach 10.2.1.3/24 net:default web", "two addresses"],
@@ -34,12 +34,8 @@ export function addContainerCommands(program: Command): void {
       repeated,
     )
     .option("--route <NETWORK>", "reach this network, or default, as weave route ls shows; repeatable", repeated)
-    .option(
-      "--label <KEY=VALUE>",
-      "label for network policies, which ignore containers without labels; repeatable",
-      repeated,
-    )
-    .option("--namespace <NAME>", "namespace for network policies", "default")
+    .option("--label <KEY=VALUE>", "label for network policies, beside those in Docker or podman; repeatable", repeated)
+    .option("--namespace <NAME>", "namespace for network policies (default: the Compose project, or default)")
     .option("--name <NAME>", "DNS name, such as db or db.weave.local (default: the container's name)")
     .option("--without-dns", "do not add a DNS name")
     .action(async (words: string[], options: AttachOptions) => (await import("../attach.ts")).attach(words, options));

@@ -2,8 +2,10 @@
  * Reads JSON that another host, the Kubernetes agent or a person wrote: known fields of the right type and length become new values.
  * An error names the field and the value as kubectl does. Depth needs no limit, because only known fields are followed.
  */
+
 import type { Labels } from "../../../api/policy-types.ts";
 import { isFields, mustBe, shown } from "../../../base/fields.ts";
+import { isLabelKey, isLabelValue, isNamespace, isSubdomain } from "../../../base/labels.ts";
 import { isPrintable } from "../../../base/printable.ts";
 
 export class FieldError extends Error {
@@ -61,7 +63,7 @@ function isOneOf<Word extends string>(value: unknown, words: readonly Word[]): v
 
 /** A namespace's name (RFC 1123). */
 export function dnsLabelOf(value: unknown, where: string): string {
-  if (typeof value === "string" && value.length <= 63 && isSubdomain(value) && !value.includes(".")) return value;
+  if (typeof value === "string" && isNamespace(value)) return value;
   throw wrong(where, value, "up to 63 lowercase letters, digits and hyphens, such as shop");
 }
 
@@ -70,12 +72,6 @@ export function dnsSubdomainOf(value: unknown, where: string): string {
   if (typeof value === "string" && isSubdomain(value)) return value;
   throw wrong(where, value, "up to 253 lowercase letters, digits, hyphens and dots, such as db.v1");
 }
-
-function isSubdomain(text: string): boolean {
-  return text.length <= 253 && text.split(".").every((label) => /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(label));
-}
-
-const labelWord = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
 /**
  * Kubernetes does not limit the number of an object's labels. With a limit here, the owner of a pod or a namespace could add labels
@@ -91,19 +87,12 @@ export function labelsOf(value: unknown, where: string, max?: number): Labels {
 
 /** `app`, or `example.com/app`. */
 export function labelKeyOf(value: unknown, where: string): string {
-  const [name, prefix, ...others] = typeof value === "string" ? value.split("/").reverse() : [];
-  if (
-    name !== undefined &&
-    labelWord.test(name) &&
-    (prefix === undefined || isSubdomain(prefix)) &&
-    others.length === 0
-  )
-    return value as string;
+  if (typeof value === "string" && isLabelKey(value)) return value;
   throw wrong(where, value, "a label's key, such as app or example.com/app");
 }
 
 export function labelValueOf(value: unknown, where: string): string {
-  if (typeof value === "string" && (value === "" || labelWord.test(value))) return value;
+  if (typeof value === "string" && isLabelValue(value)) return value;
   throw wrong(where, value, "a label's value: up to 63 letters, digits, hyphens, dots and underscores");
 }
 

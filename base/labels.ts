@@ -1,0 +1,22 @@
+/** Kubernetes' syntax of labels and names ("Labels and Selectors", "Object Names and IDs"). */
+
+const labelWord = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
+
+/** RFC 1123, in lower case. */
+export function isSubdomain(text: string): boolean {
+  return text.length <= 253 && text.split(".").every((label) => /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(label));
+}
+
+export function isNamespace(text: string): boolean {
+  return text.length <= 63 && isSubdomain(text) && !text.includes(".");
+}
+
+/** `app`, or `example.com/app`. */
+export function isLabelKey(text: string): boolean {
+  const [name = "", prefix, ...others] = text.split("/").reverse();
+  return labelWord.test(name) && (prefix === undefined || isSubdomain(prefix)) && others.length === 0;
+}
+
+export function isLabelValue(text: string): boolean {
+  return text === "" || labelWord.test(text);
+}

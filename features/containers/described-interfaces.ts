@@ -1,0 +1,141 @@
+/**
+ * Applies a container's description to an interface that its runtime made: labels for policies, floating addresses, routes and
+ * names. The port stays closed until that has succeeded (decision 0079).
+ */
+import { apiError } from "../../api/error.ts";
+import { event } from "../../base/machine.ts";
+import { changeRecord, interfacesIn, routeThroughHost } from "../../host/attached-interface.ts";
+import { type Attachment, findAttachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
+import type { Container } from "../../host/container.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import type { AttachHooks, FeatureContext } from "../feature.ts";
+import { ClosedPorts } from "./closed-ports.ts";
+import { destinationsOf } from "./container-routes.ts";
+import {
+  allDescriptions,
+  containerName,
+  describe,
+  labelledIn,
+  type Reported,
+  settingsIn,
+  storeDescription,
+} from "./descriptions.ts";
+import { type AddressOwner, isDockers } from "./owners.ts";
+import { placeOf } from "./placement.ts";
+import type { Settings } from "./settings.ts";
+
+export interface Described {
+  readonly attachment: Attachment;
+  /** The networks that the container must send to its host through this interface. */
+  readonly destinations: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export class DescribedInterfaces {
+  readonly #ports: FeatureContext;
+  readonly #prepare: AttachHooks["beforeAttach"];
+  readonly #closed: ClosedPorts;
+  /** By port, a sentence about settings that are not in force. */
+  readonly #troubles = new Map<string, string>();
+  /** By port, the name of the interface in its container. */
+  readonly #names = new Map<string, string>();
+
+  /** `prepare`: brings all rules for an interface into force. */
+  constructor(ports: FeatureContext, prepare: AttachHooks["beforeAttach"]) {
+    this.#ports = ports;
+    this.#prepare = prepare;
+    this.#closed = new ClosedPorts(ports.kernel);
+  }
+
+  /** Closes the ports of these interfaces. They need not exist yet. */
+  close(pending: readonly Pick<Attachment, "containerId" | "interface">[]): Promise<void> {
+    return this.#closed.close(pending.map((one) => hostInterfaceName(one.containerId, one.interface)));
+  }
+
+  /** Call it after an interface is gone, or was not made. */
+  forget(owner: AddressOwner): Promise<void> {
+    const port = hostInterfaceName(owner.container, owner.interface);
+    this.#troubles.delete(port);
+    this.#names.delete(port);
+    return this.#closed.open(port);
+  }
+
+  nameInside(attachment: Attachment): string {
+    return this.#names.get(attachment.hostInterface) ?? attachment.interface;
+  }
+
+  warnings(): readonly string[] {
+    return [...new Set(this.#troubles.values())];
+  }
+
+  /** The networks that any known container sends to its host. An unknown container must not reach them by another way. */
+  destinationsOfAll(): readonly string[] {
+    const routes = allDescriptions(this.#ports.store).flatMap((one) => settingsIn(one).routes ?? []);
+    return [...new Set(routes.flatMap(destinationsOf))];
+  }
+
+  /**
+   * Call it in the owner's turn. Without `netns` the container does not run yet: its runtime then adds the routes, and a second
+   * call adds the names. `changes` are those of `weave attach`.
+   * @throws CONTAINER_UNKNOWN, and the errors of `describe` and of an attach. A closed port then stays closed
+   */
+  async apply(owner: AddressOwner, container: Reported | Container, changes?: Settings): Promise<Described> {
+    const before = await findAttachment({ containerId: owner.container, interface: owner.interface });
+    if (before === undefined) throw apiError("CONTAINER_UNKNOWN", `${container.name} is not attached`, { ...owner });
+    try {
+      return await this.#apply(before, container, changes);
+    } catch (error) {
+      const state = before.isPending ? "is cut off from the mesh" : "does not have all of its settings";
+      if (changes === undefined)
+        this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
+      throw error;
+    }
+  }
+
+  async #apply(before: Attachment, container: Reported | Container, changes: Settings | undefined): Promise<Described> {
+    const { store, hooks, attached } = this.#ports;
+    const port = before.hostInterface;
+    const description = await describe(store, container, changes);
+    const { allowed = before.allowed, routes = [], names = [] } = settingsIn(description);
+    const destinations = before.network === defaultNetwork ? routes.flatMap(destinationsOf) : [];
+    const attachment: Attachment = {
+      ...before,
+      ...(isDockers({ container: before.containerId }) && { runtimeId: identityOf({ containerId: container.id }) }),
+      isPending: false,
+      allowed,
+      usesRoutes: destinations.length > 0,
+    };
+    await this.#prepare({ ...attachment, labelled: labelledIn(description) }, undefined);
+    storeDescription(store, description, await attached());
+    const siblings = "netns" in container ? await this.#route(attachment, container, destinations) : undefined;
+    await changeRecord(attachment);
+    await this.#closed.open(port);
+    this.#troubles.delete(port);
+    if (!("netns" in container)) return { attachment, destinations, warnings: [] };
+
+    const warnings = [...(names.length === 0 ? [] : await hooks.afterAttach(container, attachment, names))];
+    if (routes.length > 0 && !siblings?.some(({ network }) => network === defaultNetwork))
+      warnings.push("its routes have no effect, because only the network weave has routes");
+    if (warnings.length > 0) this.#report(attachment, `container ${container.name}: ${warnings.join("; ")}`);
+    return { attachment, destinations, warnings };
+  }
+
+  /** Returns all of the container's interfaces. */
+  async #route(attachment: Attachment, { netns }: Container, destinations: readonly string[]) {
+    const all = await interfacesIn(netns);
+    const name = all.find((one) => one.attachment.hostInterface === attachment.hostInterface)?.name;
+    if (name === undefined) {
+      const container = containerName(this.#ports.store, attachment);
+      throw apiError("CONTAINER_UNKNOWN", `the interface has left ${container}`, { container });
+    }
+    this.#names.set(attachment.hostInterface, name);
+    const { gateway } = placeOf(this.#ports.ipam(), [], undefined);
+    await routeThroughHost({ netns, interface: name, gateway }, destinations);
+    return all.map((one) => one.attachment);
+  }
+
+  #report({ hostInterface: port }: Attachment, reason: string): void {
+    if (this.#troubles.get(port) !== reason) this.#ports.event(event("warn", "container-settings-missing", { reason }));
+    this.#troubles.set(port, reason);
+  }
+}

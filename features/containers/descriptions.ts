@@ -1,0 +1,89 @@
+/**
+ * The name and the settings of each container of Docker and podman. They are stored, because they must outlast a restart of the
+ * container and of the host: a runtime does not remember `weave attach`, and may have removed the container's image.
+ */
+import type { Labelled } from "../../api/policy-types.ts";
+import { type Attachment, identityOf } from "../../host/attachment.ts";
+import type { Container } from "../../host/container.ts";
+import { ownLabelsOf } from "../../host/container-labels.ts";
+import type { FeatureContext } from "../feature.ts";
+import { type Settings, settingsOf, withChanges } from "./settings.ts";
+
+type Store = FeatureContext["store"];
+
+export interface Description {
+  /** The runtime's full id. */
+  readonly id: string;
+  readonly name: string;
+  /** A runtime never changes the labels of a container. */
+  readonly fromLabels: Settings;
+  readonly fromAttach: Settings;
+  /** Higher in a later description. */
+  readonly serial: number;
+}
+
+/** What a runtime reports about a container, also before it runs. */
+export type Reported = Pick<Container, "id" | "name" | "runtime" | "labels" | "image">;
+
+const keyPrefix = "containers/";
+/** Of containers that are not attached. Only Docker reports that a container is removed. */
+const stoppedMax = 512;
+
+const keyOf = (id: string) => keyPrefix + identityOf({ containerId: id });
+
+export function descriptionOf(
+  store: Store,
+  container: Pick<Attachment, "containerId" | "runtimeId">,
+): Description | undefined {
+  return read(store, keyPrefix + identityOf(container));
+}
+
+/** For messages. */
+export function containerName(store: Store, container: Pick<Attachment, "containerId" | "runtimeId">): string {
+  return descriptionOf(store, container)?.name ?? identityOf(container);
+}
+
+/** The stored description with these changes, or a new one. Does not store it. @throws as `ownLabelsOf` and `settingsOf` */
+export async function describe(store: Store, container: Reported, changes: Settings = {}): Promise<Description> {
+  const { id, name } = container;
+  const before = read(store, keyOf(id));
+  const fromLabels = before?.fromLabels ?? (container.labels ? settingsOf(await ownLabelsOf(container)) : {});
+  const serial = before?.serial ?? Math.max(0, ...allDescriptions(store).map((one) => one.serial)) + 1;
+  return { id, name, fromLabels, fromAttach: withChanges(before?.fromAttach ?? {}, changes), serial };
+}
+
+/** `weave attach` adds labels to those of the runtime, and replaces the other settings. */
+export function settingsIn({ fromLabels, fromAttach }: Description): Settings {
+  return { ...withChanges(fromLabels, fromAttach), labels: { ...fromLabels.labels, ...fromAttach.labels } };
+}
+
+/** Undefined: neither its runtime nor `weave attach` has labels for it, so it keeps those of its CNI configuration. */
+export function labelledIn(description: Description): Labelled | undefined {
+  if (description.fromLabels.labels === undefined && description.fromAttach.labels === undefined) return undefined;
+  const { namespace = "default", labels = {} } = settingsIn(description);
+  return { namespace, name: description.name, labels };
+}
+
+/** Writes only a change. Forgets the oldest descriptions of containers that are not among `attached`. */
+export function storeDescription(store: Store, description: Description, attached: readonly Attachment[]): void {
+  const key = keyOf(description.id);
+  const value = Buffer.from(JSON.stringify(description));
+  if (value.equals(store.get(key) ?? Buffer.alloc(0))) return;
+  const used = new Set([key, ...attached.map((one) => keyPrefix + identityOf(one))]);
+  const stopped = allDescriptions(store).filter(({ id }) => !used.has(keyOf(id)));
+  const oldest = stopped.toSorted((a, b) => b.serial - a.serial).slice(stoppedMax);
+  store.write([{ key, value }, ...oldest.map(({ id }) => ({ key: keyOf(id), value: undefined }))]);
+}
+
+export function forgetDescription(store: Store, id: string): void {
+  if (store.get(keyOf(id)) !== undefined) store.write([{ key: keyOf(id), value: undefined }]);
+}
+
+export function allDescriptions(store: Store): readonly Description[] {
+  return Array.from(store.keys(keyPrefix)).flatMap((key) => read(store, key) ?? []);
+}
+
+function read(store: Store, key: string): Description | undefined {
+  const value = store.get(key);
+  return value && (JSON.parse(Buffer.from(value).toString()) as Description);
+}

@@ -1,0 +1,49 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { withoutInherited } from "../../host/container-labels.ts";
+import { settingsOf } from "./settings.ts";
+
+const compose = { "com.docker.compose.project": "my_shop", "com.docker.compose.service": "db" };
+const created = { "com.docker.compose.container-number": "1", "com.docker.compose.config-hash": "0".repeat(64) };
+const texts = fc.dictionary(fc.string(), fc.string());
+
+test("whatever labels an image has, they grant nothing and select nothing", () => {
+  fc.assert(
+    fc.property(texts, (more) => {
+      const image = { ...more, ...compose, ...created, "weave.route": "default", "weave.typo": "" };
+      expect(settingsOf(withoutInherited(image, image))).toEqual({ labels: {} });
+    }),
+  );
+});
+
+test("Compose's project and service count, also if Compose built the image", () => {
+  const settings = settingsOf(withoutInherited({ ...compose, ...created, app: "db" }, compose));
+  expect(settings).toEqual({ namespace: "my-shop", labels: { ...compose, app: "db" } });
+});
+
+test("any project and any labels give settings that policies can hold", () => {
+  fc.assert(
+    fc.property(texts, fc.string({ maxLength: 100, size: "max" }), (labels, project) => {
+      const settings = settingsOf({ ...labels, "com.docker.compose.project": project });
+      expect(isNamespace(settings.namespace ?? "default")).toBe(true);
+      for (const [key, value] of Object.entries(settings.labels ?? {}))
+        expect(isLabelKey(key) && isLabelValue(value)).toBe(true);
+    }),
+  );
+});
+
+test("labels are the flags of weave attach, and a wrong one is refused", () => {
+  expect(settingsOf({ "weave.route": "192.168.5.0/24, default", "weave.name": "a,b", "weave.namespace": "x" })).toEqual(
+    {
+      namespace: "x",
+      labels: {},
+      names: ["a", "b"],
+      routes: ["192.168.5.0/24", "default"],
+    },
+  );
+  expect(() => settingsOf({ "weave.routes": "default" })).toThrow("weave.route,");
+  expect(() => settingsOf({ "weave.route": "office" })).toThrow("not a valid IPv4 network");
+  expect(() => settingsOf({ "weave.allow-address": "10.0.0.1/8" })).toThrow("without host bits");
+  expect(() => settingsOf({ "weave.namespace": "Shop" })).toThrow("lowercase");
+});

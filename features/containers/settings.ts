@@ -1,0 +1,63 @@
+/** What a user sets for a container, by its labels or by the flags of `weave attach`. */
+import { apiError } from "../../api/error.ts";
+import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { parseAllowedAddress } from "../../host/allowed-address.ts";
+import { composeProject } from "../../host/container-labels.ts";
+import { destinationsOf } from "./container-routes.ts";
+
+/** An absent field is not set. */
+export interface Settings {
+  /** For policies. */
+  readonly namespace?: string | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** DNS names beside those of the runtime. */
+  readonly names?: readonly string[] | undefined;
+  /** `192.168.5.0/24` or `default`. */
+  readonly routes?: readonly string[] | undefined;
+  /** As `Attachment.allowed`. */
+  readonly allowed?: readonly string[] | undefined;
+}
+
+const prefix = "weave.";
+const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => prefix + flag);
+
+/**
+ * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are skipped.
+ * @throws API_REQUEST_INVALID, ROUTE_INVALID if a label that starts with `weave.` is wrong
+ */
+export function settingsOf(labels: Readonly<Record<string, string>>): Settings {
+  const entries = Object.entries(labels);
+  const invalid = (key: string, wanted: string) =>
+    apiError("API_REQUEST_INVALID", `the label ${key}=${labels[key]} is not valid. Use ${wanted}`, { field: key });
+  const unknown = entries.find(([key]) => key.startsWith(prefix) && !settingLabels.includes(key));
+  if (unknown !== undefined) throw invalid(unknown[0], `one of ${settingLabels.join(", ")}`);
+  const listAt = (key: string) => labels[key]?.split(/[\s,]+/).filter((text) => text !== "");
+
+  const namespace = labels["weave.namespace"] ?? namespaceOfProject(labels[composeProject]);
+  if (namespace !== undefined && !isNamespace(namespace))
+    throw invalid("weave.namespace", "up to 63 lowercase letters, digits and hyphens");
+  const allowed = listAt("weave.allow-address");
+  if (allowed?.some((text) => parseAllowedAddress(text) === undefined))
+    throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
+  const routes = listAt("weave.route");
+  routes?.forEach(destinationsOf);
+  const selectable = entries.filter(
+    ([key, value]) => !key.startsWith(prefix) && isLabelKey(key) && isLabelValue(value),
+  );
+  return { namespace, labels: Object.fromEntries(selectable), names: listAt("weave.name"), routes, allowed };
+}
+
+/** A project's name may contain `_`, and may be longer than a namespace's. */
+function namespaceOfProject(project: string | undefined): string | undefined {
+  const name = project
+    ?.toLowerCase()
+    .replace(/[^a-z0-9]/g, "-")
+    .slice(0, 63)
+    .replace(/^-+|-+$/g, "");
+  return name || undefined;
+}
+
+/** The fields of `later` replace those of `earlier`. */
+export function withChanges(earlier: Settings, later: Settings): Settings {
+  return { ...earlier, ...Object.fromEntries(Object.entries(later).filter(([, value]) => value !== undefined)) };
+}

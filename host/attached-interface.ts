@@ -1,0 +1,53 @@
+/** Finds and changes an interface that exists, whichever runtime put it into its container. */
+import { formatCidr } from "../base/address.ts";
+import { type AttachRequest, arePair, writeRecord } from "./attach.ts";
+import { type Attachment, encodeAlias, listAttached } from "./attachment.ts";
+import { linkLocalAddress } from "./bridge.ts";
+import { routesThrough } from "./inside.ts";
+import { listLinks, setLink } from "./netlink/link.ts";
+import { mainTable, replaceRoutes } from "./netlink/route.ts";
+import { deleteListed } from "./netlink/rtnetlink.ts";
+import { learnsMacs, portIdentityOf } from "./port.ts";
+import { allowPort } from "./spoof.ts";
+
+export interface InterfaceIn {
+  readonly attachment: Attachment;
+  /** Its name in the container. Docker chooses it after the record is written. */
+  readonly name: string;
+}
+
+/** The mesh's interfaces in a network namespace. They are found by their pairs, because a container can change its MAC. */
+export async function interfacesIn(netns: string): Promise<readonly InterfaceIn[]> {
+  const [inner, outer, attached] = await Promise.all([listLinks("veth", netns), listLinks("veth"), listAttached()]);
+  return inner.flatMap((inside) => {
+    const port = inside.parent?.isInOtherNamespace ? outer.find((link) => arePair(link, inside)) : undefined;
+    const attachment = attached.find(({ hostInterface }) => hostInterface === port?.name);
+    return attachment === undefined ? [] : [{ attachment, name: inside.name }];
+  });
+}
+
+/** Writes the record, and the rules that follow from it. @throws HOST_TOO_MANY_ADDRESSES, HOST_NETLINK_REFUSED */
+export async function changeRecord(changed: Attachment): Promise<void> {
+  encodeAlias(changed);
+  await allowPort(changed.hostInterface, portIdentityOf(changed));
+  await setLink(changed.hostInterface, { port: { IFLA_BRPORT_LEARNING: Number(learnsMacs(changed)) } });
+  await writeRecord(changed);
+}
+
+/** Makes `destinations` the only networks that the container sends to its host, beside the range of a routed mesh. */
+export async function routeThroughHost(
+  { netns, interface: device, gateway }: Pick<AttachRequest, "netns" | "interface" | "gateway">,
+  destinations: readonly string[],
+): Promise<void> {
+  const kept = [...destinations, ...(gateway === undefined ? [] : [formatCidr(gateway.range)])];
+  const route = { table: mainTable, device, gateway: linkLocalAddress };
+  await replaceRoutes(
+    destinations.map((destination) => ({ ...route, destination })),
+    netns,
+  );
+  const present = await routesThrough(device, netns);
+  await deleteListed(
+    present.filter((one) => one.gateway === linkLocalAddress && !kept.includes(one.destination)),
+    netns,
+  );
+}

@@ -1,0 +1,55 @@
+/**
+ * The labels that a user gave a container of Docker or podman. Both runtimes merge the image's labels into the container's. The
+ * author of an image must not choose a container's policies or routes, so those labels are left out (decision 0079).
+ */
+import { fieldsAt, isFields } from "../base/fields.ts";
+import type { Container } from "./container.ts";
+import { askDocker } from "./docker.ts";
+import { hostError } from "./error.ts";
+import { run } from "./run.ts";
+
+type Labels = Readonly<Record<string, string>>;
+
+const composePrefix = "com.docker.compose.";
+export const composeProject = `${composePrefix}project`;
+const composeService = `${composePrefix}service`;
+
+/** Asks the runtime about the image, unless the container has no labels. @throws HOST_IMAGE_UNKNOWN */
+export async function ownLabelsOf(
+  container: Pick<Container, "runtime" | "name" | "labels" | "image">,
+): Promise<Labels> {
+  const { labels = {}, image = "", runtime, name } = container;
+  if (Object.keys(labels).length === 0 || image === "") return withoutInherited(labels, {});
+  const inspected = await (runtime === "docker" ? dockerImage(image) : podmanImage(image));
+  if (isFields(inspected)) return withoutInherited(labels, fieldsAt(fieldsAt(inspected, "Config"), "Labels"));
+  const text = `${runtime} did not describe the image of ${name}, so its own labels are unknown. If the image was removed, create the container again`;
+  throw hostError("HOST_IMAGE_UNKNOWN", text, { container: name, image });
+}
+
+/**
+ * Compose writes project and service also into the images that it builds. They count if another label shows that Compose
+ * created the container, because Compose then sets both. Its other labels are bookkeeping.
+ */
+export function withoutInherited(labels: Labels, ofImage: Readonly<Record<string, unknown>>): Labels {
+  const isOwn = (key: string) => labels[key] !== ofImage[key];
+  const isOfCompose = [`${composePrefix}container-number`, `${composePrefix}config-hash`].some(
+    (key) => key in labels && isOwn(key),
+  );
+  const counts = (key: string) =>
+    key === composeProject || key === composeService
+      ? isOfCompose || isOwn(key)
+      : isOwn(key) && !key.startsWith(composePrefix);
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => counts(key)));
+}
+
+async function dockerImage(id: string): Promise<unknown> {
+  const answer = await askDocker(`/images/${encodeURIComponent(id)}/json`);
+  return answer?.status === 200 ? JSON.parse(answer.text) : undefined;
+}
+
+async function podmanImage(id: string): Promise<unknown> {
+  const { status, stdout } = await run("podman", ["image", "inspect", "--format", "json", id], {
+    acceptStatus: [0, 125],
+  });
+  return status === 0 ? (JSON.parse(stdout) as readonly unknown[])[0] : undefined;
+}
