@@ -4,11 +4,18 @@
  * The address is a local route, not an address of the bridge: the reverse-path filter refuses everything from an interface
  * without an address unless a route leads back by it, even in loose mode (bridge.ts). The only such routes are in a table
  * that applies to packets from this address. spoof-rules.ts limits it to port 53, and keeps it off the overlay.
+ *
+ * The server listens on another port, so that a container can publish port 53 on all addresses of the host (decision 0074).
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { linkLocalAddress, linkLocalRoute } from "../../host/bridge.ts";
-import type { KernelState } from "../../host/kernel/state.ts";
+import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
 import { bridgeOf } from "../../host/network-devices.ts";
+import { assign, match, type Rule } from "../../host/nftables/rules.ts";
+
+export const dnsPort = 53;
+/** The port of the server's sockets at `linkLocalAddress` and in containers. Clients never see it. */
+export const socketPort = 6753;
 
 const table = 6784;
 /** Before the rules of a routed mesh (datapath/kernel/routed.ts). */
@@ -34,4 +41,34 @@ export function dnsAddressState(segments: readonly Segment[]): KernelState {
     routes: [linkLocalRoute, ...back],
     routingRules: [{ priority, from: `${linkLocalAddress}/32`, table }],
   };
+}
+
+/** Changes the port of packets to or from `address`. Unlike NAT, this does not switch on connection tracking for the whole host. */
+export function changePort(side: "to" | "from", address: string, before: number, after: number): Rule {
+  const port = side === "to" ? "th dport" : "th sport";
+  return [
+    match(side === "to" ? "ip daddr" : "ip saddr", "==", address),
+    match("meta l4proto", "==", ["tcp", "udp"]),
+    match(port, "==", before),
+    assign(port, after),
+  ];
+}
+
+/** Connection tracking and the host's firewall see port 53. Destination NAT does not: Docker's would take the packet to a container. */
+export function dnsPortTable(isServing: boolean): TableSpec {
+  const hide = [changePort("to", linkLocalAddress, dnsPort, socketPort)];
+  const show = [changePort("to", linkLocalAddress, socketPort, dnsPort)];
+  const answers = [changePort("from", linkLocalAddress, socketPort, dnsPort)];
+  const chains = chainsFrom(
+    { before_nat: hide, after_nat: show, own_before_nat: hide, own_after_nat: show, delivered: hide, answers },
+    {
+      before_nat: { type: "filter", hook: "prerouting", priority: -110 },
+      after_nat: { type: "filter", hook: "prerouting", priority: -90 },
+      own_before_nat: { type: "filter", hook: "output", priority: -110 },
+      own_after_nat: { type: "filter", hook: "output", priority: -90 },
+      delivered: { type: "filter", hook: "input", priority: 1_000 },
+      answers: { type: "filter", hook: "output", priority: -1_000 },
+    },
+  );
+  return { family: "ip", name: "weave_dns", chains: isServing ? chains : [] };
 }

@@ -3,7 +3,7 @@ import { withReading } from "../../base/metric.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { dnsAddressState } from "./dns-address.ts";
+import { dnsAddressState, dnsPortTable } from "./dns-address.ts";
 import { type NamesParts, namesHandlers } from "./handlers.ts";
 import { HostNames, type NamesOptions } from "./host-names.ts";
 import { namesMetrics } from "./metrics.ts";
@@ -34,7 +34,8 @@ export function dnsAddressFeature(
     if (!hasBegun) return;
     const isNeeded = listenAt.length > 0 || machines.interfaces().length > 0;
     const segments = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
-    await context.kernel.set("DNS address", dnsAddressState(isNeeded ? segments : []));
+    const tables = [dnsPortTable(listenAt.length > 0)];
+    await context.kernel.set("DNS address", { ...dnsAddressState(isNeeded ? segments : []), tables });
   };
   networks.watch(declare);
   // A host that joins learns the range with the owners. The reconciler reports a failure.

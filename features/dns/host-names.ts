@@ -63,7 +63,6 @@ interface HostPages {
 
 /** The prefix of owners whose names stay without a container. */
 const hostsOwn = "weave:";
-const port = 53;
 /** A container that ends has no name after as long. */
 const lookMs: Millis = 2_000;
 
@@ -97,7 +96,7 @@ export class HostNames {
     this.#approvals = nameApprovals.on(ports);
     const zone = { domain: options.domain, ttl: options.ttl };
     this.#service = new NameService(
-      { zone, port, resolvConf },
+      { zone, resolvConf },
       { ...options, failed: (reason) => ports.event(event("warn", "name-server-restarts", { reason })) },
     );
   }

@@ -2,10 +2,12 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { networksOf, noClients } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
+import { dnsPort, socketPort } from "./dns-address.ts";
 import { failure, type Responder } from "./responder.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, type Upstream } from "./upstream.ts";
@@ -50,7 +52,6 @@ const unreadBytesMax = 256 * 1024;
 export class DnsServer {
   readonly counts: QuestionCounts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
   clients = noClients;
-  readonly #port: number;
   readonly #responder: Responder;
   readonly #upstream: Upstream;
   readonly #open = new Map<string, Sockets>();
@@ -60,9 +61,8 @@ export class DnsServer {
   readonly #inTurn = oneAtATime();
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(port: number, responder: Responder, upstream: Upstream, isOfMesh: (address: string) => boolean) {
+  constructor(responder: Responder, upstream: Upstream, isOfMesh: (address: string) => boolean) {
     this.#isOfMesh = isOfMesh;
-    this.#port = port;
     this.#responder = responder;
     this.#upstream = upstream;
   }
@@ -97,8 +97,9 @@ export class DnsServer {
   }
 
   async #bind(address: string): Promise<Sockets> {
+    const ownPort = address === linkLocalAddress ? socketPort : dnsPort;
     const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
-    const udp: DatagramSocket = new DatagramSocket(address, this.#port, {
+    const udp: DatagramSocket = new DatagramSocket(address, ownPort, {
       message: (query, { port, address: client }) =>
         this.#take({ query, isStream: false, client, send: (answer) => udp.send(answer, port, client) }),
       // An address that goes away takes its sockets with it; the next call finds that.
@@ -108,7 +109,7 @@ export class DnsServer {
       },
     });
     try {
-      await once(tcp.listen(this.#port, address), "listening");
+      await once(tcp.listen(ownPort, address), "listening");
     } catch (error) {
       close({ udp, tcp });
       throw error;

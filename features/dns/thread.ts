@@ -17,7 +17,6 @@ import { Upstream } from "./upstream.ts";
 
 export interface ThreadSettings {
   readonly zone: Zone;
-  readonly port: number;
   /** The file that lists the upstream servers. */
   readonly resolvConf: string;
 }
@@ -49,12 +48,12 @@ function systemOrder(): Random {
   return { bytes, uint32: () => bytes(4).readUInt32BE() };
 }
 
-function serve(router: MessagePort, { zone, port, resolvConf }: ThreadSettings): void {
+function serve(router: MessagePort, { zone, resolvConf }: ThreadSettings): void {
   let ranges: readonly Prefix[] = [];
   const isOfMesh = (address: string) => ranges.some((range) => prefixContains(range, address));
   const directory = new Directory(isOfMesh);
   const upstream = new Upstream(resolvConf, (address) => server.isAt(address));
-  const server = new DnsServer(port, new Responder(directory, zone, systemOrder()), upstream, isOfMesh);
+  const server = new DnsServer(new Responder(directory, zone, systemOrder()), upstream, isOfMesh);
 
   router.on("message", (message: ToThread) => {
     if (message.kind === "page") {

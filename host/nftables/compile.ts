@@ -41,7 +41,12 @@ const ipv4 = 2;
 /** NFT_SOCKET_CGROUPV2 */
 const socketCgroup = 3;
 const registerBytes = 16;
+/** NFT_PAYLOAD_L4CSUM_PSEUDOHDR: the kernel corrects the checksum of TCP or UDP. */
+const portAt = (offset: number) =>
+  ({ name: "payload", base: headers.transport, offset, len: 2, sreg: first, csumFlags: 1 }) as const;
 const assignments = {
+  "th sport": { type: "inet_service", store: portAt(0) },
+  "th dport": { type: "inet_service", store: portAt(2) },
   "meta mark": { type: "mark", store: { name: "meta", key: metaKeys.mark, sreg: first } },
   "meta priority": { type: "classid", store: { name: "meta", key: metaKeys.priority, sreg: first } },
   "ct zone": { type: "zone", store: { name: "ct", key: trackedKeys.zone, sreg: first } },

@@ -149,6 +149,26 @@ test("a container reaches the DNS server of a host that is not exposed, and noth
   expect(await lab.ok("h2c1", "ip", "neighbour", "show", server)).toContain(mac);
 });
 
+test("another program can have port 53 of all addresses, and its NAT does not take the server's questions", async () => {
+  const bindBoth = `require("node:dgram").createSocket("udp4").bind(53, () =>
+    require("node:net").createServer().listen(53, "0.0.0.0", () => console.log("bound")));`;
+  const other = lab.start("h1", process.execPath, "--eval", bindBoth);
+  onTestFinished(() => other.stop());
+  await other.printed("bound");
+  // As Docker publishes a port, and as a firewall admits DNS.
+  const publish = "fib daddr type local meta l4proto { tcp, udp } th dport 53 dnat to 192.0.2.1";
+  const rules = `table ip other {
+    chain a { type nat hook prerouting priority -100; ${publish}; }
+    chain b { type nat hook output priority -100; ${publish}; }
+    chain c { type filter hook input priority 0; ct state invalid drop; ct state established accept; ip daddr ${server} th dport != 53 drop; }
+  }`;
+  await lab.ok("h1", "nft", rules);
+  onTestFinished(async () => void (await lab.ok("h1", "nft", "delete table ip other")));
+  for (const from of ["h1c1", "h1"])
+    for (const transport of ["+notcp", "+tcp"])
+      expect(await lab.ok(from, "dig", "+short", transport, `@${server}`, "h1c1")).toBe(`${lab.address("h1c1")}\n`);
+});
+
 test("the DNS server answers neither the underlay nor containers of other hosts", async () => {
   const { name: mac } = (await lab.json<StatusView>("h1", "status")).router;
   await lab.ok("h3c1", "ip", "neighbour", "replace", server, "lladdr", mac, "dev", "ethwe");
