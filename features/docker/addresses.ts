@@ -5,44 +5,107 @@
  */
 import { randomBytes } from "node:crypto";
 import type { AddressRequest } from "../../api/address-notation.ts";
-import { type Cidr, cidrContains, formatCidr, parseCidr, parseIpv4 } from "../../base/address.ts";
+import { type Cidr, cidrContains, cidrSize, formatCidr, parseCidr, parseIpv4, subnetOf } from "../../base/address.ts";
 import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
+import { familyOf, ipOf } from "../../base/ip.ts";
+import { ipv6Of } from "../../base/ipv6.ts";
+import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { dockersPrefix, isDockers } from "../containers/owners.ts";
-import { unsupported, wrongIpam } from "./error.ts";
+import { dockerError, unsupported, wrongIpam } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
+import { separateSubnets } from "./network-routes.ts";
 
 /** The name of our address space in Docker. */
 export const addressSpace = "weave";
 /** Docker appends a number to get the interface's name in the container. The same as in Weave Net. */
 export const interfacePrefix = "ethwe";
+const gatewayKey = "com.docker.network.gateway";
 
-export function requestPool(request: Fields, overlay: Overlay): object {
-  if (request["V6"] === true) throw unsupported("--ipv6", "containers of the mesh have IPv6 addresses without it");
-  if (textAt(request, "SubPool") !== undefined)
-    throw unsupported("--ip-range", "each host has a part of the subnet already, and no other gives from it");
+/** With `--ip-range` the pool's id is the subnet, a comma and that range. */
+export function requestPool(request: Fields, overlay: DockerOverlay): object {
   const text = textAt(request, "Pool");
+  if (request["V6"] === true) return requestIpv6Pool(text, overlay);
   // Docker does not name the network here, so the hosts could not agree on a subnet.
   if (text === undefined) throw wrongIpam("--ipam-driver weave needs --subnet");
-  const pool = parseCidr(text);
-  if (pool === undefined) throw wrong("Pool", text, "a subnet");
+  const subnet = parseCidr(text);
+  if (subnet === undefined) throw wrong("Pool", text, "a subnet");
   const range = overlay.range();
-  if (!cidrContains(range, pool.address) || pool.prefixLength < range.prefixLength)
-    throw unsupported(`--subnet ${text}`, `the mesh has the addresses of ${formatCidr(range)}`);
-  const shown = formatCidr(pool);
-  // Docker wants one of each pool. None has this address, and containers leave by Docker's own bridge.
-  return { PoolID: shown, Pool: shown, Data: { "com.docker.network.gateway": shown } };
+  if (!cidrContains(range, subnet.address) || subnet.prefixLength < range.prefixLength) throw outside(subnet, range);
+  const other = overlay.networks.separate().find((one) => overlaps(rangeOf(one.subnet), rangeOf(subnet)));
+  if (other !== undefined && formatCidr(other.subnet) !== formatCidr(subnet) && !isDefault(subnet, overlay)) {
+    const why = `the subnet ${text} overlaps ${formatCidr(other.subnet)} of network ${other.name}`;
+    const remedy = "Choose a --subnet, in Compose a `subnet`, that `weave network ls` does not show";
+    throw dockerError("DOCKER_OPTION_UNSUPPORTED", `${why}. ${remedy}`, { option: "--subnet" });
+  }
+  overlay.latest.subnet = subnet;
+  return poolAnswer(formatCidr(subnet), textAt(request, "SubPool"));
+}
+
+/** `createNetwork` refuses it unless it belongs to the IPv4 subnet. */
+function requestIpv6Pool(text: string | undefined, overlay: DockerOverlay): object {
+  return poolAnswer(text ?? ipv6For(overlay.latest.subnet ?? overlay.range(), overlay), undefined);
+}
+
+function poolAnswer(subnet: string, part: string | undefined): object {
+  // Docker wants a gateway in each pool. No container has this address, and containers leave by Docker's own bridge.
+  return { PoolID: part ? `${subnet},${part}` : subnet, Pool: subnet, Data: { [gatewayKey]: subnet } };
+}
+
+/** Proposes the same subnet on each host. It has the same last bits, so that fixed addresses change only at their start. */
+function outside(subnet: Cidr, range: Cidr): Error {
+  const prefixLength = Math.max(subnet.prefixLength, range.prefixLength + 4);
+  const address = range.address + (subnet.address % cidrSize(range.prefixLength));
+  // The first host gives the first addresses of the range to containers on `weave`.
+  const proposed = formatCidr({
+    address: address + (address === range.address ? cidrSize(prefixLength) : 0),
+    prefixLength,
+  });
+  const text =
+    `the subnet ${formatCidr(subnet)} is not a part of the mesh's range ${formatCidr(range)}. Use --subnet ${proposed}. ` +
+    `In Compose, write \`subnet: ${proposed}\`, and move \`gateway\`, \`ip_range\`, each \`ipv4_address\` and other uses of these addresses into it`;
+  return dockerError("DOCKER_OPTION_UNSUPPORTED", text, { option: "--subnet" });
 }
 
 export async function requestAddress(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
-  const pool = poolOf(request);
-  if (textAt(fieldsAt(request, "Options"), "RequestAddressType") === "com.docker.network.gateway")
-    throw unsupported("--gateway", "containers leave the mesh by Docker's own bridge");
+  const [id = "", partText] = (textAt(request, "PoolID") ?? "").split(",");
+  const text = textAt(request, "Address");
+  // `--gateway`. Docker only displays it.
+  if (textAt(fieldsAt(request, "Options"), "RequestAddressType") === gatewayKey)
+    return { Address: `${text}/${id.split("/")[1]}` };
+  if (familyOf(id) === "IPv6") return { Address: requestIpv6Address(id, text, overlay) };
+  const [pool, part] = [parseCidr(id), parseCidr(partText ?? id)];
+  if (pool === undefined || part === undefined) throw wrong("PoolID", id, "a subnet");
   await ensureNetworkOf(pool, overlay, signal);
   const owner = ownerFor(randomBytes(6).toString("hex"));
-  const { ipv4 } = await overlay.allocate(owner, addressRequestOf(textAt(request, "Address"), pool), signal);
-  return { Address: formatCidr({ address: ipv4.address, prefixLength: pool.prefixLength }), Data: {} };
+  const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal);
+  const given = { address: ipv4.address, prefixLength: pool.prefixLength };
+  if (ipv6 !== undefined) overlay.latest.ipv6.set(ipv6For(pool, overlay), ipv6For(given, overlay));
+  // The prefix of `weave` would overlap the routes of separate networks (network-routes.ts).
+  const isSingle = isDefault(ipv4, overlay) && separateSubnets(overlay).length > 0;
+  return { Address: formatCidr(isSingle ? { ...given, prefixLength: 32 } : given) };
+}
+
+/** Docker asks for it directly after the IPv4 address, and for one container of a network at a time. */
+function requestIpv6Address(pool: string, wanted: string | undefined, overlay: DockerOverlay): string {
+  const address = overlay.latest.ipv6.get(pool);
+  if (address === undefined) throw unsupported("this host has no IPv6 on the mesh", "--ipv6", "`enable_ipv6`");
+  if (wanted === undefined || wanted === ipOf(address)) return address;
+  const why = `a container's IPv6 address follows from its IPv4 address, and would be ${ipOf(address)}`;
+  throw unsupported(why, "--ip6", "`ipv6_address`");
+}
+
+/** The IPv6 subnet or address that belongs to an IPv4 one. @throws DOCKER_OPTION_UNSUPPORTED */
+export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
+  const prefix = overlay.ipv6Prefix();
+  if (prefix === undefined) throw unsupported("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");
+  return ipv6Of(prefix, ipv4);
+}
+
+/** Whether an address with its prefix, or a subnet, is that of the network `weave`. */
+export function isDefault(address: Cidr, overlay: Overlay): boolean {
+  return formatCidr(subnetOf(address)) === formatCidr(overlay.subnet());
 }
 
 /** Before the first address is taken: the mesh creates no network in a subnet that has addresses in use. */
@@ -71,15 +134,8 @@ export function ownerOf(address: number | undefined, overlay: Overlay): AddressO
   return overlay.held().find(({ owner, addresses }) => isDockers(owner) && addresses.some(isIt))?.owner;
 }
 
-function poolOf(request: Fields): Cidr {
-  const text = textAt(request, "PoolID") ?? "";
-  const pool = parseCidr(text);
-  if (pool === undefined) throw wrong("PoolID", text, "a subnet");
-  return pool;
-}
-
-function addressRequestOf(text: string | undefined, pool: Cidr): AddressRequest {
-  if (text === undefined) return { kind: "subnet", subnet: pool };
+function addressRequestOf(text: string | undefined, pool: Cidr, part: Cidr): AddressRequest {
+  if (text === undefined) return { kind: "subnet", subnet: part };
   const address = parseIpv4(text);
   if (address === undefined) throw wrong("Address", text, "an IPv4 address");
   return { kind: "exact", address: { address, prefixLength: pool.prefixLength } };

@@ -13,6 +13,10 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
   return {
     range: () => range,
     subnet: () => range,
+    ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
+    latest: { ipv6: new Map() },
+    networks: { separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
+    dockerNetworks: { names: () => [] },
     isRouted: () => isRouted,
     held: () => held,
     allocate: async (owner: AddressOwner) => {
@@ -29,25 +33,43 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
   } as unknown as DockerOverlay;
 }
 
-const networkWith = (pool: string, multicast: string) => ({
-  IPv4Data: [{ AddressSpace: "weave", Pool: pool }],
-  Options: { "com.docker.network.generic": { "works.weave.multicast": multicast } },
-});
+const pool = { AddressSpace: "weave", Pool: "10.33.0.0/16" };
+const networkWith = (options: object) => ({ IPv4Data: [pool], Options: { "com.docker.network.generic": options } });
+const bridge = "com.docker.network.bridge";
 
-test("multicast is an option where it is on anyway", async () => {
-  const request = networkWith("10.32.0.0/12", "true");
+test("options are accepted if weave behaves as they ask", async () => {
+  const request = networkWith({
+    "works.weave.multicast": "true",
+    [`${bridge}.enable_icc`]: "true",
+    [`${bridge}.enable_ip_masquerade`]: "1",
+    [`${bridge}.host_binding_ipv4`]: "0.0.0.0",
+  });
   expect(await answerDocker("NetworkDriver.CreateNetwork", request, overlayWith([]), signal)).toEqual({});
 });
 
 test.each([
-  ["IpamDriver.RequestPool", { V6: true }, /--ipv6/],
-  ["IpamDriver.RequestPool", { Pool: "10.33.0.0/16", SubPool: "10.33.1.0/24" }, /--ip-range/],
-  ["IpamDriver.RequestPool", { Pool: "10.0.0.0/8" }, /addresses of 10\.32\.0\.0\/12/],
+  [networkWith({ "works.weave.multicast": "false" }), /--opt works.weave.multicast. In Compose, .*`driver_opts`/],
+  [networkWith({ [`${bridge}.enable_icc`]: "false" }), /network policy/],
+  [networkWith({ [`${bridge}.enable_ip_masquerade`]: "false" }), /`internal: true`/],
+  [networkWith({ [`${bridge}.host_binding_ipv4`]: "127.0.0.1" }), /`ports`/],
+  [networkWith({ "com.docker.network.driver.mtu": "large" }), /at least 576/],
+  [{ IPv4Data: [] }, /`enable_ipv4`/],
+  [{ IPv4Data: [pool, pool] }, /second --subnet/],
+  [{ IPv4Data: [{ ...pool, AuxAddresses: { a: "10.33.0.5/16" } }] }, /`ip_range`.*`aux_addresses`/],
+  [{ IPv4Data: [pool], IPv6Data: [{ Pool: "fd01::/64" }] }, /must be fd00::a21:0\/112.*`ipam.config`/],
+  [{ IPv4Data: [{ AddressSpace: "LocalDefault" }] }, /--ipam-driver null NAME.*`driver: weave` under `ipam`/],
+])("the network %j is refused with a remedy", async (request, remedy) => {
+  const answer = await answerDocker("NetworkDriver.CreateNetwork", request, overlayWith([]), signal);
+  expect(answer).toMatchObject({ Err: expect.stringMatching(remedy) });
+});
+
+test.each([
+  ["IpamDriver.RequestPool", { Pool: "172.22.1.0/24" }, /range 10\.32\.0\.0\/12.*`subnet: 10\.38\.1\.0\/24`/],
+  ["IpamDriver.RequestPool", { Pool: "10.0.0.0/8" }, /--subnet 10\.33\.0\.0\/16/],
+  ["IpamDriver.RequestPool", { Pool: "10.46.17.0/24" }, /overlaps 10\.46\.16\.0\/20 of network db/],
   ["IpamDriver.RequestPool", { Pool: 7 }, /Pool must be a text, not 7/],
   ["IpamDriver.RequestAddress", { PoolID: "none" }, /PoolID/],
-  ["NetworkDriver.CreateNetwork", { IPv4Data: [{ AddressSpace: "LocalDefault" }] }, /-d weave --ipam-driver null NAME/],
   ["IpamDriver.RequestPool", {}, /needs --subnet.*--ipam-driver null/],
-  ["NetworkDriver.CreateNetwork", networkWith("10.32.0.0/12", "false"), /--opt/],
   ["NetworkDriver.CreateEndpoint", { Interface: { Address: "10.32.0.9/12" } }, /not asked for/],
   ["NetworkDriver.Join", { EndpointID: "gone" }, /endpoint gone/],
 ])("%s %j is refused", async (call, request, reason) => {

@@ -5,8 +5,9 @@
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, isFields } from "../../base/fields.ts";
 import { addressSpace, releaseAddress, requestAddress, requestPool } from "./addresses.ts";
-import { createEndpoint, createNetwork, deleteEndpoint, endpointInfo, joinEndpoint } from "./endpoints.ts";
+import { createEndpoint, deleteEndpoint, endpointInfo, joinEndpoint } from "./endpoints.ts";
 import type { DockerOverlay } from "./network-names.ts";
+import { createNetwork } from "./network-options.ts";
 
 type Answer = (request: Fields, overlay: DockerOverlay, signal: AbortSignal) => object | Promise<object>;
 

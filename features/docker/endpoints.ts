@@ -6,7 +6,8 @@
  */
 
 import { type Cidr, formatCidr, type Ipv4, parseAddressWithPrefix, parseIpv4, subnetOf } from "../../base/address.ts";
-import { type Fields, fieldsAt, isFields, textAt, wrong } from "../../base/fields.ts";
+import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
+import { ipOf } from "../../base/ip.ts";
 import { writeRecord } from "../../host/attach.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
@@ -14,45 +15,29 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers } from "../containers/owners.ts";
-import { addressSpace, interfacePrefix, ownerFor, ownerOf } from "./addresses.ts";
-import { dockerError, unsupported, wrongIpam } from "./error.ts";
+import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
+import { dockerError } from "./error.ts";
 import { containerOfEndpoint } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
+import { firstRoutes, reconcileRoutes } from "./network-routes.ts";
 
-/** The same option as in Weave Net. */
-const multicastOption = "works.weave.multicast";
-/** The address space of `--ipam-driver null`. */
-const noAddressSpace = "null";
 /** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
 const hostsNetns = "/proc/self/ns/net";
 
-/** @throws DOCKER_MESH_ROUTED, DOCKER_OPTION_UNSUPPORTED */
-export function createNetwork(request: Fields, overlay: Overlay): object {
-  if (overlay.isRouted()) {
-    const text = "this mesh routes, and Docker's networks are segments: attach containers by weave attach";
-    throw dockerError("DOCKER_MESH_ROUTED", text);
-  }
-  const [pool = {}] = Array.isArray(request["IPv4Data"]) ? request["IPv4Data"].filter(isFields) : [];
-  if (![addressSpace, noAddressSpace].includes(textAt(pool, "AddressSpace") ?? ""))
-    throw wrongIpam("Docker would assign the same addresses on each host");
-  const generic = fieldsAt(fieldsAt(request, "Options"), "com.docker.network.generic");
-  for (const [option, value] of Object.entries(generic))
-    if (option !== multicastOption || !["", "true", "1"].includes(String(value)))
-      throw unsupported(`--opt ${option}`, "a network of the mesh has no such option");
-  return {};
-}
-
 /** @throws FIELD_INVALID, DOCKER_ENDPOINT_UNKNOWN, DOCKER_NETWORK_UNKNOWN, NETWORK_REFUSED */
 export async function createEndpoint(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
   const wanted = fieldsAt(request, "Interface");
-  const address = addressOf(wanted);
+  const given = addressOf(wanted);
+  // Only addresses on `weave` have this prefix (network-routes.ts).
+  const isSingle = given?.prefixLength === 32;
+  const address = isSingle ? { ...given, prefixLength: overlay.subnet().prefixLength } : given;
   const owner = address === undefined ? ownerByEndpoint(request) : ownerOf(address.address, overlay);
   if (owner === undefined) {
     const text = textAt(wanted, "Address");
     throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `${text} was not asked for, or is given back`, { address: text });
   }
-  const network = await networkOf(request, address && subnetOf(address), overlay, signal);
+  const { network, mtu } = await networkOf(request, address && subnetOf(address), overlay, signal);
   // Docker may have started after us, and drops traffic that no rule accepts.
   await overlay.assurePassage();
   const mac = textAt(wanted, "MacAddress");
@@ -62,6 +47,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
       netns: hostsNetns,
       interface: owner.interface,
       network,
+      mtu,
       addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
       extras: {
         tag: recordTag(endpointOf(request)),
@@ -78,7 +64,8 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
     Interface: {
       ...(mac === undefined && { MacAddress: attachment.mac }),
       ...(address === undefined && ipv4 !== undefined && { Address: formatCidr(ipv4) }),
-      ...(ipv6 !== undefined && { AddressIPv6: ipv6 }),
+      ...(ipv6 !== undefined &&
+        textAt(wanted, "AddressIPv6") === undefined && { AddressIPv6: isSingle ? `${ipOf(ipv6)}/128` : ipv6 }),
     },
   };
 }
@@ -91,21 +78,22 @@ function addressOf(wanted: Fields): Cidr | undefined {
   return address;
 }
 
-/** The name of the mesh's network, which is created if it is missing. Undefined: the default network. */
+/** The name of the mesh's network, which is created if it is missing, and its MTU. Both are absent for the default network. */
 async function networkOf(
   request: Fields,
   subnet: Cidr | undefined,
   overlay: DockerOverlay,
   signal: AbortSignal,
-): Promise<string | undefined> {
-  if (subnet !== undefined && formatCidr(subnet) === formatCidr(overlay.subnet())) return undefined;
-  const name = await overlay.dockerNetworks.nameOf(textAt(request, "NetworkID") ?? "");
+): Promise<{ readonly network?: string; readonly mtu?: number }> {
+  if (subnet !== undefined && isDefault(subnet, overlay)) return {};
+  const { name, mtu = overlay.mtu } = await overlay.dockerNetworks.get(textAt(request, "NetworkID") ?? "");
   await overlay.ensureNetwork(name, subnet, signal);
-  return name;
+  // Larger frames would not reach other hosts.
+  return { network: name, mtu: Math.min(mtu, overlay.mtu) };
 }
 
 /** @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_TOO_MANY_NETWORKS */
-export async function joinEndpoint(request: Fields, overlay: Overlay): Promise<object> {
+export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Promise<object> {
   const attached = await overlay.attachments();
   const attachment = attachmentOf(request, attached);
   if (attachment === undefined) {
@@ -119,11 +107,15 @@ export async function joinEndpoint(request: Fields, overlay: Overlay): Promise<o
     throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
   await writeRecord({ ...attachment, sandbox, rank });
   await overlay.recordsChanged();
+  if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const throughHost = await openIfKnown(request, attachment, overlay);
   return {
     InterfaceName: { SrcName: waitingName(ownerBy(attachment)), DstPrefix: interfacePrefix },
     StaticRoutes: [
-      ...onLinkRoutes(rank).map((Destination) => ({ Destination, RouteType: 1 })),
+      ...[...onLinkRoutes(rank), ...firstRoutes(attachment, overlay)].map((Destination) => ({
+        Destination,
+        RouteType: 1,
+      })),
       ...throughHost.map((Destination) => ({ Destination, RouteType: 0, NextHop: linkLocalAddress })),
     ],
   };

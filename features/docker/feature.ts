@@ -8,10 +8,12 @@ import type { HostNames } from "../dns/host-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { answerDockersCall } from "./docker.ts";
 import { HostDocker } from "./host-docker.ts";
+import type { DockerOverlay } from "./network-names.ts";
+import { reconcileRoutes } from "./network-routes.ts";
 
 /** `socket`: the path of the router's API. */
 export function dockerFeature(
-  { store, settings, event }: FeatureContext,
+  { store, settings, ipam, event }: FeatureContext,
   socket: string,
   { overlay, names }: { readonly overlay: Overlay; readonly names: HostNames },
 ): HostDocker & Feature {
@@ -21,9 +23,12 @@ export function dockerFeature(
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
       publish: (...given) => names.publish(...given),
-      describe: ({ containerId: container, interface: name }, id) =>
+      describe: ({ containerId: container, interface: name, sandbox }, id) =>
         resolveContainer(`docker:${id}`)
-          .then((running) => overlay.describe({ container, interface: name }, running))
+          .then(async (running) => {
+            await overlay.describe({ container, interface: name }, running);
+            if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);
+          })
           .then(
             () => true,
             () => false,
@@ -32,7 +37,12 @@ export function dockerFeature(
       event,
     },
   );
-  const served = { ...overlay, dockerNetworks: docker.networks };
+  const served: DockerOverlay = {
+    ...overlay,
+    dockerNetworks: docker.networks,
+    ipv6Prefix: () => ipam().ipv6Prefix,
+    latest: { ipv6: new Map() },
+  };
   const handlers: Feature["handlers"] = { "POST /{call}": (call, signal) => answerDockersCall(served, call, signal) };
   return Object.assign(docker, { handlers });
 }

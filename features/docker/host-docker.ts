@@ -54,7 +54,7 @@ const lookMs: Millis = 1_000;
 const sweepMs: Millis = 20_000;
 const followed = {
   type: ["container", "network"],
-  event: ["start", "rename", "connect", "create", "destroy", "health_status"],
+  event: ["start", "rename", "connect", "disconnect", "create", "destroy", "health_status"],
 };
 
 export class HostDocker {

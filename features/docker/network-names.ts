@@ -3,7 +3,7 @@
  * It stores the answers, because a Docker that starts restarts its containers before its API answers.
  */
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
+import { type Fields, fieldsAt, isFields, jsonIn, listAt, textAt } from "../../base/fields.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { askDocker } from "../../host/docker.ts";
 import { oneAtATime } from "../../host/turns.ts";
@@ -12,7 +12,11 @@ import { dockerError } from "./error.ts";
 
 /** The router as Docker's plugin uses it. */
 export interface DockerOverlay extends Overlay {
-  readonly dockerNetworks: Pick<DockerNetworkNames, "nameOf" | "read">;
+  readonly dockerNetworks: Pick<DockerNetworkNames, "get" | "names" | "read">;
+  /** Undefined until the mesh has one. */
+  ipv6Prefix(): Uint8Array | undefined;
+  /** Docker's requests for IPv6 do not name the IPv4 subnet or address that they follow. `ipv6`: the last address of each pool. */
+  readonly latest: { subnet?: Cidr; readonly ipv6: Map<string, string> };
 }
 
 export interface DockerNetwork {
@@ -20,7 +24,12 @@ export interface DockerNetwork {
   readonly name: string;
   /** From `--subnet`; undefined: the mesh chooses it. */
   readonly subnet: Cidr | undefined;
+  readonly mtu: number | undefined;
 }
+
+type StoredNetwork = Pick<DockerNetwork, "name" | "mtu">;
+
+export const mtuOption = "com.docker.network.driver.mtu";
 
 export type NamesStore = DurableState & { write(writes: readonly DurableWrite[]): void };
 
@@ -38,12 +47,20 @@ export class DockerNetworkNames {
   }
 
   /** @throws DOCKER_NETWORK_UNKNOWN */
-  async nameOf(id: string): Promise<string> {
-    const stored = this.#store.get(keyPrefix + id);
-    const name = stored ? Buffer.from(stored).toString() : (await this.read()).find((one) => one.id === id)?.name;
-    if (name !== undefined) return name;
+  async get(id: string): Promise<StoredNetwork> {
+    const network = this.#stored(keyPrefix + id) ?? (await this.read()).find((one) => one.id === id);
+    if (network !== undefined) return network;
     const text = `Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`;
     throw dockerError("DOCKER_NETWORK_UNKNOWN", text, { network: id });
+  }
+
+  /** The stored names. */
+  names(): readonly string[] {
+    return Array.from(this.#store.keys(keyPrefix)).flatMap((key) => this.#stored(key)?.name ?? []);
+  }
+
+  #stored(key: string): StoredNetwork | undefined {
+    return jsonIn(this.#store.get(key)) as StoredNetwork | undefined;
   }
 
   /** Asks Docker, stores new names and forgets those of removed networks. Empty if Docker does not answer. */
@@ -57,7 +74,10 @@ export class DockerNetworkNames {
       const added = networks.filter(({ id }) => !stored.has(keyPrefix + id));
       for (const { id } of networks) stored.delete(keyPrefix + id);
       const writes = [
-        ...added.map(({ id, name }) => ({ key: keyPrefix + id, value: Buffer.from(name) })),
+        ...added.map(({ id, name, mtu }) => ({
+          key: keyPrefix + id,
+          value: Buffer.from(JSON.stringify({ name, mtu })),
+        })),
         ...Array.from(stored, (key) => ({ key, value: undefined })),
       ];
       if (writes.length > 0) this.#store.write(writes);
@@ -68,7 +88,8 @@ export class DockerNetworkNames {
 
 function networkOf(listed: Fields): DockerNetwork {
   const ipam = fieldsAt(listed, "IPAM");
-  const [pool] = textAt(ipam, "Driver") === driver ? listAt(ipam, "Config").filter(isFields) : [];
-  const subnet = pool && parseCidr(textAt(pool, "Subnet") ?? "");
-  return { id: textAt(listed, "Id") ?? "", name: textAt(listed, "Name") ?? "", subnet };
+  const pools = textAt(ipam, "Driver") === driver ? listAt(ipam, "Config").filter(isFields) : [];
+  const [subnet] = pools.flatMap((pool) => parseCidr(textAt(pool, "Subnet") ?? "") ?? []);
+  const mtu = Number(fieldsAt(listed, "Options")[mtuOption]) || undefined;
+  return { id: textAt(listed, "Id") ?? "", name: textAt(listed, "Name") ?? "", subnet, mtu };
 }

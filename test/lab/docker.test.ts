@@ -123,9 +123,6 @@ test("an address and a MAC that a user chose; refuses those of other containers 
   const create = (...words: string[]) => refused("network", "create", "--driver", "weave", ...words, "other");
   expect(await create()).toContain("docker network create -d weave --ipam-driver null NAME");
   expect(await create("--ipam-driver", "weave", "--subnet", "192.168.0.0/24")).toContain("10.32.0.0/12");
-  expect(await create("--ipam-driver", "weave", "--subnet", "10.33.0.0/16", "--gateway", "10.33.0.1")).toContain(
-    "leave --gateway out",
-  );
   await docker("h1", "rm", "--force", "three");
 });
 
@@ -169,6 +166,62 @@ test("a separate network with a subnet, and addresses that a user wants", async 
   expect((await lab.exec("h1", dockerClient, "exec", "one", "ping", "-c1", "-W1", far)).status).toBe(1);
   await docker("h2", "rm", "--force", "asked");
   await Promise.all(hosts.map((host) => docker(host, "network", "rm", "backend")));
+});
+
+test("a container is on weave and on separate networks, in either order, and keeps its routes to the whole mesh", async () => {
+  const on = (line: string) => docker("h1", ...line.split(" "));
+  const create = (name: string) => on(`network create -d weave --ipam-driver null ${name}`);
+  const routes = async (name: string) =>
+    (await on(`exec ${name} ip route`)).match(/^10\.[\d./]+/gm)?.filter((route) => !subnets.includes(route));
+  const far = await Promise.all([addressOf("h2", "two", "IPAddress"), addressOf("h2", "two", "GlobalIPv6Address")]);
+  const reach = far.map((address) => `ping -c1 -W5 ${address}`).join(" && ");
+  // Before release 28 Docker configures a container's interfaces in the order of their networks' names.
+  await Promise.all([create("early"), create("zlate")]);
+  await on(`run -d --name aa --network early ${busyboxImage}`);
+  await on(`run -d --name zz --network zlate ${busyboxImage}`);
+  const networks = await lab.client("h1").call("GET /v1/networks");
+  const subnets: readonly string[] = networks.slice(1).map(({ subnet }) => subnet);
+  const near = await Promise.all([
+    on("inspect -f {{.NetworkSettings.Networks.early.IPAddress}} aa"),
+    on("inspect -f {{.NetworkSettings.Networks.zlate.IPAddress}} zz"),
+  ]);
+  const reachAll = [reach, ...near.map((address) => `ping -c1 -W5 ${address}`)].join(" && ");
+
+  await docker(
+    "h1",
+    ..."create --name all --network weave --ip 10.32.7.8".split(" "),
+    busyboxImage,
+    "sh",
+    "-c",
+    reachAll,
+  );
+  for (const network of ["early", "zlate"]) await on(`network connect ${network} all`);
+  await on("start --attach all");
+
+  // `one` is older than these networks.
+  for (const step of ["early one", "zlate one", "weave aa", "zlate aa"]) await on(`network connect ${step}`);
+  for (const name of ["one", "aa"]) await docker("h1", "exec", name, "sh", "-c", reachAll);
+  for (const network of ["early", "zlate"]) await on(`network disconnect ${network} one`);
+  await on(`run -d --name only --network weave ${busyboxImage}`);
+  for (const name of ["one", "only"])
+    await until(async () => (await routes(name))?.join() === "10.32.0.0/12", { what: `the route of ${name}` });
+  await on("rm --force aa zz all only");
+  await on("network rm early zlate");
+});
+
+test("a network's MTU, IPv6, gateway and range of addresses", async () => {
+  const options = `--subnet 10.37.1.0/24 --gateway 10.37.1.1 --ip-range 10.37.1.64/26 --ipv6 --attachable --label a=b
+    --opt com.docker.network.driver.mtu=1300 --opt com.docker.network.bridge.name=br-own`;
+  const create = `network create -d weave --ipam-driver weave ${options} tuned`.split(/\s+/);
+  await Promise.all(hosts.map((host) => docker(host, ...create)));
+  await docker("h2", ..."run -d --name fixed --network tuned --ip 10.37.1.9".split(" "), busyboxImage);
+  const ipv6 = await docker("h2", "inspect", "-f", "{{.NetworkSettings.Networks.tuned.GlobalIPv6Address}}", "fixed");
+  const script = `ping -c1 -w30 10.37.1.9 && ping -c1 -w30 ${ipv6} && ip address show ethwe0`;
+  expect(await docker("h1", "run", "--rm", "--network", "tuned", busyboxImage, "sh", "-c", script)).toMatch(
+    /mtu 1300 .*inet 10\.37\.1\.(6[4-9]|[7-9]\d|1[0-2]\d)\/24/s,
+  );
+  await docker("h2", "rm", "--force", "fixed");
+  await Promise.all(hosts.map((host) => docker(host, "network", "rm", "tuned")));
 });
 
 test("the network is back after docker system prune removed it", async () => {

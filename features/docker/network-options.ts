@@ -1,0 +1,78 @@
+/** Checks the options of `docker network create` and of Compose's `networks:`. An option takes effect, is harmless, or is refused. */
+import { parseCidr } from "../../base/address.ts";
+import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
+import { addressSpace, ipv6For } from "./addresses.ts";
+import { dockerError, unsupported, wrongIpam } from "./error.ts";
+import { type DockerOverlay, mtuOption } from "./network-names.ts";
+
+/** The address space of `--ipam-driver null`. */
+const noAddressSpace = "null";
+/** As Docker reads a boolean. */
+const yes = /^(1|t|true)$/i;
+
+/** The values that each of `driver_opts` may have, and the alternative to other values. */
+const driverOptions = new Map<string, { readonly accepts: (value: string) => boolean; readonly instead?: string }>([
+  [
+    mtuOption,
+    { accepts: (value) => /^\d+$/.test(value) && Number(value) >= 576, instead: "Use a number of at least 576" },
+  ],
+  // Docker reads these two itself.
+  ["com.docker.network.enable_ipv4", { accepts: (value) => yes.test(value) }],
+  ["com.docker.network.enable_ipv6", { accepts: () => true }],
+  // The router names its bridges.
+  ["com.docker.network.bridge.name", { accepts: () => true }],
+  ["com.docker.network.bridge.default_bridge", { accepts: (value) => !yes.test(value) }],
+  [
+    "com.docker.network.bridge.enable_icc",
+    { accepts: (value) => yes.test(value), instead: "Separate its containers with a network policy" },
+  ],
+  [
+    "com.docker.network.bridge.enable_ip_masquerade",
+    {
+      accepts: (value) => yes.test(value),
+      instead: "For a network without a way out use --internal, in Compose `internal: true`",
+    },
+  ],
+  [
+    "com.docker.network.bridge.host_binding_ipv4",
+    { accepts: (value) => value === "0.0.0.0", instead: "Name the address in each --publish, in Compose in `ports`" },
+  ],
+  // The same option as in Weave Net.
+  ["works.weave.multicast", { accepts: (value) => value === "" || yes.test(value) }],
+]);
+
+/** @throws DOCKER_MESH_ROUTED, DOCKER_OPTION_UNSUPPORTED */
+export function createNetwork(request: Fields, overlay: DockerOverlay): object {
+  if (overlay.isRouted()) {
+    const text = "this mesh routes, and Docker's networks are segments: attach containers by weave attach";
+    throw dockerError("DOCKER_MESH_ROUTED", text);
+  }
+  checkPools(request, overlay);
+  const given = fieldsAt(fieldsAt(request, "Options"), "com.docker.network.generic");
+  for (const [option, value] of Object.entries(given)) {
+    const { accepts, instead } = driverOptions.get(option) ?? {};
+    if (accepts?.(String(value))) continue;
+    const why = `weave does not support ${option}=${value}${instead === undefined ? "" : `. ${instead}`}`;
+    throw unsupported(why, `--opt ${option}`, `\`${option}\` from \`driver_opts\``);
+  }
+  return {};
+}
+
+function checkPools(request: Fields, overlay: DockerOverlay): void {
+  const poolsAt = (key: string) => listAt(request, key).filter(isFields);
+  const [[ipv4, ...more], ipv6] = [poolsAt("IPv4Data"), poolsAt("IPv6Data")];
+  if (ipv4 === undefined) throw unsupported("a network of weave always has IPv4", "--ipv4=false", "`enable_ipv4`");
+  const space = textAt(ipv4, "AddressSpace");
+  if (space === noAddressSpace) return;
+  if (space !== addressSpace) throw wrongIpam("Docker would assign the same addresses on each host");
+  if (more.length > 0)
+    throw unsupported("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
+  if (Object.keys(fieldsAt(ipv4, "AuxAddresses")).length > 0) {
+    const why = "weave reserves no single addresses. Keep them free with --ip-range, in Compose `ip_range`";
+    throw unsupported(why, "--aux-address", "`aux_addresses`");
+  }
+  const subnet = parseCidr(textAt(ipv4, "Pool") ?? "");
+  if (subnet === undefined || ipv6.every((pool) => textAt(pool, "Pool") === ipv6For(subnet, overlay))) return;
+  const why = `the IPv6 subnet of this network must be ${ipv6For(subnet, overlay)}, which is the default`;
+  throw unsupported(why, "the IPv6 --subnet", "it from `ipam.config`");
+}

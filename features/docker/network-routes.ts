@@ -1,0 +1,64 @@
+/**
+ * Lets a container be on `weave` and on separate networks, whose subnets lie inside that of `weave`. Docker refuses an address
+ * whose subnet overlaps a route of the container. So the routes of `weave` leave the other subnets out (decision 0077).
+ */
+import { type Cidr, formatCidr, subnetOf } from "../../base/address.ts";
+import { ipOf, type Prefix, prefixContains } from "../../base/ip.ts";
+import { ipv6Of } from "../../base/ipv6.ts";
+import type { Attachment } from "../../host/attachment.ts";
+import { routesThrough } from "../../host/inside.ts";
+import { listLinks } from "../../host/netlink/link.ts";
+import { mainTable, replaceRoutes } from "../../host/netlink/route.ts";
+import { deleteListed } from "../../host/netlink/rtnetlink.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { queuesByName } from "../../host/turns.ts";
+import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
+import type { DockerOverlay } from "./network-names.ts";
+
+const bySandbox = queuesByName();
+
+/** The subnets of the separate networks that this host's Docker has. A container that starts may be on any of them. */
+export function separateSubnets(overlay: DockerOverlay): readonly Cidr[] {
+  const names = overlay.dockerNetworks.names();
+  return overlay.networks.separate().flatMap(({ name, subnet }) => (names.includes(name) ? [subnet] : []));
+}
+
+/** The routes that Docker adds to a new interface. None if its address has the subnet's prefix, which implies the route. */
+export function firstRoutes(attachment: Attachment, overlay: DockerOverlay): readonly Prefix[] {
+  const others = attachment.network === defaultNetwork ? separateSubnets(overlay) : [];
+  return others.length === 0 ? [] : routesAround(others, attachment, overlay);
+}
+
+/**
+ * Makes the routes of a running container's interface on `weave` leave out exactly the subnets of its other networks.
+ * @param sandbox as in the records of its interfaces
+ */
+export async function reconcileRoutes(sandbox: string, netns: string, overlay: DockerOverlay): Promise<void> {
+  if (overlay.networks.separate().length === 0) return;
+  await bySandbox(sandbox, async () => {
+    const attached = (await overlay.attachments()).filter((one) => one.sandbox === sandbox);
+    const own = attached.find(({ network, waits }) => network === defaultNetwork && waits !== true);
+    const device = own && (await listLinks("veth", netns)).find(({ mac }) => mac === own.mac)?.name;
+    if (own === undefined || device === undefined) return;
+    const others = attached.flatMap(({ network, addresses }) => (network === defaultNetwork ? [] : addresses));
+    const wanted: readonly string[] = routesAround(others.map(subnetOf), own, overlay);
+    const whole = routesAround([], own, overlay);
+    const present = (await routesThrough(device, netns)).filter(
+      ({ gateway, destination }) => !gateway && whole.some((subnet) => prefixContains(subnet, ipOf(destination))),
+    );
+    const missing = wanted.filter((one) => !present.some(({ destination }) => destination === one));
+    const outdated = present.filter(({ destination }) => !wanted.includes(destination));
+    await replaceRoutes(
+      missing.map((destination) => ({ table: mainTable, destination, device })),
+      netns,
+    );
+    await deleteListed(outdated, netns);
+  });
+}
+
+/** The subnet of `weave` without `others`, in each family that the interface has. */
+function routesAround(others: readonly Cidr[], { ipv6 }: Attachment, overlay: DockerOverlay): readonly Prefix[] {
+  const blocks = without(rangeOf(overlay.subnet()), joined(others.map(rangeOf))).flatMap(alignedBlocks);
+  const prefix = ipv6.length > 0 ? overlay.ipv6Prefix() : undefined;
+  return [...blocks.map(formatCidr), ...(prefix === undefined ? [] : blocks.map((block) => ipv6Of(prefix, block)))];
+}
