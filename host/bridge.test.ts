@@ -93,6 +93,15 @@ test("Docker's chain gets our rules once, more for a gateway, and they go again;
   await host.run("iptables", "-D", "DOCKER-USER", "-i", "weave", "-o", "br-+", "-j", "RETURN");
   await allowForwarding("weave", host.path);
   expect(await rules()).toEqual([ours, listed, ...gateway, end]);
+  // Two networks of Docker whose bridges have names of their own. Then it removes one.
+  await host.run("iptables", "-N", "DOCKER-BRIDGE");
+  for (const name of ["old", "shop", "br-1"])
+    await host.run("iptables", "-A", "DOCKER-BRIDGE", "-o", name, "-j", "DROP");
+  await allowForwarding("weave", host.path);
+  await host.run("iptables", "-D", "DOCKER-BRIDGE", "1");
+  await allowForwarding("weave", host.path);
+  const named = "-A DOCKER-USER -i weave -o shop -m comment --comment weave -j RETURN";
+  expect(await rules()).toEqual([ours, listed, ...gateway.toSpliced(3, 0, named), end]);
   await host.run("ip", "address", "flush", "dev", "weave");
   await allowForwarding("weave", host.path);
   expect(await rules()).toEqual([ours, listed, end]);

@@ -53,6 +53,7 @@ export async function withdrawForwarding(bridge: string, netns?: string): Promis
   for (const command of ["iptables", "ip6tables"] as const) {
     if ((await dockerRules(command, netns)) === undefined) continue;
     await withdraw(command, [ruleFor(bridge), ...gatewayRulesFor(bridge)], netns);
+    await reconcileNamedBridges(command, bridge, false, netns);
   }
   if (netns !== undefined || !(await firewalldIsOurs())) return;
   for (const where of firewalldsMemories)
@@ -121,15 +122,35 @@ async function allowInDocker(
   if (!isComplete && areLeft) await withdraw(command, gatewayRulesFor(bridge), netns);
   for (const rule of first)
     if (!(await stand([rule]))) await run(command, ["-w", "5", "-I", dockerChain, "1", ...rule], { netns });
+  if (areLeft) await reconcileNamedBridges(command, bridge, last.length > 0, netns);
   if (!isComplete) await append(command, last, netns);
   return true;
 }
 
+/** Extends `gatewayRulesFor` to the bridges that have a name from `com.docker.network.bridge.name`. Docker's own rules name them. */
+async function reconcileNamedBridges(
+  command: DockerCommand,
+  bridge: string,
+  isGateway: boolean,
+  netns: string | undefined,
+): Promise<void> {
+  const { stdout } = await run(command, ["-w", "5", "-S"], { netns });
+  const namesIn = (rule: RegExp) => new Set(Array.from(stdout.matchAll(rule), ([, name = ""]) => name));
+  const mark = "-m comment --comment weave -j RETURN";
+  const rulesFor = (names: Set<string>) => Array.from(names, (name) => ["-i", bridge, "-o", name, ...mark.split(" ")]);
+  const present = namesIn(new RegExp(`^-A ${dockerChain} -i ${bridge.replace("+", "[+]")} -o (\\S+) ${mark}$`, "gm"));
+  const wanted = isGateway
+    ? namesIn(/^-A DOCKER(?!-USER).* -o (?!br-|docker0 |docker_gwbridge )(\S+)/gm)
+    : new Set<string>();
+  await withdraw(command, rulesFor(present.difference(wanted)), netns);
+  await append(command, rulesFor(wanted.difference(present)), netns, `-i ${bridge} -j ACCEPT`);
+}
+
 /** Older releases of Docker end the chain with a rule that returns; nothing behind it is ever reached. */
-async function append(command: DockerCommand, rules: Rules, netns: string | undefined): Promise<void> {
+async function append(command: DockerCommand, rules: Rules, netns: string | undefined, before = ""): Promise<void> {
   for (const rule of rules) {
     const found = (await dockerRules(command, netns)) ?? [];
-    const end = found.indexOf("-j RETURN");
+    const end = found.findIndex((one) => one === before || one === "-j RETURN");
     const place = end === -1 ? ["-A", dockerChain] : ["-I", dockerChain, String(end + 1)];
     await run(command, ["-w", "5", ...place, ...rule], { netns });
   }

@@ -16,17 +16,24 @@ import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers } from "../containers/owners.ts";
 import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
-import { dockerError } from "./error.ts";
-import { containerOfEndpoint } from "./labels.ts";
+import { dockerError, unsupported } from "./error.ts";
+import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { firstRoutes, reconcileRoutes } from "./network-routes.ts";
 
 /** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
 const hostsNetns = "/proc/self/ns/net";
+const interfaceNameOption = "com.docker.network.endpoint.ifname";
 
 /** @throws FIELD_INVALID, DOCKER_ENDPOINT_UNKNOWN, DOCKER_NETWORK_UNKNOWN, NETWORK_REFUSED */
 export async function createEndpoint(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
+  if (interfaceNameOption in fieldsAt(request, "Options"))
+    throw unsupported(
+      "interfaces of weave cannot be renamed",
+      `--driver-opt ${interfaceNameOption}`,
+      "`interface_name`",
+    );
   const wanted = fieldsAt(request, "Interface");
   const given = addressOf(wanted);
   // Only addresses on `weave` have this prefix (network-routes.ts).
@@ -108,11 +115,12 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   await writeRecord({ ...attachment, sandbox, rank });
   await overlay.recordsChanged();
   if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
-  const throughHost = await openIfKnown(request, attachment, overlay);
+  const container = await containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
+  const throughHost = await openIfKnown(container, attachment, overlay);
   return {
     InterfaceName: { SrcName: waitingName(ownerBy(attachment)), DstPrefix: interfacePrefix },
     StaticRoutes: [
-      ...[...onLinkRoutes(rank), ...firstRoutes(attachment, overlay)].map((Destination) => ({
+      ...[...onLinkRoutes(rank, container?.isGuest), ...firstRoutes(attachment, overlay)].map((Destination) => ({
         Destination,
         RouteType: 1,
       })),
@@ -126,19 +134,23 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
  * answer, the port stays closed until it does. Meanwhile the routes of all containers lead into that port, so that no packet
  * leaves by Docker's own bridge that should not.
  */
-async function openIfKnown(request: Fields, attachment: Attachment, overlay: Overlay): Promise<readonly string[]> {
-  const container = await containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
+async function openIfKnown(
+  container: Joining | undefined,
+  attachment: Attachment,
+  overlay: Overlay,
+): Promise<readonly string[]> {
   if (container !== undefined) return (await overlay.describe(ownerBy(attachment), container)).destinations;
   return attachment.network === defaultNetwork ? overlay.destinationsOfAll() : [];
 }
 
 /**
  * To the DNS server, and for multicast. Docker fails if a container has two routes to one destination. So each rank has another prefix
- * around the server's address, and the container keeps a route whichever network it leaves.
+ * around the server's address, and the container keeps a route whichever network it leaves. The multicast of a guest stays on its
+ * own network.
  */
-function onLinkRoutes(rank: number): readonly string[] {
+function onLinkRoutes(rank: number, isGuest = false): readonly string[] {
   const toServer = subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank });
-  return [formatCidr(toServer), ...(rank === 0 ? ["224.0.0.0/4"] : [])];
+  return [formatCidr(toServer), ...(rank === 0 && !isGuest ? ["224.0.0.0/4"] : [])];
 }
 
 /** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */

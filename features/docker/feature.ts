@@ -13,7 +13,7 @@ import { reconcileRoutes } from "./network-routes.ts";
 
 /** `socket`: the path of the router's API. */
 export function dockerFeature(
-  { store, settings, ipam, event }: FeatureContext,
+  { store, settings, ipam, event, allowForwarding }: FeatureContext,
   socket: string,
   { overlay, names }: { readonly overlay: Overlay; readonly names: HostNames },
 ): HostDocker & Feature {
@@ -34,6 +34,7 @@ export function dockerFeature(
             () => false,
           ),
       forget: (id) => forgetDescription(store, id),
+      allowForwarding,
       event,
     },
   );

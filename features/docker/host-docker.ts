@@ -46,6 +46,8 @@ export interface DockerPorts {
   describe(attachment: Attachment, id: string): Promise<boolean>;
   /** Docker has removed the container. */
   forget(id: string): void;
+  /** Adapts our rules in Docker's firewall to its networks. */
+  allowForwarding(): Promise<void>;
   event(event: EventOutput): void;
 }
 
@@ -155,7 +157,8 @@ export class HostDocker {
           this.#ports.forget(String(actor["ID"]));
         if (happened["Type"] !== "network") return;
         if (happened["Action"] === "destroy") this.#network.doubt();
-        return this.#networkChanged(actor["ID"]);
+        await this.#networkChanged(actor["ID"]);
+        return this.#ports.allowForwarding();
       }
       // The container may have a bridge that is new.
       await this.#redirect();

@@ -12,6 +12,7 @@ import { event } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
+import { dockerPid } from "../../host/docker.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -366,11 +367,13 @@ export class HostNetworks {
   async #sweep({ interfaces }: KernelChanges): Promise<void> {
     const hasBridges = this.here().length > 1;
     if (hasBridges && interfaces) await this.#inTurn(() => this.#removeUnused());
+    // Docker may have started.
+    if (hasBridges && interfaces) await this.#inTurn(() => this.#isolate());
     await this.#redeclare();
   }
 
   #isolate(): Promise<void> {
-    return this.#ports.kernel.set("networks", isolationState(this.here()));
+    return this.#ports.kernel.set("networks", isolationState(this.here(), dockerPid() !== undefined));
   }
 
   async #notify(): Promise<void> {

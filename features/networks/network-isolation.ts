@@ -21,14 +21,18 @@ const dockersGateway = "docker_gwbridge";
  */
 const forgedQuestions: Rule = [match("ip daddr", "==", linkLocalAddress), match("fib saddr . iif oif", "==", 0), drop];
 
-/** `networks`: those that have a bridge on this host. */
-export function isolationState(networks: readonly number[]): KernelState {
+/**
+ * @param networks those that have a bridge on this host
+ * @param hasDocker the exception for Docker's published ports turns on connection tracking, which other hosts do not need
+ */
+export function isolationState(networks: readonly number[], hasDocker: boolean): KernelState {
   if (networks.every((network) => network === defaultNetwork)) return { tables: [{ ...table, chains: [] }] };
   const between = (from: string, to: string) => [match("iifname", "==", from), match("oifname", "==", to)];
   const rules: readonly Rule[] = [
     // With br_netfilter, bridged frames pass this hook too.
     [match(["iifname", "oifname"], "==", set(same.name)), accept],
     [...between(anyBridge, anyBridge), drop],
+    ...(hasDocker ? [[match("ct status", "==", "dnat"), accept]] : []),
     [...between(anyBridge, dockersGateway), drop],
     [...between(dockersGateway, anyBridge), drop],
   ];

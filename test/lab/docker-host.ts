@@ -13,8 +13,8 @@ import { type LabProgram, type MeshLab, until } from "./mesh-lab.ts";
 /** By path: another client may come first. In a host it is the client of the host's release, and so is /usr/bin/docker-compose. */
 export const dockerClient = "/usr/bin/docker";
 
-const releases = [20, 26, 28] as const;
-/** 20 is Debian 12's, which is installed. 26 is Debian 13's, and 28 is from Debian's next release. */
+const releases = [20, 26, 28, 29] as const;
+/** 20 is Debian 12's, which is installed. 26 is Debian 13's, and 28 is from Debian's next release. 29 needs Go, so CI does not run it. */
 export type DockerRelease = (typeof releases)[number];
 
 function chosenRelease(): DockerRelease {
@@ -68,7 +68,7 @@ exec dockerd --data-root "$own/data" --host unix:///var/run/docker.sock --storag
 /** Which Docker a host runs. */
 export interface DockerOptions {
   readonly release?: DockerRelease;
-  /** More flags for dockerd. */
+  /** More flags for dockerd. By default those in WEAVE_TEST_DOCKER_FLAGS, such as `--firewall-backend nftables`. */
   readonly flags?: readonly string[];
 }
 
@@ -79,7 +79,7 @@ export async function startDocker(
   folder: string,
   options: DockerOptions = {},
 ): Promise<LabProgram> {
-  const { release = dockerRelease, flags = [] } = options;
+  const { release = dockerRelease, flags = process.env["WEAVE_TEST_DOCKER_FLAGS"]?.split(" ") ?? [] } = options;
   const programs = await programsOf(release);
   const own = join(folder, host);
   await mkdir(own, { recursive: true });

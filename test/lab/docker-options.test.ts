@@ -1,0 +1,136 @@
+/**
+ * The table of Docker's options in docs/docker.md, in a mesh whose hosts run different releases of Docker. Each host has the
+ * container `web-HOST` on `weave`, and tests use that of the next host. The tests of a host build on each other.
+ */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { dockerClient, dockerRelease, endContainers, startDocker } from "./docker-host.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
+
+const releases = "WEAVE_TEST_DOCKER" in process.env ? [dockerRelease, dockerRelease] : ([20, 26, 28] as const);
+const hosts = releases.map((release, at) => ({
+  release,
+  host: `h${at + 1}`,
+  number: at + 1,
+  next: ((at + 1) % releases.length) + 1,
+}));
+const lab = meshLab({ hosts: hosts.length, containers: 0 });
+const underlay = (number: number) => `10.99.0.${number}`;
+const web = (number: number) => `10.32.7.${number}`;
+let folder: string;
+
+/** Runs a line of the shell, in which `docker` is the host's client. */
+const shell = async (host: string, line: string) =>
+  (await lab.ok(host, "sh", "-ec", `docker() { ${dockerClient} "$@"; }; ${line}`)).trim();
+/** Prints the page, or "failed". A test that expects that waits for the shorter time. */
+const get = (address: string, seconds = 20) => `timeout ${seconds} wget -qO- ${address} || echo failed`;
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "weave-options-"));
+  await makeBusyboxImage(folder);
+  await writeFile(join(folder, "resolv.conf"), `nameserver ${underlay(1)}\n`);
+  await Promise.all(
+    hosts.map(async ({ host, release, number }) => {
+      await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
+      await startDocker(lab, host, folder, { release });
+      // Docker sets this policy only if it enables forwarding itself, and a lab's hosts forward already.
+      await shell(host, `iptables -P FORWARD DROP; docker load --quiet --input ${folder}/busybox.tar`);
+      await until(async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0, {
+        what: `the network of ${host}`,
+        everyMs: 300,
+      });
+      await shell(host, `docker run -d --name web-${host} --network weave --ip ${web(number)} -p 8080:80 ${webImage}`);
+    }),
+  );
+});
+
+afterAll(async () => {
+  await lab.lab("down");
+  await endContainers(folder);
+  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+});
+
+describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, number, next }) => {
+  const type = async (...lines: string[]) => (await shell(host, lines.join("; "))).split("\n");
+  const run = (flags: string, ...script: string[]) =>
+    type(`docker run --rm ${flags} ${busyboxImage} sh -c '${script.join("; ")}'`);
+  const inside = (name: string, ...script: string[]) => type(`docker exec ${name} sh -c '${script.join("; ")}'`);
+  const multicast = 'ip route get 239.1.1.1 | grep -o "eth[a-z]*"';
+  const [near, far] = [`${underlay(number)}:8080`, `${underlay(next)}:8080`];
+
+  describe("options", { concurrent: false }, () => {
+    test("--link, --mac-address, --network container:, and --link-local-ip with its label", async () => {
+      const [mac, linkLocal] = [`02:00:00:00:08:0${number}`, `169.254.9.${number}`];
+      const flags = `--mac-address ${mac} --link-local-ip ${linkLocal} --label weave.allow-address=${linkLocal}`;
+      await type(`docker run -d --name all --network weave --link web-${host}:near ${flags} ${webImage}`);
+      const script = [get("near"), get(`web-h${next}`), "cat /sys/class/net/ethwe0/address", multicast];
+      expect(await run("--network container:all", ...script)).toEqual(["hello", "hello", mac, "ethwe"]);
+      const route = `ip route add ${linkLocal} dev ethwe0`;
+      expect(await run("--network weave --cap-add NET_ADMIN", route, get(linkLocal))).toEqual(["hello"]);
+    });
+
+    test("network connect and disconnect leave the way out, the ports and multicast where they are", async () => {
+      await type(`docker run -d --name guest -p 8081:80 ${webImage}`);
+      for (const step of ["network connect weave", "restart -t 0"]) {
+        await type(`docker ${step} guest`);
+        expect(await inside("guest", get(web(next)), multicast, get(far))).toEqual(["hello", "eth", "hello"]);
+      }
+      await type("docker network disconnect weave guest");
+      expect(await inside("guest", "ls /sys/class/net")).toEqual(["eth0", "lo"]);
+      expect(await type(get("127.0.0.1:8081"))).toEqual(["hello"]);
+    });
+
+    test.runIf(release >= 28)("--driver-opt and --gw-priority", async () => {
+      const option = "driver-opt=com.docker.network.endpoint";
+      const flags = `--network name=weave,gw-priority=1,${option}.sysctls=net.ipv4.conf.IFNAME.log_martians=1`;
+      expect(await run(flags, "cat /proc/sys/net/ipv4/conf/ethwe0/log_martians", get(far))).toEqual(["1", "hello"]);
+      await expect(run(`--network name=weave,${option}.ifname=mesh`, "true")).rejects.toThrow("`interface_name`");
+    });
+
+    test("--publish works from everywhere, also on a host with a separate network", async () => {
+      const [gateway] = await type(
+        "weave expose",
+        "docker network create -d weave --ipam-driver null apart",
+        `docker run -d --name apart --network apart -p 8082:80 ${webImage}`,
+        `docker run -d --name attached --network none --cap-add NET_ADMIN ${busyboxImage}`,
+        "weave attach attached",
+      );
+      await inside("attached", `ip route add default via ${gateway}`);
+      const both = [get(near), get(`${underlay(number)}:8082`)];
+      expect(await type(...both, get("127.0.0.1:8080"))).toEqual(["hello", "hello", "hello"]);
+      for (const name of [`web-${host}`, "apart", "guest", "attached"])
+        expect(await inside(name, ...both), name).toEqual(["hello", "hello"]);
+      // Only by the published port.
+      const [wayOut = ""] = await inside("apart", 'ip -4 address show eth0 | grep -o "172[0-9.]*"');
+      for (const name of [`web-${host}`, "attached"]) expect(await inside(name, get(wayOut, 1))).toEqual(["failed"]);
+    });
+
+    test("Docker's own networks and the mesh stay apart on a host that has an address on both", async () => {
+      const option = "-o com.docker.network.bridge.name";
+      const networks = ["", `${option}=named`, `--internal ${option}=inner`];
+      for (const [at, flags] of networks.entries())
+        await type(
+          `docker network create --subnet 172.29.${at}.0/24 ${flags} own${at}`,
+          `docker run -d --name own${at} --network own${at} ${webImage}`,
+        );
+      const script = networks.map((_, at) => get(`172.29.${at}.2`, 1));
+      expect(await type(get("172.29.0.2"), get("172.29.1.2"))).toEqual(["hello", "hello"]);
+      expect(await inside("attached", ...script)).toEqual(["failed", "failed", "failed"]);
+      expect(await inside("own0", get(web(number), 1), get(far), multicast)).toEqual(["failed", "hello", "eth"]);
+    });
+
+    test("--internal has no way out, also for a container that adds a route", async () => {
+      await type("docker network create -d weave --ipam-driver null --internal closed");
+      const script = [
+        "ip route add default via 169.254.67.83",
+        get(far, 1),
+        get(near, 1),
+        get("169.254.67.83:8080", 1),
+      ];
+      expect(await run("--network closed --cap-add NET_ADMIN", ...script)).toEqual(["failed", "failed", "failed"]);
+    });
+  });
+});
