@@ -1,11 +1,13 @@
 /** Finds and changes an interface that exists, whichever runtime put it into its container. */
+
 import { formatCidr } from "../base/address.ts";
 import { type AttachRequest, arePair, writeRecord } from "./attach.ts";
 import { type Attachment, encodeAlias, listAttached } from "./attachment.ts";
 import { linkLocalAddress } from "./bridge.ts";
+import { halvesOfDefault } from "./container-route.ts";
 import { routesThrough } from "./inside.ts";
 import { listLinks, setLink } from "./netlink/link.ts";
-import { mainTable, replaceRoutes } from "./netlink/route.ts";
+import { mainTable, type Route, replaceRoutes } from "./netlink/route.ts";
 import { deleteListed } from "./netlink/rtnetlink.ts";
 import { learnsMacs, portIdentityOf } from "./port.ts";
 import { allowPort } from "./spoof.ts";
@@ -39,15 +41,19 @@ export async function routeThroughHost(
   { netns, interface: device, gateway }: Pick<AttachRequest, "netns" | "interface" | "gateway">,
   destinations: readonly string[],
 ): Promise<void> {
-  const kept = [...destinations, ...(gateway === undefined ? [] : [formatCidr(gateway.range)])];
+  const present = (await routesThrough(device, netns)).filter((one) => one.gateway === linkLocalAddress);
+  // Docker connects no further network to a container that has the halves, so they are left out where they are not needed.
+  const isDefault = ({ destination }: Route) => destination === "0.0.0.0/0";
+  const keepsDefault = present.some(isDefault) && halvesOfDefault.every((half) => destinations.includes(half));
+  const wanted = destinations.filter((destination) => !(keepsDefault && halvesOfDefault.includes(destination)));
   const route = { table: mainTable, device, gateway: linkLocalAddress };
   await replaceRoutes(
-    destinations.map((destination) => ({ ...route, destination })),
+    wanted.map((destination) => ({ ...route, destination })),
     netns,
   );
-  const present = await routesThrough(device, netns);
+  const kept = [...wanted, ...(gateway === undefined ? [] : [formatCidr(gateway.range)])];
   await deleteListed(
-    present.filter((one) => one.gateway === linkLocalAddress && !kept.includes(one.destination)),
+    present.filter((one) => !kept.includes(one.destination) && !(keepsDefault && isDefault(one))),
     netns,
   );
 }

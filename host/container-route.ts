@@ -15,6 +15,9 @@ export interface ContainerRoute {
   readonly mtu?: number | undefined;
 }
 
+/** They win over a default route through another interface, which works again after a detach. */
+export const halvesOfDefault: readonly string[] = ["0.0.0.0/1", "128.0.0.0/1"];
+
 /** The kernel's own for IPv6 is 1024. */
 const ipv6Metric = 1_025;
 

@@ -37,7 +37,7 @@ export async function apply(paths: readonly string[], { json = false }: { readon
 /**
  * @example
  * applied shop/db
- *   ! it selects no container yet, so it restricts nothing. Label one on its host:
+ *   ! it selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:
  *     weave attach --namespace shop --label app=db CONTAINER
  */
 export function appliedText({ applied }: PolicyAppliedView): string {
@@ -47,7 +47,7 @@ export function appliedText({ applied }: PolicyAppliedView): string {
       ...(policy.selected > 0
         ? []
         : [
-            "  ! it selects no container yet, so it restricts nothing. Label one on its host:",
+            "  ! it selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:",
             `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
           ]),
     ])

@@ -1,4 +1,4 @@
-/** What a request of `weave attach` means for a container that may be on the network already. */
+/** Interprets a request of `weave attach` for a container that may be on the network already. */
 import type { AttachRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import type { Labelled } from "../../api/policy-types.ts";

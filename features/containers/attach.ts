@@ -59,7 +59,7 @@ import {
 import { routingWarnings } from "./floating.ts";
 import type { MachinePod } from "./machine-plan.ts";
 import type { VirtualMachines } from "./machines.ts";
-import { hostsPrefix, isKept } from "./owners.ts";
+import { hostsPrefix, isDockers, isKept } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 import type { Settings } from "./settings.ts";
 
@@ -105,8 +105,8 @@ export interface Containers extends Feature {
    * @throws as `DescribedInterfaces.apply`
    */
   describe(owner: AddressOwner, container: Reported | Container, changes?: Settings): Promise<Described>;
-  /** The networks that any container of this host, running or not, sends to its host. */
-  destinationsOfAll(): readonly string[];
+  /** Docker starts the container of this closed port before it reports its labels. */
+  awaitLabels(attachment: Attachment): Promise<void>;
   detach(container: string, interfaceName: string | undefined, network?: string): Promise<DetachedView>;
   /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
@@ -325,7 +325,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     join,
     describe: (owner, container, changes) =>
       oneAtATime(owner.container, () => described.apply(owner, container, changes)),
-    destinationsOfAll: () => described.destinationsOfAll(),
+    awaitLabels: (attachment) => described.awaitLabels(attachment),
 
     async detach(text, interfaceName, networkName) {
       const network = networkName === undefined ? undefined : ports.networks.get(networkName);
@@ -374,7 +374,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     async begin(attached) {
       swept = attached;
       adoption.look(attached);
-      await described.close(attached.filter(({ isPending }) => isPending));
+      const pending = attached.filter(({ isPending }) => isPending);
+      await described.close(pending);
+      for (const one of pending) if (isDockers(ownerOf(one))) await described.awaitLabels(one);
     },
 
     warnings: () => [...adoption.warnings(), ...described.warnings()],

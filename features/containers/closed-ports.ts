@@ -12,6 +12,7 @@ const priority = -320;
 export class ClosedPorts {
   readonly #kernel: Kernel;
   readonly #ports = new Set<string>();
+  readonly #held = new Map<string, readonly string[]>();
 
   constructor(kernel: Kernel) {
     this.#kernel = kernel;
@@ -23,7 +24,21 @@ export class ClosedPorts {
     return this.#declare();
   }
 
+  /**
+   * Docker gives such a container a second way out, by a bridge of its own. Until `release`, no container starts a connection by
+   * that bridge to these networks, because the unknown container may have to send them to its host.
+   */
+  hold(port: string, destinations: readonly string[]): Promise<void> {
+    if (destinations.length > 0 && this.#ports.has(port)) this.#held.set(port, destinations);
+    return this.#declare();
+  }
+
+  async release(port: string): Promise<void> {
+    if (this.#held.delete(port)) await this.#declare();
+  }
+
   async open(port: string): Promise<void> {
+    this.#held.delete(port);
     if (this.#ports.delete(port)) await this.#declare();
   }
 
@@ -39,6 +54,18 @@ export class ClosedPorts {
       sets: [setOf(closed, this.#ports)],
       chains: this.#ports.size === 0 ? [] : [chain("prerouting", "iifname"), chain("postrouting", "oifname")],
     };
-    return this.#kernel.set("closed ports", { tables: [table] });
+    const rules = [...new Set([...this.#held.values()].flat())].map((destination) => [
+      match("iifname", "==", "docker_gwbridge"),
+      match("ip daddr", "==", destination),
+      match("ct state", "==", "new"),
+      drop,
+    ]);
+    const hook = { type: "filter", hook: "forward", priority: -10 } as const;
+    const held: TableSpec = {
+      family: "ip",
+      name: table.name,
+      chains: rules.length === 0 ? [] : [{ name: "forward", hook, rules }],
+    };
+    return this.#kernel.set("closed ports", { tables: [table, held] });
   }
 }

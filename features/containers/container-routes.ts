@@ -1,13 +1,12 @@
 /** `weave attach --route`: the container sends these networks to its host, which knows their gateways (`features/subnet-routes/`). */
+
 import type { AttachRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
 import { formatCidr, parseCidr } from "../../base/address.ts";
 import type { AttachExtras } from "../../host/attach.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { halvesOfDefault } from "../../host/container-route.ts";
 import { defaultNetworkName } from "../networks/network.ts";
-
-/** They win over a default route through another interface, which works again after a detach. */
-const halvesOfDefault = ["0.0.0.0/1", "128.0.0.0/1"];
 
 /** A request without routes changes nothing. @throws ROUTE_INVALID, ROUTE_REFUSED */
 export function routesOf(

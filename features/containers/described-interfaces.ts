@@ -68,10 +68,10 @@ export class DescribedInterfaces {
     return [...new Set(this.#troubles.values())];
   }
 
-  /** The networks that any known container sends to its host. An unknown container must not reach them by another way. */
-  destinationsOfAll(): readonly string[] {
+  /** For a container that Docker starts although its labels are unknown: it may be any of those that have routes. */
+  awaitLabels({ hostInterface }: Attachment): Promise<void> {
     const routes = allDescriptions(this.#ports.store).flatMap((one) => settingsIn(one).routes ?? []);
-    return [...new Set(routes.flatMap(destinationsOf))];
+    return this.#closed.hold(hostInterface, routes.flatMap(destinationsOf));
   }
 
   /**
@@ -88,6 +88,8 @@ export class DescribedInterfaces {
       const state = before.isPending ? "is cut off from the mesh" : "does not have all of its settings";
       if (changes === undefined)
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
+      // Other containers must not wait for this one without end.
+      await this.#closed.release(before.hostInterface);
       throw error;
     }
   }

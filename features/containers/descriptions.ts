@@ -22,11 +22,11 @@ export interface Description {
   readonly serial: number;
 }
 
-/** What a runtime reports about a container, also before it runs. */
+/** A container as its runtime reports it, also before it runs. */
 export type Reported = Pick<Container, "id" | "name" | "runtime" | "labels" | "image">;
 
 const keyPrefix = "containers/";
-/** Of containers that are not attached. Only Docker reports that a container is removed. */
+/** The limit for containers that are not attached. Only Docker reports that a container is removed. */
 const stoppedMax = 512;
 
 const keyOf = (id: string) => keyPrefix + identityOf({ containerId: id });

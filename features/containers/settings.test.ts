@@ -1,3 +1,4 @@
+/** The labels of a container as its settings, without those of its image. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";

@@ -1,4 +1,4 @@
-/** What a user sets for a container, by its labels or by the flags of `weave attach`. */
+/** The settings of a container, from its labels or from the flags of `weave attach`. */
 import { apiError } from "../../api/error.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { parseAllowedAddress } from "../../host/allowed-address.ts";

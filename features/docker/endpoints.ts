@@ -11,7 +11,7 @@ import { ipOf } from "../../base/ip.ts";
 import { writeRecord } from "../../host/attach.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
-import { defaultNetwork } from "../../host/network-devices.ts";
+import { halvesOfDefault } from "../../host/container-route.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers } from "../containers/owners.ts";
@@ -116,8 +116,11 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   await overlay.recordsChanged();
   if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const container = await containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
-  const throughHost = await openIfKnown(container, attachment, overlay);
+  const destinations = await openIfKnown(container, attachment, overlay);
+  const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
   return {
+    // With a gateway, Docker does not connect the container to its own bridge.
+    ...(throughHost.length < destinations.length && { Gateway: linkLocalAddress }),
     InterfaceName: { SrcName: waitingName(ownerBy(attachment)), DstPrefix: interfacePrefix },
     StaticRoutes: [
       ...[...onLinkRoutes(rank, container?.isGuest), ...firstRoutes(attachment, overlay)].map((Destination) => ({
@@ -131,8 +134,7 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
 
 /**
  * Applies the container's labels before it starts, and returns the networks that it must send to its host. If Docker does not
- * answer, the port stays closed until it does. Meanwhile the routes of all containers lead into that port, so that no packet
- * leaves by Docker's own bridge that should not.
+ * answer, the port stays closed until it does.
  */
 async function openIfKnown(
   container: Joining | undefined,
@@ -140,7 +142,8 @@ async function openIfKnown(
   overlay: Overlay,
 ): Promise<readonly string[]> {
   if (container !== undefined) return (await overlay.describe(ownerBy(attachment), container)).destinations;
-  return attachment.network === defaultNetwork ? overlay.destinationsOfAll() : [];
+  await overlay.awaitLabels(attachment);
+  return [];
 }
 
 /**

@@ -88,7 +88,7 @@ test("only web reaches db, and no connection of a stranger passes while db and i
   const [db, web, stranger] = [await idOf("h1", "db"), await idOf("h2", "web"), await idOf("h2", "stranger")];
   await untilReached(web, "db");
 
-  const attempt = `(echo tried; timeout 1 wget -qO- http://${dbAddress}:5432 2>/dev/null) >>/tmp/log &`;
+  const attempt = `(echo tried; nc -w1 ${dbAddress} 5432 </dev/null 2>/dev/null && echo passed) >>/tmp/log &`;
   await docker(
     "h2",
     "exec",
@@ -96,14 +96,20 @@ test("only web reaches db, and no connection of a stranger passes while db and i
     stranger,
     "sh",
     "-c",
-    `while [ ! -e /tmp/stop ]; do ${attempt} usleep 10000; done`,
+    `while [ ! -e /tmp/stop ]; do ${attempt} usleep 15000; done`,
   );
   const log = async () => (await docker("h2", "exec", stranger, "cat", "/tmp/log")).split("\n");
   for (let restarts = 0; restarts < 3 || (await log()).length < 1_000; restarts++) await docker("h1", "restart", db);
-  // Docker now starts db before its API answers, so only the closed port protects db.
+  const leak = "ping -c1 -W1 10.99.0.2 && touch /leaked; touch /tried; sleep 1000";
+  const exit = ["--label", "weave.route=default", "--restart", "always", "--stop-signal", "KILL"];
+  await start("h1", "crawler", ...exit, busyboxImage, "sh", "-c", `rm -f /tried; ${leak}`);
+  // Docker now starts containers before its API answers, so their labels are unknown at first.
   await daemons[0]?.stop();
   await startDocker(lab, "h1", folder);
   await untilReached(web, "db");
+  const files = () => docker("h1", "exec", "crawler", "ls", "/");
+  await until(async () => (await files()).includes("tried"), { what: "the crawler's first packet" });
+  expect(await files()).not.toContain("leaked");
   await docker("h2", "exec", stranger, "touch", "/tmp/stop");
   expect((await log()).filter((line) => line !== "tried")).toEqual([]);
 });

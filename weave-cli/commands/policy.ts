@@ -23,7 +23,7 @@ export function addPolicyCommands(program: Command): void {
     usage: "apply <paths...>",
     summary: "Apply policies from files or folders to the whole mesh",
     details:
-      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers that were attached with --label. Files may also contain Namespaces with labels. If there is an error, nothing is applied. On a Kubernetes node use kubectl instead.",
+      "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. On a Kubernetes node use kubectl instead.",
     examples: [
       ["policy apply policies/", "all manifests in a folder"],
       ["policy apply deny-all.yaml", ""],
