@@ -29,6 +29,10 @@ export interface Container {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The id of that image. */
   readonly image?: string | undefined;
+  /** `starting`, `healthy` or `unhealthy`; undefined without a health check. */
+  readonly health?: string | undefined;
+  /** The id of the pod of podman whose network it holds. */
+  readonly pod?: string | undefined;
 }
 
 /**
@@ -124,7 +128,13 @@ interface Inspected {
   readonly Id: string;
   readonly Name: string;
   readonly Image?: string;
-  readonly State: { readonly Running: boolean; readonly Pid: number };
+  readonly State: {
+    readonly Running: boolean;
+    readonly Pid: number;
+    readonly Health?: { readonly Status: string } | null;
+  };
+  readonly IsInfra?: boolean;
+  readonly Pod?: string;
   readonly Config?: {
     readonly Hostname?: string;
     readonly Domainname?: string;
@@ -138,7 +148,8 @@ function fromInspection(inspected: Inspected, runtime: "podman" | "docker"): Can
   const hostname = [inspected.Config?.Hostname, inspected.Config?.Domainname].filter(Boolean).join(".");
   const name = inspected.Name.replace(/^\//, "");
   const [labels, image] = [inspected.Config?.Labels ?? {}, inspected.Image];
-  return { id: inspected.Id, name, netns, pid: isUp ? pid : undefined, runtime, hostname, labels, image };
+  const [health, pod] = [inspected.State.Health?.Status, inspected.IsInfra ? inspected.Pod : undefined];
+  return { id: inspected.Id, name, netns, pid: isUp ? pid : undefined, runtime, hostname, labels, image, health, pod };
 }
 
 async function dockerContainer(text: string): Promise<readonly Candidate[]> {

@@ -126,6 +126,7 @@ async function handOver(child: ChildProcess, server: Server): Promise<void> {
 /** A program that answers as long as we live, and ends with us: its input is closed then. */
 export interface Resident {
   write(text: string): void;
+  readonly stop: () => void;
 }
 
 /** Starts a resident program. `onLine` gets each line of its output; `onEnd` is called once, also if it does not start. */
@@ -134,8 +135,9 @@ export function runResident(
   netns: string | undefined,
   onLine: (line: string) => void,
   onEnd: (reason: string) => void,
+  args: readonly string[] = [],
 ): Resident {
-  const [program, ...words] = inNamespace(netns, command, []);
+  const [program, ...words] = inNamespace(netns, command, args);
   const child = spawn(program, words, { detached: true, stdio: ["pipe", "pipe", "ignore"] });
   let rest = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -149,7 +151,7 @@ export function runResident(
   // Let this process end while the child runs. Callers that wait for an answer have their own timers.
   child.unref();
   for (const stream of [child.stdin, child.stdout]) (stream as Socket).unref();
-  return { write: (text) => void child.stdin.write(text) };
+  return { write: (text) => void child.stdin.write(text), stop: () => void child.kill() };
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The list of features. `features/README.md` shows how to add one. */
 import type { RunPaths } from "../api/paths.ts";
 import { cniFeature } from "../cni/feature.ts";
-import { answerNetavark } from "../cni/netavark/answer.ts";
+import { podmanFeature } from "../cni/netavark/feature.ts";
 import { containersOf } from "../features/containers/attach.ts";
 import { Entrances } from "../features/containers/entrances.ts";
 import { exposureOf } from "../features/containers/exposure.ts";
@@ -75,7 +75,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     refusedSenders,
     { name: "containers' API", handlers: containersHandlers({ ...context, containers, exposure, names, overlay }) },
     cniFeature(overlay),
-    { name: "podman", handlers: { "POST /v1/netavark": (...call) => answerNetavark({ overlay, names }, ...call) } },
+    podmanFeature(context, { overlay, names }),
   ];
   return { list, networks, policy, containers, names, docker, flows, refusedSenders, ready };
 }

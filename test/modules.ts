@@ -103,7 +103,7 @@ export const modules: Readonly<Record<string, Module>> = {
   },
   "cni/netavark": {
     job: "the router as podman's network plugin (netavark)",
-    imports: ["base", "host", "api", "features/networks", "features/containers", "cni", "features/dns"],
+    imports: ["base", "host", "api", "features", "features/networks", "features/containers", "cni", "features/dns"],
   },
   "features/dns": {
     job: "names of containers: publishes this host's, and answers DNS questions",

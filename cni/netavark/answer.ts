@@ -14,12 +14,15 @@ import type { HostNames } from "../../features/dns/host-names.ts";
 import { checkedAddress } from "../../features/dns/user-input.ts";
 import { type Attachment, findAttachment } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { mayBeKnownToPodman } from "../../host/podman.ts";
 import { namespaceOf } from "../namespace.ts";
 import { inputOf, networkOf, ownerOf, type Setup, setupOf, storedNetwork, unsupported } from "./call.ts";
+import { type PodmanContainers, podmanTag, speedUpArp } from "./containers.ts";
 
 interface Parts {
   readonly overlay: Overlay;
   readonly names: HostNames;
+  readonly containers: PodmanContainers;
 }
 
 /** The executable prints the text. Errors that have a code become an answer; others are faults and pass. */
@@ -63,6 +66,11 @@ async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): P
 async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSignal): Promise<Fields> {
   const { overlay, names } = parts;
   const { owner, network, mac } = setup;
+  if (!(await mayBeKnownToPodman(owner.container)))
+    throw unsupported(
+      "the router cannot read this container's labels, because `podman ps --all` does not list it for root. " +
+        "Run the router on podman's host, and choose podman's storage in /etc/containers/storage.conf, not with --root",
+    );
   // Also here: the network may have been removed from the mesh since podman stored it.
   const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
   const addressRequests = await addressRequestsFor(overlay, subnet, setup.ipv4);
@@ -71,7 +79,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     { destination: "0.0.0.0/0", gateway: gateways.ipv4 },
     { destination: "::/0", gateway: gateways.ipv6 },
   ].filter(({ gateway }) => gateway !== undefined);
-  const extras = { mac, routes, masquerade: !network.isInternal };
+  const extras = { mac, routes, masquerade: !network.isInternal, tag: podmanTag, isPending: true };
   const joining = {
     id: owner.container,
     interface: owner.interface,
@@ -83,12 +91,15 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   const attachment = await overlay.join(joining, signal);
   try {
     assertHasIpv6(attachment, setup.ipv6);
-    if (network.hasDns) await names.publish(attachment, setup.names, undefined);
+    await speedUpArp(netns, owner.interface);
+    // Unhealthy until its port is open.
+    if (network.hasDns) await names.publish(attachment, setup.names, undefined, false);
   } catch (error) {
     // netavark does not tear down the network that failed.
     await tearDown(parts, owner);
     throw error;
   }
+  parts.containers.reconcile(owner.container);
   const subnets = [
     ...attachment.addresses.map((cidr) => ({ ipnet: formatCidr(cidr), gateway: gateways.ipv4 })),
     ...attachment.ipv6.map((ipnet) => ({ ipnet, gateway: gateways.ipv6 })),

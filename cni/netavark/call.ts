@@ -116,10 +116,8 @@ export function setupOf(input: Fields): Setup {
   const addresses = textsOf("--ip", listAt(options, "static_ips"));
   const ipv4 = addresses.flatMap((text) => parseIpv4(text) ?? []);
   const ipv6 = addresses.filter((text) => parseIpv4(text) === undefined).map(normalIpv6);
-  // podman adds the short id as an alias. It would double the names that all hosts store.
-  const names = textsOf("--network-alias", [input["container_name"], ...listAt(options, "aliases")]).filter(
-    (name) => name !== owner.container.slice(0, 12),
-  );
+  // podman adds the short id and the host name to the aliases.
+  const names = textsOf("--network-alias", [input["container_name"], ...listAt(options, "aliases")]);
   return { owner, network, names, ipv4, ipv6, mac };
 }
 

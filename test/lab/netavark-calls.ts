@@ -1,7 +1,14 @@
-/** Calls podman's plugin as netavark does: the real executable, on the first host of a lab. */
+/**
+ * Calls podman's plugin as netavark does: the real executable, on the first host of a lab. There is no podman then, so a script
+ * answers the router's questions about the containers. podman.test.ts has podman itself.
+ */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 import { labRun } from "../../weave-cli/lab/exec.ts";
+import { programsFolder } from "../../weave-cli/lab/host-process.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 const executable = fileURLToPath(new URL("../../build/weave-cni", import.meta.url));
@@ -13,8 +20,23 @@ interface Output {
   readonly dns_server_ips?: readonly string[];
 }
 
+/** The last argument is the container's id. */
+const podman = '#!/bin/sh\nfor id; do :; done\ncat "$0.$id" || exit 125\n';
+
+/** The container's process ends with the lab. */
+async function startContainer(lab: MeshLab, id: string, netns: string): Promise<void> {
+  const program = lab.start("h1", "nsenter", `--net=${netns}`, "sh", "-c", "echo $$; exec sleep infinity");
+  await program.printed("\n");
+  const script = join(programsFolder(hostNamed(await readLab(lab.name), "h1")), "podman");
+  await writeFile(script, podman, { mode: 0o755 });
+  const inspected = { Id: id, Name: "web", State: { Running: true, Pid: Number(program.stdout()) } };
+  await writeFile(`${script}.${id}`, JSON.stringify([inspected]));
+}
+
 export function netavarkCaller(lab: MeshLab) {
   return async (words: readonly string[], input: object, environment: readonly string[] = []) => {
+    const [command, netns = ""] = words;
+    if (command === "setup" && "container_id" in input) await startContainer(lab, String(input.container_id), netns);
     const args = [...environment, "bash", "-c", 'exec -a weave "$@"', "bash", executable, ...words];
     const request = { lab: lab.name, member: "h1", command: "env", args };
     const { status, stdout } = await labRun(request, { input: JSON.stringify(input), timeoutMs: 100_000 });

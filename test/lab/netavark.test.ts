@@ -1,6 +1,6 @@
 /**
  * podman's plugin, called as netavark calls it: the real executable, a real router and real namespaces.
- * test/package/podman.test.ts has podman 5 itself.
+ * podman.test.ts has podman 5 itself.
  */
 import { expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
@@ -41,7 +41,7 @@ test("setup gives addresses, a default route and names, and teardown takes them 
   const server = status?.dns_server_ips?.[0] ?? "";
   const lookUp = () => pod.run("sh", "-c", `busybox nslookup -type=a www.weave.local ${server} || true`);
   await until(async () => (await lookUp()).stdout.includes("10.32.7.7"), { what: "the alias to resolve" });
-  expect(await namesOf("a")).toEqual(["web.weave.local", "www.weave.local"]);
+  expect(await namesOf("a")).toEqual(["aaaaaaaaaaaa.weave.local", "web.weave.local", "www.weave.local"]);
 
   for (const _repeat of [1, 2]) expect(await plugin(["teardown", pod.path], web)).toBeUndefined();
   expect([await hasInterface(pod), await namesOf("a")]).toEqual([false, []]);

@@ -5,6 +5,7 @@
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { run } from "../../host/run.ts";
 import { archiveImages } from "./image-archive.ts";
 import type { MeshLab } from "./mesh-lab.ts";
@@ -21,17 +22,45 @@ export async function podmanSetUp(lab: MeshLab, host: string, folder: string): P
 
 /** The same without an image. */
 export async function podmanConfigure(lab: MeshLab, host: string, folder: string): Promise<void> {
-  const own = join(folder, host);
+  await lab.ok(host, "mount", "--bind", await writeConfiguration(join(folder, host)), "/etc/containers");
+}
+
+/**
+ * Makes Debian 13's podman 5 the host's `podman`, with weave's plugin and without an image. The host needs a /run of its own, which
+ * `startDocker` gives it. Call it again after a reboot.
+ */
+export async function podman5Configure(lab: MeshLab, host: string, folder: string): Promise<void> {
+  const installer = fileURLToPath(new URL("podman-5.sh", import.meta.url));
+  const programs = (await run("sh", [installer], { timeoutMs: 280_000 })).stdout.trim();
+  const own = join(folder, host, "podman-5");
+  const more = `helper_binaries_dir = ["${programs}"]
+[network]
+network_backend = "netavark"
+netavark_plugin_dirs = ["${own}"]
+`;
+  const configuration = await writeConfiguration(own, "/run/podman-5", more);
+  const plugin = fileURLToPath(new URL("../../build/weave-cni", import.meta.url));
+  // The containers' namespaces end with the host only if /run/netns is not the machine's.
+  const script = `ln -sf ${plugin} ${own}/weave
+    mount --bind ${configuration} /etc/containers
+    mount --bind ${programs}/podman /usr/bin/podman
+    mount --make-rprivate /run/netns
+    mount -t tmpfs tmpfs /run/netns`;
+  await lab.ok(host, "sh", "-ec", script);
+}
+
+/** Returns the folder for /etc/containers. `runFolder`: for state that a reboot clears. `more`: the end of containers.conf. */
+export async function writeConfiguration(own: string, runFolder = own, more = ""): Promise<string> {
   const configuration = join(own, "etc");
   await mkdir(configuration, { recursive: true });
   await writeFile(join(configuration, "policy.json"), '{"default":[{"type":"insecureAcceptAnything"}]}\n');
   await writeFile(join(configuration, "registries.conf"), "");
   await writeFile(
     join(configuration, "storage.conf"),
-    `[storage]\ndriver = "overlay"\ngraphroot = "${own}/images"\nrunroot = "${own}/run"\n`,
+    `[storage]\ndriver = "overlay"\ngraphroot = "${own}/images"\nrunroot = "${runFolder}/run"\n`,
   );
-  await writeFile(join(configuration, "containers.conf"), containersConfiguration(own));
-  await lab.ok(host, "mount", "--bind", configuration, "/etc/containers");
+  await writeFile(join(configuration, "containers.conf"), containersConfiguration(own, runFolder) + more);
+  return configuration;
 }
 
 /** Removes a host's containers and their mounts, if there are any. */
@@ -40,15 +69,18 @@ export async function podmanClear(lab: MeshLab, host: string): Promise<void> {
 }
 
 /** Where CAP_SYS_RESOURCE is missing nothing may raise a limit, and podman's defaults would. */
-function containersConfiguration(own: string): string {
+function containersConfiguration(own: string, runFolder: string): string {
   return `[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+pids_limit = 0
 [engine]
 cgroup_manager = "cgroupfs"
-events_logger = "none"
+events_logger = "file"
+# The default is shared memory, which all hosts of a lab have in common.
+lock_type = "file"
 runtime = "runc"
 static_dir = "${own}/libpod"
-tmp_dir = "${own}/tmp"
+tmp_dir = "${runFolder}/tmp"
 volume_path = "${own}/volumes"
 `;
 }

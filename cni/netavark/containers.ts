@@ -1,0 +1,180 @@
+/**
+ * Reads the labels and the health of podman's containers. netavark passes neither, and podman answers about a container only when it
+ * has started. So a container starts with a closed port, which opens when podman has answered (decision 0078).
+ */
+import { WeaveError } from "../../base/error.ts";
+import { type EventOutput, event } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Overlay } from "../../features/containers/overlay.ts";
+import type { HostNames } from "../../features/dns/host-names.ts";
+import { type Attachment, recordTag } from "../../host/attachment.ts";
+import { resolveContainer } from "../../host/container.ts";
+import { followPodman, inspectPod, type PodmanEvent } from "../../host/podman.ts";
+import { writeSysctls } from "../../host/sysctl.ts";
+import { atMost, queuesByName } from "../../host/turns.ts";
+
+/** In the records of podman's interfaces. No CNI network can have this name. */
+export const podmanTag: string = recordTag("netavark:");
+
+const firstRetryMs: Millis = 100;
+const retryMsMax: Millis = 10_000;
+/** Each is a process of podman. */
+const readsAtOnce = 4;
+const fastArpMs: Millis = 50;
+
+/**
+ * Call it before the container starts. Its first packet waits for an answer to ARP, which the closed port drops. The kernel would ask
+ * again only after a second, and fail after three.
+ */
+export function speedUpArp(netns: string, name: string): Promise<void> {
+  return setArpRetries(netns, name, fastArpMs, 30_000 / fastArpMs);
+}
+
+/** To the kernel's defaults. A request that is still unanswered would fail then, so it first gets the time for some more. */
+function restoreArpLater(netns: string, name: string): void {
+  // The container may have ended.
+  setTimeout(() => setArpRetries(netns, name, 1_000, 3).catch(() => {}), 20 * fastArpMs).unref();
+}
+
+function setArpRetries(netns: string, name: string, everyMs: Millis, count: number): Promise<void> {
+  const folder = `net/ipv4/neigh/${name}`;
+  return writeSysctls({ [`${folder}/retrans_time_ms`]: `${everyMs}`, [`${folder}/mcast_solicit`]: `${count}` }, netns);
+}
+
+interface Ports {
+  readonly overlay: Pick<Overlay, "attachments" | "describe">;
+  readonly names: Pick<HostNames, "setHealth">;
+  event(event: EventOutput): void;
+}
+
+/** A container with a health check, or the container that holds the network of a pod. */
+interface Watched {
+  readonly pod: string | undefined;
+  /** The status in the last event about the container, or about each container of the pod. */
+  readonly statuses: Map<string, PodmanEvent["status"]>;
+}
+
+export class PodmanContainers {
+  readonly name = "podman";
+  readonly #ports: Ports;
+  readonly #byContainer = queuesByName();
+  readonly #limited = atMost(readsAtOnce);
+  readonly #watched = new Map<string, Watched>();
+  readonly #retries = new Map<string, { readonly timer: NodeJS.Timeout; readonly trouble: string | undefined }>();
+  /** Ends the subscription to podman's events; undefined: there is none. */
+  #unfollow: (() => void) | undefined;
+  /** From the end of a subscription to the next event. */
+  #eventsTrouble: string | undefined;
+  #isClosed = false;
+
+  constructor(ports: Ports) {
+    this.#ports = ports;
+  }
+
+  begin(attached: readonly Attachment[]): void {
+    const ids = attached.filter(({ tag }) => tag === podmanTag).map(({ containerId }) => containerId);
+    // Later, because labels need all features, and the launch must not wait for podman.
+    for (const id of new Set(ids)) this.#retry(id, firstRetryMs, undefined);
+  }
+
+  afterDetach({ containerId: id }: Pick<Attachment, "containerId">): void {
+    if (this.#watched.has(id) || this.#retries.has(id)) this.reconcile(id);
+  }
+
+  warnings(): readonly string[] {
+    const troubles = Array.from(this.#retries.values(), ({ trouble }) => trouble);
+    return [...troubles, this.#eventsTrouble].filter((trouble) => trouble !== undefined);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unfollow?.();
+  }
+
+  /** Applies the container's labels and health in the background, and retries until that succeeds or the container is gone. */
+  reconcile(id: string, retryMs = firstRetryMs): void {
+    void this.#byContainer(id, async () => {
+      if (this.#isClosed) return;
+      try {
+        if (!(await this.#limited(() => this.#apply(id)))) return this.#retry(id, retryMs, undefined);
+        clearTimeout(this.#retries.get(id)?.timer);
+        this.#retries.delete(id);
+      } catch (error) {
+        // podman also connects containers that it starts later, or that end at once.
+        const isStopped = error instanceof WeaveError && error.code === "HOST_CONTAINER_NOT_RUNNING";
+        const trouble = `cannot read the labels and the health of podman's container ${id.slice(0, 12)}: ${(error as Error).message}`;
+        this.#retry(id, retryMs, isStopped || retryMs === firstRetryMs ? undefined : trouble);
+      }
+    });
+  }
+
+  #retry(id: string, afterMs: Millis, trouble: string | undefined): void {
+    const before = this.#retries.get(id);
+    clearTimeout(before?.timer);
+    if (trouble !== undefined && trouble !== before?.trouble)
+      this.#ports.event(event("warn", "container-settings-missing", { reason: trouble }));
+    const timer = setTimeout(() => this.reconcile(id, Math.min(2 * afterMs, retryMsMax)), afterMs).unref();
+    this.#retries.set(id, { timer, trouble });
+  }
+
+  /** False: its labels could not be applied, which `describe` has reported. */
+  async #apply(id: string): Promise<boolean> {
+    const { overlay, names } = this.#ports;
+    const attachments = (await overlay.attachments()).filter((one) => one.containerId === id && one.tag === podmanTag);
+    if (attachments.length === 0) {
+      this.#unwatch(id);
+      return true;
+    }
+    const askedAtMs = Date.now();
+    const container = await resolveContainer(`podman:${id}`);
+    const { pod, health, netns } = container;
+    if (pod !== undefined || health !== undefined) this.#watch(id, pod, askedAtMs);
+    const isPassing = health === undefined || health === "healthy";
+    const { name, isHealthy } =
+      pod === undefined ? { name: container.name, isHealthy: isPassing } : await inspectPod(pod);
+    for (const attachment of attachments) {
+      const owner = { container: id, interface: attachment.interface };
+      if (!(await overlay.describe(owner, { ...container, name }).catch(() => false))) return false;
+      if (attachment.isPending) restoreArpLater(netns, attachment.interface);
+    }
+    await names.setHealth(id, isHealthy);
+    return true;
+  }
+
+  /** `sinceMs`: a Unix time before podman reported the present health. */
+  #watch(id: string, pod: string | undefined, sinceMs: number): void {
+    const isNew = !this.#watched.has(id);
+    if (isNew) this.#watched.set(id, { pod, statuses: new Map() });
+    // An event of the last moment was not yet known to concern this container.
+    if (isNew && this.#unfollow !== undefined) this.reconcile(id);
+    if (this.#unfollow !== undefined || this.#isClosed) return;
+    const onEnd = (reason: string) => {
+      if (this.#unfollow !== unfollow) return;
+      this.#unfollow = undefined;
+      this.#eventsTrouble = `names follow the health of podman's containers only every ${retryMsMax / 1_000} seconds, because podman events ${reason}. Check events_logger in containers.conf`;
+      for (const one of this.#watched.keys()) this.#retry(one, retryMsMax, undefined);
+    };
+    const unfollow = followPodman(sinceMs, (happened) => this.#onEvent(happened), onEnd);
+    this.#unfollow = unfollow;
+  }
+
+  #unwatch(id: string): void {
+    this.#watched.delete(id);
+    if (this.#watched.size > 0) return;
+    this.#unfollow?.();
+    this.#unfollow = undefined;
+    this.#eventsTrouble = undefined;
+  }
+
+  /** podman reports each run of a health check, also if the result is the same. */
+  #onEvent({ container, pod, status }: PodmanEvent): void {
+    this.#eventsTrouble = undefined;
+    for (const [id, watched] of this.#watched) {
+      const isMeant = id === container || (pod !== undefined && pod === watched.pod);
+      if (!isMeant || watched.statuses.get(container) === status) continue;
+      if (status === "died") watched.statuses.delete(container);
+      else watched.statuses.set(container, status);
+      this.reconcile(id);
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/** Asks this host's podman, which has no daemon, by its command. */
+import { WeaveError } from "../base/error.ts";
+import { isFields, textAt } from "../base/fields.ts";
+import { run, runResident } from "./run.ts";
+
+/** A container has started or ended, or its health check has run. */
+export interface PodmanEvent {
+  readonly container: string;
+  readonly pod: string | undefined;
+  /** `start`, `died`, or the health: `starting`, `healthy`, `unhealthy`. */
+  readonly status: string | undefined;
+}
+
+/** False only if that is certain. Unlike `podman inspect`, it does not wait for a container that is starting. */
+export function mayBeKnownToPodman(id: string): Promise<boolean> {
+  return run("podman", ["container", "exists", id], { acceptStatus: [0, 1] }).then(
+    ({ status }) => status === 0,
+    (error: unknown) => !(error instanceof WeaveError && error.code === "HOST_COMMAND_MISSING"),
+  );
+}
+
+/** A pod is healthy if each of its containers that has a health check runs and passes it. */
+export async function inspectPod(id: string): Promise<{ readonly name: string; readonly isHealthy: boolean }> {
+  const { stdout } = await run("podman", [
+    "ps",
+    "--all",
+    "--pod",
+    `--filter=pod=${id}`,
+    "--format={{.PodName}} {{.Status}}",
+  ]);
+  const checked = stdout.split("\n").filter((line) => /\([a-z]+\)$/.test(line));
+  return { name: stdout.split(" ")[0] || id, isHealthy: checked.every((line) => /^\S+ Up .*\(healthy\)$/.test(line)) };
+}
+
+/** Reports the events from `sinceMs` on, a Unix time, and returns a function that ends this. `onEnd` is called in either case. */
+export function followPodman(
+  sinceMs: number,
+  onEvent: (happened: PodmanEvent) => void,
+  onEnd: (reason: string) => void,
+): () => void {
+  const filters = ["type=container", "event=start", "event=died", "event=health_status"].map(
+    (one) => `--filter=${one}`,
+  );
+  const onLine = (line: string) => {
+    const happened = eventOf(line);
+    if (happened !== undefined) onEvent(happened);
+  };
+  // If the router is killed, the next event ends the program, because its output is closed.
+  const args = ["events", "--format=json", `--since=${new Date(sinceMs).toISOString()}`, ...filters];
+  return runResident("podman", undefined, onLine, onEnd, args).stop;
+}
+
+function eventOf(line: string): PodmanEvent | undefined {
+  try {
+    const fields: unknown = JSON.parse(line);
+    if (!isFields(fields)) return undefined;
+    const status = textAt(fields, "health_status") ?? textAt(fields, "Status");
+    return { container: textAt(fields, "ID") ?? "", pod: textAt(fields, "PodID"), status };
+  } catch {
+    return undefined;
+  }
+}
