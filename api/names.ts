@@ -42,7 +42,7 @@ export const NamesView = v.object({
   ),
   approvals: about(
     v.array(v.object({ name: v.string(), host: v.object({ name: v.string(), nickname: v.string() }) })),
-    "Names that a host may publish as a wildcard, or with addresses outside the mesh.",
+    "Names that a host may publish as a wildcard, outside the mesh's domain, or with addresses outside the mesh.",
   ),
 });
 

@@ -2203,7 +2203,7 @@ components:
                 properties: {name: {type: string}, nickname: {type: string}}
                 required: [name, nickname]
             required: [name, host]
-          description: Names that a host may publish as a wildcard, or with addresses outside the mesh.
+          description: Names that a host may publish as a wildcard, outside the mesh's domain, or with addresses outside the mesh.
       required: [domain, ttl, listening, failures, upstream, questions, names, approvals]
     NetavarkRequest:
       type: object

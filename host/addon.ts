@@ -16,6 +16,8 @@ interface Addon {
    * not report changes made through it.
    */
   openNetlink(netns: string, protocol: number, isForChanges: boolean): number;
+  /** A descriptor, or a negative errno. With `peerPort` 0 it does not connect, and a TCP socket listens. */
+  openSocketIn(netns: string, isStream: boolean, address: number, port: number, peer: number, peerPort: number): number;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
   askNetlink(descriptor: number, messages: Buffer, isLast: boolean): Promise<Buffer | number>;
   /** Creates a persistent TAP device with several queues. Returns a negative errno if it fails. */

@@ -1,6 +1,6 @@
 /**
  * Answers a query from the names of the mesh, or decides to forward it. The mesh alone answers for names of its domain
- * and for addresses that have a name here. Everything else is forwarded, and so is a name without a dot that the mesh
+ * and for addresses that have a name here. A container may also have a name outside the domain. Everything else is forwarded, and so is a name without a dot that the mesh
  * does not have.
  */
 
@@ -41,15 +41,20 @@ export function answerTo(
     return names.length === 0 ? undefined : { isName: true, answers, additionals: [] };
   }
   // A resolver without a search list sends the short name as typed.
-  const isShort = !name.includes(".") && name !== "" && (type === "A" || type === "AAAA");
+  const isForAddress = type === "A" || type === "AAAA";
+  const isShort = !name.includes(".") && name !== "" && isForAddress;
   const whole = isShort ? `${name}.${zone.domain}` : name;
-  if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) return undefined;
+  const found = (holdings: readonly Holding[]) =>
+    shuffled(random, addressRecords(asked, holdings, zone)).filter((answer) => answer.type === type);
+  if (whole !== zone.domain && !whole.endsWith(`.${zone.domain}`)) {
+    const holdings = isForAddress ? directory.outside(name, zone.domain) : [];
+    return holdings.length === 0 ? undefined : { isName: true, answers: found(holdings), additionals: [] };
+  }
   if (type === "SRV") return serviceAnswer(asked, whole, directory, zone, random);
   const holdings = whole === zone.domain ? (directory.named(whole) ?? []) : directory.named(whole);
   if (holdings === undefined) return { isName: false, answers: [], additionals: [], mayBeElsewhere: isShort };
   const isStart = whole === zone.domain && type === "SOA";
-  const answers = shuffled(random, addressRecords(asked, holdings, zone)).filter((answer) => answer.type === type);
-  return { isName: true, answers: isStart ? [authorityOf(zone)] : answers, additionals: [] };
+  return { isName: true, answers: isStart ? [authorityOf(zone)] : found(holdings), additionals: [] };
 }
 
 /** The SOA record, which sets how long a negative answer may be cached (RFC 2308). */

@@ -1,12 +1,13 @@
 /**
- * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, or an address outside
- * the mesh, needs an admin: the host is one, or an admin has written the shared value `name/KEY/NAME`.
+ * Which names a host may publish (decision 0062). Every member may name the addresses that it owns. A wildcard, an address outside
+ * the mesh, or a name outside the mesh's domain on the default network, needs an admin: the host is one, or an admin has written the shared value `name/KEY/NAME`.
  */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import { SharedValue } from "../shared-value.ts";
-import { nameOf, type Registration } from "./registration.ts";
+import { nameOf, outsideName, type Registration } from "./registration.ts";
 
 /** Facts about the host that publishes a name. */
 export interface Publisher {
@@ -34,13 +35,21 @@ export function countedNames(
   publisher: Publisher,
 ): readonly Registration[] {
   const counted = shared.flatMap((one) => {
-    if (!one.name.endsWith(`.${domain}`) || one.name === `*.${domain}`) return [];
+    const isInside = one.name.endsWith(`.${domain}`);
+    if (isInside ? one.name === `*.${domain}` : !countsOutside(one, domain, publisher)) return [];
     if (isWildcard(one.name) && !publisher.isApproved(one.name)) return [];
-    const addresses = one.addresses.filter((address) => publisher.owns(address) ?? publisher.isApproved(one.name));
+    const addresses = one.addresses.filter(
+      (address) => publisher.owns(address) ?? (isInside && publisher.isApproved(one.name)),
+    );
     if (addresses.length === 0) return [];
     return addresses.length === one.addresses.length ? one : { ...one, addresses };
   });
   return counted.length === shared.length && counted.every((one, at) => one === shared[at]) ? shared : counted;
+}
+
+/** Otherwise any member could take a public name from all containers of the mesh. */
+export function countsOutside({ name, network }: Registration, domain: string, publisher: Publisher): boolean {
+  return outsideName(name, domain) !== undefined && (network !== defaultNetwork || publisher.isApproved(name));
 }
 
 /** Why DNS servers would ignore this name or one of its addresses; undefined: they would not. `host`: the publisher's name. */

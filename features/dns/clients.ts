@@ -12,11 +12,12 @@ import { checkedAddress } from "./user-input.ts";
 /** A separate network's subnet in one family: `10.44.0.0/24`. */
 export interface Subnet {
   readonly network: number;
+  readonly name: string;
   readonly range: Prefix;
 }
 
 export interface Clients {
-  /** By address, the networks of the container that has it; first the one that the address is on. */
+  /** The networks of a container by each of its addresses, first the one that the address is on; and by its sandbox. */
   readonly containers: ReadonlyMap<string, readonly number[]>;
   /** For other clients: devices behind a LAN port, and floating addresses. */
   readonly subnets: readonly Subnet[];
@@ -29,6 +30,9 @@ export function clientsOf(attached: readonly Attachment[], subnets: readonly Sub
   const containers = new Map<string, readonly number[]>();
   for (const interfaces of Map.groupBy(attached, (one) => one.sandbox ?? one.containerId).values()) {
     const all = interfaces.map(({ network }) => network);
+    const sandbox = interfaces[0]?.sandbox;
+    const byRank = interfaces.toSorted((a, b) => (a.rank ?? 0) - (b.rank ?? 0)).map(({ network }) => network);
+    if (sandbox !== undefined) containers.set(sandbox, byRank);
     for (const one of interfaces)
       for (const address of addressesOn(one)) containers.set(address, [...new Set([one.network, ...all])]);
   }
@@ -41,6 +45,11 @@ export function networksOf({ containers, subnets }: Clients, address: string): r
   if (known !== undefined) return known;
   const subnet = subnets.find(({ range }) => prefixContains(range, address));
   return subnet === undefined ? defaultNetworkOnly : [subnet.network];
+}
+
+/** Empty if the container has left all networks. */
+export function networksOfSandbox({ containers, subnets }: Clients, sandbox: string): readonly number[] {
+  return subnets.length === 0 ? defaultNetworkOnly : (containers.get(sandbox) ?? []);
 }
 
 /** As `Registration.addresses` has them. */

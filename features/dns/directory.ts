@@ -2,6 +2,7 @@
  * All names of the mesh and the containers that have them, found by name and by address in one step however many there are. It is filled
  * by pages, each of one host.
  */
+import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Registration } from "./registration.ts";
 
 export interface Holding extends Registration {
@@ -16,6 +17,8 @@ export interface Names {
    * does not exist.
    */
   named(name: string): readonly Holding[] | undefined;
+  /** The holdings of a name outside the domain: a container has it, or it is `NAME.NETWORK` as in Docker. */
+  outside(name: string, domain: string): readonly Holding[];
   /** Names of an address, as `Registration` has both. */
   at(address: string): readonly string[];
 }
@@ -66,6 +69,7 @@ export class Directory {
   /** How many names are below one. It exists for that reason, without addresses (RFC 8020). */
   readonly #below = new Map<string, number>();
   readonly #isOwn: (address: string) => boolean;
+  readonly #networkNames = new Map([[defaultNetwork, "weave"]]);
   /** Counts the changes. */
   revision = 0;
 
@@ -84,6 +88,12 @@ export class Directory {
     for (const holding of holdings) this.#add(holding);
   }
 
+  /** Sets the names of the separate networks. */
+  nameNetworks(networks: readonly { readonly network: number; readonly name: string }[]): void {
+    this.revision++;
+    for (const { network, name } of networks) this.#networkNames.set(network, name.toLowerCase());
+  }
+
   /** For a client on these networks. If several of them have a name, the first one counts, as with Docker's own networks. */
   seenFrom(networks: readonly number[]): Names {
     return {
@@ -91,10 +101,22 @@ export class Directory {
         const found = networks.map((network) => this.#named(keyOf(name, network)));
         return found.find((holdings) => holdings?.length) ?? found.find((holdings) => holdings !== undefined);
       },
+      outside: (name, domain) => {
+        const qualified = networks.flatMap((network) => {
+          const suffix = `.${this.#networkNames.get(network) ?? ""}`;
+          return name.endsWith(suffix) ? keyOf(`${name.slice(0, -suffix.length)}.${domain}`, network) : [];
+        });
+        const key = [...networks.map((network) => keyOf(name, network)), ...qualified].find((one) =>
+          this.#byName.has(one),
+        );
+        return key === undefined ? [] : this.#byName.find(key);
+      },
       at: (address) => {
         if (!this.#isOwn(address)) return [];
         const holdings = networks.flatMap((network) => this.#byAddress.find(keyOf(address, network)));
-        return [...new Set(holdings.map(({ name }) => name))].filter((name) => !name.startsWith("*"));
+        return [...new Set(holdings.flatMap(({ name, alias }) => (alias ? [] : name)))].filter(
+          (name) => !name.startsWith("*"),
+        );
       },
     };
   }

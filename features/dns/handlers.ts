@@ -30,9 +30,9 @@ export function namesHandlers(parts: NamesParts): Pick<Handlers, NamesRoute> {
     "POST /v1/names": (request) => add(parts, request),
     "DELETE /v1/names": (request) => remove(parts, request),
     "PUT /v1/names/approvals": ({ name, host }) =>
-      parts.names.approve(parts.peerKeyOf(host), parts.names.whole(name)).then(() => ({ done: true })),
+      parts.names.approve(parts.peerKeyOf(host), parts.names.approvable(name)).then(() => ({ done: true })),
     "DELETE /v1/names/approvals": ({ name, host }) =>
-      parts.names.revoke(parts.peerKeyOf(host), parts.names.whole(name)).then(() => ({ done: true })),
+      parts.names.revoke(parts.peerKeyOf(host), parts.names.approvable(name)).then(() => ({ done: true })),
   };
 }
 

@@ -191,3 +191,24 @@ test("all names of a container have its health, also later ones, and after a res
   await names.setHealth("c", true);
   expect(health(names)).toEqual([false, false]);
 });
+
+test("a name outside the domain counts on a separate network, and on the default one only with an approval", async () => {
+  const told = new Map<string, Uint8Array | undefined>();
+  const owners = { isOwner: () => true };
+  const names = namesOn(
+    told,
+    () => owners,
+    () => false,
+  );
+  await names.publish(attached("c", 1), ["shop", "www.example.com"]);
+  await names.publish({ ...attached("d", 2), network: 7 }, ["chat", "xmpp.meet.jitsi", "*.com"]);
+  const outside = () => {
+    names.update(told.keys());
+    return names.status().names.flatMap(({ name }) => (name.endsWith(".weave.local") ? [] : name));
+  };
+  expect(outside()).toEqual(["xmpp.meet.jitsi"]);
+  expect(names.warnings()).toEqual([expect.stringMatching(/weave dns-approve www\.example\.com a$/)]);
+  const admin = namesOn(told);
+  await admin.approve(self, admin.approvable("www.example.com"));
+  expect([outside(), names.warnings()]).toEqual([["www.example.com", "xmpp.meet.jitsi"], []]);
+});

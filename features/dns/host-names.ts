@@ -23,9 +23,17 @@ import { resolvConf } from "../../host/resolv-conf.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { approvalKey, approvedName, countedNames, nameApprovals, type Publisher, refusalOf } from "./approval.ts";
+import {
+  approvalKey,
+  approvedName,
+  countedNames,
+  countsOutside,
+  nameApprovals,
+  type Publisher,
+  refusalOf,
+} from "./approval.ts";
 import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
-import { addressesMax, nameFor, nameOf, type Registration, servicesMax } from "./registration.ts";
+import { addressesMax, nameFor, nameOf, outsideName, type Registration, servicesMax } from "./registration.ts";
 import { namePages, RegistrationPages } from "./registration-pages.ts";
 import { NameService, type ServicePorts } from "./service.ts";
 import { checkedName, invalid } from "./user-input.ts";
@@ -131,9 +139,9 @@ export class HostNames {
     const { ipv6Prefix } = this.#ports.ipam();
     const subnets = this.#ports.networks
       .usedHere()
-      .flatMap(({ number, subnet }) => [
-        { network: number, range: formatCidr(subnet) },
-        ...(ipv6Prefix === undefined ? [] : [{ network: number, range: ipv6Of(ipv6Prefix, subnet) }]),
+      .flatMap(({ number, name, subnet }) => [
+        { network: number, name, range: formatCidr(subnet) },
+        ...(ipv6Prefix === undefined ? [] : [{ network: number, name, range: ipv6Of(ipv6Prefix, subnet) }]),
       ]);
     this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await this.#ports.attached(), subnets));
   });
@@ -190,16 +198,36 @@ export class HostNames {
   }
 
   /**
-   * Names that a runtime gave an interface, whether DNS can have them or not. `former`: one that it took away. `isHealthy`: as for
-   * `setHealth`; undefined: unchanged.
+   * Names that a runtime gave an interface, whether DNS can have them or not: first the container's own, then aliases.
+   * `former`: one that it took away. `isHealthy`: as for `setHealth`; undefined: unchanged.
    */
   async publish(attachment: Attachment, names: readonly string[], former?: string, isHealthy?: boolean): Promise<void> {
     const { domain } = this.#options;
     const [{ containerId: owner, network }, addresses] = [attachment, addressesOn(attachment)];
     this.#saw(owner, addresses);
     if (isHealthy !== undefined) await this.setHealth(owner, isHealthy);
-    if (former !== undefined) await this.remove((one) => one.owner === owner && one.name === nameFor(former, domain));
-    for (const name of names) await this.add({ owner, name: nameFor(name, domain), network, addresses, services: {} });
+    const formsOf = (name: string) => [nameFor(name, domain), outsideName(name, domain) ?? []].flat();
+    if (former !== undefined) await this.remove((one) => one.owner === owner && formsOf(former).includes(one.name));
+    for (const [at, name] of [...new Set(names.flatMap(formsOf))].entries())
+      await this.add({ owner, name, network, addresses, services: {}, ...(at > 0 && { alias: true }) });
+  }
+
+  /** The DNS server in the namespaces of Docker's containers. */
+  get inContainers(): Pick<NameService, "sandboxes" | "serveIn" | "setLocalNames" | "stopIn"> {
+    return this.#service;
+  }
+
+  /** Names of this host's containers that other hosts ignore. */
+  warnings(): readonly string[] {
+    const [{ self }, { domain }] = [this.#ports, this.#options];
+    const publisher = this.#publisher(self, undefined);
+    const ignored = [...this.#own.values()].filter(
+      (one) => !one.name.endsWith(`.${domain}`) && !countsOutside(one, domain, publisher),
+    );
+    return [...new Set(ignored.map(({ name }) => name))].map(
+      (name) =>
+        `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns-approve ${name} ${this.#hostView(self).name}`,
+    );
   }
 
   /** Applies to all names of the owner, also to later ones. A container without a health check is healthy. */
@@ -369,12 +397,17 @@ export class HostNames {
     return checkedName(text, this.#options.domain);
   }
 
+  /** As `whole`, but also accepts a name outside the domain. @throws NAME_INVALID */
+  approvable(text: string): string {
+    return outsideName(text, this.#options.domain) ?? this.whole(text);
+  }
+
   /** Undefined: this host has no DNS server. */
   servedDomain(): string | undefined {
     return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
   }
 
-  viewOf({ network, ...registration }: Registration): RegisteredName {
+  viewOf({ network, alias: _, ...registration }: Registration): RegisteredName {
     if (network === defaultNetwork) return registration;
     return { ...registration, network: this.#ports.networks.find(network)?.name ?? String(network) };
   }

@@ -66,3 +66,11 @@ export function questionEnd(query: Buffer): number {
   }
   return at + 5;
 }
+
+/** The name of a plain query's question, in lower case. */
+export function nameAsked(query: Buffer): string {
+  const labels: string[] = [];
+  for (let at = headerLength, length = query[at]; length; at += 1 + length, length = query[at])
+    labels.push(query.toString("latin1", at + 1, at + 1 + length));
+  return labels.join(".").toLowerCase();
+}

@@ -33,6 +33,7 @@ const Item = v.object({
     v.maxLength(addressesMax),
   ),
   services: v.pipe(v.record(v.pipe(v.string(), v.check(isService)), wholeNumber(1, 65_535)), v.maxEntries(servicesMax)),
+  alias: v.exactOptional(v.literal(true)),
   unhealthy: v.exactOptional(v.literal(true)),
 });
 

@@ -5,7 +5,7 @@ import { hashOf } from "../../base/bytes.ts";
 export interface Registration {
   /** A container's id; or `weave:extern` or `weave:expose` for other owners. */
   readonly owner: string;
-  /** Whole and in lower case, without a dot at the end: `db.weave.local`, `*.shop.weave.local`. */
+  /** Whole and in lower case, without a dot at the end: `db.weave.local`, `*.shop.weave.local`, or a runtime's `xmpp.meet.jitsi`. */
   readonly name: string;
   /** The network's number. Only containers on this network find the name. */
   readonly network: number;
@@ -13,6 +13,8 @@ export interface Registration {
   readonly addresses: readonly string[];
   /** Ports by service, `_http._tcp`; at most `servicesMax`. */
   readonly services: Readonly<Record<string, number>>;
+  /** Not the container's own name. Reverse look-ups leave it out. */
+  readonly alias?: true;
   /** The container's health check fails, or has not passed yet. It is in an answer only if no healthy one has the name. */
   readonly unhealthy?: true;
 }
@@ -54,6 +56,12 @@ export function nameFor(container: string, domain: string): string {
     .slice(0, labelLengthMax - hash.length - 1)
     .replace(/^-|-$/g, "");
   return `${kept === "" ? "" : `${kept}-`}${hash}.${domain}`;
+}
+
+/** The name as `Registration.name`, if it has a dot and is outside the domain. Never a wildcard. */
+export function outsideName(text: string, domain: string): string | undefined {
+  const name = nameOf(text);
+  return name?.includes(".") && !name.startsWith("*") && !`.${name}`.endsWith(`.${domain}`) ? name : undefined;
 }
 
 export function isService(text: string): boolean {

@@ -1,14 +1,17 @@
 /** Receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { ClientQuota } from "./client-quota.ts";
-import { networksOf, noClients } from "./clients.ts";
+import { networksOf, networksOfSandbox, noClients } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { dnsPort, socketPort } from "./dns-address.ts";
+import { nameAsked } from "./question.ts";
 import { failure, type Responder } from "./responder.ts";
+import type { SandboxSockets } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { isRefusal, type Upstream } from "./upstream.ts";
 
@@ -35,14 +38,27 @@ interface Sockets {
   readonly tcp: Server;
 }
 
+/** A container that asks in its own namespace. */
+interface Sandbox {
+  readonly netns: string;
+  /** Names that Docker's resolver answers, although the mesh may have them. Undefined: not known yet. */
+  localNames?: ReadonlySet<string>;
+  /** Resolves when they are known, or when the first question has waited for `localNamesMsMax`. */
+  readonly known: PromiseWithResolvers<void>;
+  timer?: NodeJS.Timeout;
+  close(): void;
+}
+
 interface Asked {
   readonly query: Buffer;
   readonly isStream: boolean;
-  /** Its address. */
+  /** Its address, or the id of its sandbox. */
   readonly client: string;
   readonly send: (answer: Uint8Array) => void;
 }
 
+/** Docker reports a container's networks only after its first process has started. Clients wait 5 seconds. */
+const localNamesMsMax = 4_000;
 const idleMs = 10_000;
 /** The limit for all clients together. */
 const connectionsMax = 256;
@@ -55,6 +71,7 @@ export class DnsServer {
   readonly #responder: Responder;
   readonly #upstream: Upstream;
   readonly #open = new Map<string, Sockets>();
+  readonly #sandboxes = new Map<string, Sandbox>();
   readonly #connections = new ClientQuota(connectionsMax);
   readonly #isOfMesh: (address: string) => boolean;
   /** Serializes the queries of all TCP connections. */
@@ -96,6 +113,39 @@ export class DnsServer {
     return { addresses: [...this.#open.keys()], failures };
   }
 
+  /** Answers on these sockets. Undefined closes the sandbox's. */
+  setSandbox(id: string, sockets: SandboxSockets | undefined): void {
+    this.#sandboxes.get(id)?.close();
+    this.#sandboxes.delete(id);
+    if (sockets === undefined) return;
+    const udp = createSocket("udp4", (query, { port, address }) => {
+      // The container decides whether its answers can be sent, so none may wait here.
+      const send = (answer: Uint8Array) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {});
+      this.#take({ query, isStream: false, client: id, send });
+    });
+    const connections = new Set<Socket>();
+    const tcp = createServer({ allowHalfOpen: true }, (connection) => {
+      connections.add(connection.once("close", () => connections.delete(connection)));
+      this.#serve(connection, id);
+    });
+    udp.on("error", () => {}).bind({ fd: sockets.udp });
+    tcp.on("error", () => {}).listen({ fd: sockets.tcp });
+    const known = Promise.withResolvers<void>();
+    const close = () => {
+      udp.close();
+      tcp.close();
+      for (const connection of connections) connection.destroy();
+    };
+    this.#sandboxes.set(id, { netns: sockets.netns, known, close });
+  }
+
+  setLocalNames(id: string, names: readonly string[]): void {
+    const sandbox = this.#sandboxes.get(id);
+    if (sandbox === undefined) return;
+    sandbox.localNames = new Set(names);
+    sandbox.known.resolve();
+  }
+
   async #bind(address: string): Promise<Sockets> {
     const ownPort = address === linkLocalAddress ? socketPort : dnsPort;
     const tcp = createServer({ allowHalfOpen: true }, (connection) => this.#serve(connection));
@@ -119,8 +169,7 @@ export class DnsServer {
     return { udp, tcp };
   }
 
-  #serve(connection: Socket): void {
-    const client = connection.remoteAddress ?? "";
+  #serve(connection: Socket, client = connection.remoteAddress ?? ""): void {
     const leave = this.#connections.take(this.#quotaKey(client));
     if (leave === undefined) {
       connection.destroy();
@@ -150,7 +199,7 @@ export class DnsServer {
 
   /** Clients outside the mesh, such as those on Docker's bridges, can forge their addresses. So they share one quota. */
   #quotaKey(client: string): string {
-    return this.#isOfMesh(client) || this.isAt(client) ? client : "foreign";
+    return this.#sandboxes.has(client) || this.#isOfMesh(client) || this.isAt(client) ? client : "foreign";
   }
 
   #take(asked: Asked): void {
@@ -158,14 +207,24 @@ export class DnsServer {
   }
 
   async #answer({ query, isStream, client, send }: Asked): Promise<void> {
-    const response = this.#responder.respond(query, isStream, networksOf(this.clients, client));
+    const sandbox = this.#sandboxes.get(client);
+    const networks = sandbox ? networksOfSandbox(this.clients, client) : networksOf(this.clients, client);
+    const respond = () => this.#responder.respond(query, isStream, networks);
+    let response = respond();
+    if (sandbox !== undefined && response.kind === "answer") {
+      if (sandbox.localNames === undefined) {
+        sandbox.timer ??= setTimeout(sandbox.known.resolve, localNamesMsMax);
+        response = await sandbox.known.promise.then(respond);
+      }
+      if (sandbox.localNames?.has(nameAsked(query))) response = { kind: "forward" };
+    }
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {
       this.counts[response.isName ? "answered" : "unknown"]++;
       send(response.bytes);
       return;
     }
-    const answer = await this.#upstream.ask(query, isStream, this.#quotaKey(client));
+    const answer = await this.#upstream.ask(query, isStream, this.#quotaKey(client), sandbox?.netns);
     if (answer !== undefined && !isRefusal(answer)) {
       this.counts.forwarded++;
       send(answer);

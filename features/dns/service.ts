@@ -8,6 +8,7 @@ import type { Prefix } from "../../base/ip.ts";
 import { programPath } from "../../host/program.ts";
 import { type Clients, noClients } from "./clients.ts";
 import type { Registration } from "./registration.ts";
+import { divertQuestions, listenIn } from "./sandbox.ts";
 import type { FromThread, ThreadSettings, ToThread } from "./thread.ts";
 
 export interface Page {
@@ -36,6 +37,8 @@ export class NameService {
   readonly #settings: ThreadSettings;
   readonly #ports: ServicePorts;
   readonly #pages = new Map<string, Page>();
+  /** For each container whose questions the thread answers in its namespace: the function that ends that. */
+  readonly #sandboxes = new Map<string, () => void>();
   #clients = noClients;
   #thread: NameThread | undefined;
   /** Calls of `listen` that the thread has not answered yet, the oldest first. */
@@ -60,6 +63,39 @@ export class NameService {
     if (clients === this.#clients) return;
     this.#clients = clients;
     this.#say({ kind: "clients", clients });
+  }
+
+  /** The containers that `serveIn` serves. A thread that ends loses them. */
+  get sandboxes(): ReadonlySet<string> {
+    return new Set(this.#sandboxes.keys());
+  }
+
+  /**
+   * Answers a container's questions in its namespace. `id`: its `Attachment.sandbox`. Calls must not overlap.
+   * @throws if the kernel refuses
+   */
+  async serveIn(id: string, netns: string): Promise<void> {
+    if (this.#sandboxes.has(id)) return;
+    const thread = this.#thread ?? this.#start();
+    this.#say({ kind: "sandbox", id, sockets: listenIn(netns) });
+    try {
+      this.#sandboxes.set(id, await divertQuestions(netns));
+      if (thread !== this.#thread) throw new Error("the DNS server has ended");
+    } catch (error) {
+      this.stopIn(id);
+      throw error;
+    }
+  }
+
+  /** Names that Docker's resolver answers for this container, although the mesh may have them. In lower case. */
+  setLocalNames(id: string, names: readonly string[]): void {
+    this.#say({ kind: "local names", id, names });
+  }
+
+  stopIn(id: string): void {
+    this.#sandboxes.get(id)?.();
+    this.#sandboxes.delete(id);
+    this.#say({ kind: "sandbox", id, sockets: undefined });
   }
 
   /** Replaces a page; undefined removes it. */
@@ -87,6 +123,7 @@ export class NameService {
   }
 
   end(): void {
+    for (const id of this.#sandboxes.keys()) this.stopIn(id);
     const thread = this.#thread;
     this.#thread = undefined;
     this.state = nothing;
@@ -94,7 +131,7 @@ export class NameService {
     void thread?.terminate();
   }
 
-  #start(): void {
+  #start(): NameThread {
     const thread =
       this.#ports.startThread?.() ?? new Worker(programPath("features/dns/thread"), { workerData: this.#settings });
     // The router's end is its end.
@@ -113,6 +150,7 @@ export class NameService {
     this.#say({ kind: "clients", clients: this.#clients });
     for (const [page, { registrations, isAway }] of this.#pages)
       this.#say({ kind: "page", page, registrations, isAway });
+    return thread;
   }
 
   #say(message: ToThread): void {

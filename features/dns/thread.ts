@@ -12,6 +12,7 @@ import type { Clients } from "./clients.ts";
 import { Directory } from "./directory.ts";
 import type { Registration } from "./registration.ts";
 import { Responder } from "./responder.ts";
+import type { SandboxSockets } from "./sandbox.ts";
 import { DnsServer, type Listening, type QuestionCounts } from "./server.ts";
 import { Upstream } from "./upstream.ts";
 
@@ -29,6 +30,8 @@ export type ToThread =
       readonly isAway: boolean;
     }
   | { readonly kind: "clients"; readonly clients: Clients }
+  | { readonly kind: "sandbox"; readonly id: string; readonly sockets: SandboxSockets | undefined }
+  | { readonly kind: "local names"; readonly id: string; readonly names: readonly string[] }
   | { readonly kind: "listen"; readonly addresses: readonly string[]; readonly ranges: readonly Prefix[] };
 
 export interface FromThread extends Listening {
@@ -56,13 +59,12 @@ function serve(router: MessagePort, { zone, resolvConf }: ThreadSettings): void 
   const server = new DnsServer(new Responder(directory, zone, systemOrder()), upstream, isOfMesh);
 
   router.on("message", (message: ToThread) => {
-    if (message.kind === "page") {
-      directory.set(message.page, message.registrations, message.isAway);
-      return;
-    }
+    if (message.kind === "page") return directory.set(message.page, message.registrations, message.isAway);
+    if (message.kind === "sandbox") return server.setSandbox(message.id, message.sockets);
+    if (message.kind === "local names") return server.setLocalNames(message.id, message.names);
     if (message.kind === "clients") {
       server.clients = message.clients;
-      return;
+      return directory.nameNetworks(message.clients.subnets);
     }
     ranges = message.ranges;
     void server.listen(message.addresses).then((listening) =>

@@ -6,15 +6,18 @@
 
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
-import { connect } from "node:net";
+import { connect, Socket } from "node:net";
 import { familyOf } from "../../base/ip.ts";
 import { serversIn } from "../../host/resolv-conf.ts";
 import { ClientQuota } from "./client-quota.ts";
 import { numberedAs, passedOn, questionEnd } from "./question.ts";
+import { connectIn, dockersResolver } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 
 const port = 53;
 const patienceMs = 2_000;
+/** Docker's resolver waits 4 seconds for each of up to three servers. */
+const dockersPatienceMs = 12_000;
 const rereadMs = 5_000;
 /** Questions that wait for an answer, of all clients. */
 const questionsMax = 1_024;
@@ -38,13 +41,16 @@ export class Upstream {
     this.#isOwn = isOwn;
   }
 
-  /** `client`: the key of its quota. Undefined: no server answered in time, or the client waits for too many answers already. */
-  async ask(query: Buffer, isStream: boolean, client: string): Promise<Buffer | undefined> {
+  /**
+   * `client`: the key of its quota. `netns`: ask Docker's resolver in this namespace instead. Undefined: no server answered in time, or
+   * the client waits for too many answers already.
+   */
+  async ask(query: Buffer, isStream: boolean, client: string, netns?: string): Promise<Buffer | undefined> {
     const leave = this.#quota.take(client);
     if (leave === undefined) return undefined;
     try {
       const question = passedOn(query);
-      const answer = question && (await this.#askOnce(question, isStream));
+      const answer = question && (await this.#askOnce(question, isStream, netns));
       return answer && numberedAs(query, answer);
     } finally {
       leave();
@@ -61,16 +67,18 @@ export class Upstream {
   }
 
   /** A question that is under way already is not sent again. */
-  #askOnce(question: Buffer, isStream: boolean): Promise<Buffer | undefined> {
-    const key = `${isStream} ${question.toString("latin1", 2)}`;
-    const asked = this.#underWay.get(key) ?? this.#askAll(question, isStream).finally(() => this.#underWay.delete(key));
+  #askOnce(question: Buffer, isStream: boolean, netns: string | undefined): Promise<Buffer | undefined> {
+    const key = `${netns} ${isStream} ${question.toString("latin1", 2)}`;
+    const asked =
+      this.#underWay.get(key) ?? this.#askAll(question, isStream, netns).finally(() => this.#underWay.delete(key));
     this.#underWay.set(key, asked);
     return asked;
   }
 
   /** The first answer that is not a refusal, or else the last refusal. */
-  async #askAll(query: Buffer, isStream: boolean): Promise<Buffer | undefined> {
+  async #askAll(query: Buffer, isStream: boolean, netns: string | undefined): Promise<Buffer | undefined> {
     const ask = isStream ? askByTcp : askByUdp;
+    if (netns !== undefined) return ask(dockersResolver, query, netns).catch(() => undefined);
     let refusal: Buffer | undefined;
     for (const server of this.servers.toSorted((a, b) => Number(b === this.#first) - Number(a === this.#first))) {
       // A failure to open a socket counts as no answer.
@@ -91,8 +99,9 @@ export function isRefusal(answer: Buffer): boolean {
 }
 
 /** Uses a new port and a random id, so that an attacker cannot forge the answer. */
-function askByUdp(server: string, query: Buffer): Promise<Buffer | undefined> {
+function askByUdp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
+    const fd = netns === undefined ? undefined : connectIn(netns, false);
     const socket = createSocket(familyOf(server) === "IPv6" ? "udp6" : "udp4");
     const asked = Buffer.from(query);
     asked.writeUInt16BE(randomInt(65_536));
@@ -104,25 +113,26 @@ function askByUdp(server: string, query: Buffer): Promise<Buffer | undefined> {
       socket.close();
       resolve(answer);
     };
-    const timer = setTimeout(() => end(undefined), patienceMs);
+    const timer = setTimeout(() => end(undefined), fd === undefined ? patienceMs : dockersPatienceMs);
     socket.on("error", () => end(undefined));
     socket.on("message", (answer) => {
       if (answers(answer, asked)) end(answer);
     });
     socket.once("connect", () => socket.send(asked));
+    if (fd !== undefined) socket.bind({ fd });
     socket.connect(port, server);
   });
 }
 
-function askByTcp(server: string, query: Buffer): Promise<Buffer | undefined> {
+function askByTcp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
-    const socket = connect(port, server);
+    const socket = netns === undefined ? connect(port, server) : new Socket({ fd: connectIn(netns, true) });
     const reader = new FrameReader();
     const end = (answer: Buffer | undefined) => {
       socket.destroy();
       resolve(answer);
     };
-    socket.setTimeout(patienceMs, () => end(undefined));
+    socket.setTimeout(netns === undefined ? patienceMs : dockersPatienceMs, () => end(undefined));
     socket.on("error", () => end(undefined));
     socket.once("close", () => end(undefined));
     socket.on("data", (data: Buffer) => {

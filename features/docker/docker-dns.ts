@@ -1,6 +1,7 @@
 /**
  * Redirects the DNS questions of Docker's containers to this host's DNS server, if they may be about the mesh: names
- * without a dot, and names of its domain. All other questions never depend on the router (decision 0038).
+ * without a dot, and names of its domain. All other questions never depend on the router (decision 0038). It is for
+ * containers that resolvers.ts cannot serve from their first question: those of `weave attach`, and all before Docker 28.
  *
  * Docker's resolver answers its own names, and forwards the rest by UDP to the host's name servers. It does that from
  * the container's network namespace, through one of Docker's bridges; or from the host's, as the process dockerd.

@@ -20,6 +20,7 @@ export function dockerFeature(
   const docker = new HostDocker(
     { socket, domain: names.servedDomain(), store },
     {
+      names,
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
       publish: (...given) => names.publish(...given),
@@ -44,6 +45,12 @@ export function dockerFeature(
     ipv6Prefix: () => ipam().ipv6Prefix,
     latest: { ipv6: new Map() },
   };
-  const handlers: Feature["handlers"] = { "POST /{call}": (call, signal) => answerDockersCall(served, call, signal) };
+  const handlers: Feature["handlers"] = {
+    async "POST /{call}"(call, signal) {
+      const answer = await answerDockersCall(served, call, signal);
+      if (call.call === "NetworkDriver.Join" && !("Err" in answer)) await docker.joined(String(call["SandboxKey"]));
+      return answer;
+    },
+  };
   return Object.assign(docker, { handlers });
 }

@@ -8,19 +8,20 @@ import { type Cidr, formatCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt } from "../../base/fields.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, hasAttachments, listAttached } from "../../host/attachment.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { type Attachment, hasAttachments, listAttached, recordTag } from "../../host/attachment.ts";
 import { dockerPid, followDocker } from "../../host/docker.ts";
 import { removeDockerNetwork } from "../../host/docker-network.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
 import { oneAtATime, queuesByName } from "../../host/turns.ts";
+import { isDockers } from "../containers/owners.ts";
 import { includesDockers } from "./docker.ts";
 import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.ts";
-import { containersOnMesh, namedEndpointsOf } from "./names.ts";
+import { containerOnMesh, containersOnMesh } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type NamesStore } from "./network-names.ts";
+import { DockerResolvers, type ResolverPorts } from "./resolvers.ts";
 
 export interface DockerOptions {
   /** The router's API. */
@@ -31,6 +32,7 @@ export interface DockerOptions {
 }
 
 export interface DockerPorts {
+  readonly names: ResolverPorts;
   /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   subnet(): string | undefined;
   /** Creates a separate network of the mesh, unless it exists. */
@@ -62,12 +64,14 @@ const followed = {
 export class HostDocker {
   readonly name = "docker";
   readonly tasks: readonly Task[] = [
-    { everyMs: lookMs, run: () => this.#look() },
+    { everyMs: lookMs, run: (changed) => this.#look(changed) },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
   ];
   readonly networks: DockerNetworkNames;
   readonly #options: DockerOptions;
   readonly #ports: DockerPorts;
+  /** Undefined: this host runs no DNS server. */
+  readonly #resolvers: DockerResolvers | undefined;
   readonly #network = new DockerNetworkKeeper();
   readonly #inTurn = oneAtATime();
   readonly #byContainer = queuesByName();
@@ -75,7 +79,7 @@ export class HostDocker {
   readonly #undescribed = new Set<string>();
   /** Ends the subscription to Docker's events; undefined: there is none. */
   #unfollow: (() => void) | undefined;
-  /** When a container of Docker was last known to be on the default network. Without one, Docker's questions are not redirected. */
+  /** When a container was last known to need the redirection of Docker's questions on the host. Undefined: there is none. */
   #usedAt: Millis | undefined;
   /** The redirection in force, as JSON. */
   #redirected = "";
@@ -85,22 +89,28 @@ export class HostDocker {
     this.networks = new DockerNetworkNames(options.store);
     this.#options = options;
     this.#ports = ports;
+    this.#resolvers = options.domain === undefined ? undefined : new DockerResolvers(ports.names);
   }
 
   async begin(attached: readonly Attachment[]): Promise<void> {
-    if (this.#options.domain !== undefined && (await needsRedirection(attached))) this.#usedAt = performance.now();
+    if (this.#options.domain !== undefined && (await this.#needsRedirection(attached)))
+      this.#usedAt = performance.now();
     else await removeDockerDns();
   }
 
   /** Before a container gets its interface, so that its first question is answered. */
-  async beforeAttach(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
-    if (!(await needsRedirection([container]))) return;
-    this.#usedAt = performance.now();
-    await this.#redirect();
+  beforeAttach(container: Pick<Attachment, "containerId" | "network">): Promise<void> {
+    return this.#redirectFor([container]);
+  }
+
+  /** After Docker's call `Join`, for the same reason. `netns`: its `SandboxKey`. */
+  async joined(netns: string): Promise<void> {
+    await this.#resolvers?.joined(netns);
+    await this.#redirectFor((await listAttached()).filter(({ sandbox }) => sandbox === recordTag(netns)));
   }
 
   warnings(): readonly string[] {
-    return this.#network.trouble === undefined ? [] : [this.#network.trouble];
+    return [this.#network.trouble ?? [], this.#resolvers?.warnings() ?? []].flat();
   }
 
   /** For `weave reset`, while the API still answers Docker's calls. */
@@ -114,9 +124,11 @@ export class HostDocker {
     this.#unfollow?.();
   }
 
-  async #look(): Promise<void> {
+  async #look({ interfaces, ports }: KernelChanges): Promise<void> {
     if (this.#isClosed) return;
+    const lost = (await this.#resolvers?.reconcile(interfaces || ports)) ?? [];
     if (this.#unfollow === undefined && !(await this.#follow())) return;
+    for (const id of lost) void this.#retrying(() => this.#publish(id));
     for (const id of [...this.#undescribed])
       if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#ports.subnet();
@@ -140,10 +152,9 @@ export class HostDocker {
     this.#network.doubt();
     void this.#retrying(async () => {
       await this.networks.read();
-      if (this.#usedAt === undefined && hasAttachments() && (await needsRedirection(await listAttached())))
-        this.#usedAt = performance.now();
-      await this.#redirect();
+      await this.#resolvers?.networkChanged(undefined);
       for (const id of await containersOnMesh()) await this.#publish(id);
+      if (hasAttachments()) await this.#redirectFor(await listAttached());
     });
     return true;
   }
@@ -164,7 +175,11 @@ export class HostDocker {
       await this.#redirect();
       const id = happened["Type"] === "network" ? container : actor["ID"];
       const former = happened["Action"] === "rename" ? String(oldName).replace(/^\//, "") : undefined;
-      if (typeof id === "string") await this.#publish(id, former);
+      const network = happened["Type"] === "network" ? String(actor["ID"]) : undefined;
+      await Promise.all([
+        (network ?? former) !== undefined && this.#resolvers?.networkChanged(network),
+        typeof id === "string" && this.#publish(id, former),
+      ]);
     });
   }
 
@@ -189,20 +204,29 @@ export class HostDocker {
 
   #publish(id: string, former?: string): Promise<void> {
     return this.#byContainer(id, async () => {
-      for (const { attachment, names, servers, isHealthy } of await namedEndpointsOf(id)) {
+      const container = await containerOnMesh(id);
+      if (container === undefined) return;
+      for (const { attachment, names } of container.endpoints) {
         if (this.#isClosed) return;
         if (!(await this.#ports.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
-        await this.#ports.publish(attachment, names, former, isHealthy);
-        if (
-          attachment.network === defaultNetwork ||
-          this.#options.domain === undefined ||
-          servers.includes(linkLocalAddress)
-        )
-          continue;
-        const reason = `${names[0]} is on a separate network, and finds names of other hosts only with --dns ${linkLocalAddress}`;
-        this.#ports.event(event("warn", "docker-dns-incomplete", { reason }));
+        await this.#ports.publish(attachment, names, former, container.isHealthy);
       }
+      if (!this.#isClosed) await this.#resolvers?.update(container);
     });
+  }
+
+  /** A redirected question does not show which container asked, so it gets only the names of the default network. */
+  #needsRedirection(attached: readonly Pick<Attachment, "containerId" | "network" | "sandbox">[]): Promise<boolean> {
+    const needy = attached
+      .filter((one) => one.network === defaultNetwork)
+      .filter((one) => !isDockers({ container: one.containerId }) || this.#resolvers?.needsRedirection(one));
+    return includesDockers(needy.map((one) => one.containerId));
+  }
+
+  async #redirectFor(attached: readonly Pick<Attachment, "containerId" | "network" | "sandbox">[]): Promise<void> {
+    if (!(await this.#needsRedirection(attached))) return;
+    this.#usedAt = performance.now();
+    await this.#redirect();
   }
 
   async #sweep({ interfaces }: KernelChanges): Promise<void> {
@@ -210,7 +234,7 @@ export class HostDocker {
     if (usedAt === undefined) return;
     // A container that was prepared a moment ago may not have its interface yet.
     const isSettled = interfaces && performance.now() - usedAt > sweepMs;
-    const isUnused = isSettled && !(await needsRedirection(await listAttached()));
+    const isUnused = isSettled && !(await this.#needsRedirection(await listAttached()));
     if (!isUnused || this.#usedAt !== usedAt) return this.#redirect();
     this.#usedAt = undefined;
     this.#redirected = "";
@@ -234,9 +258,4 @@ export class HostDocker {
       this.#redirected = JSON.stringify(wanted);
     }).catch(report);
   }
-}
-
-/** A redirected question does not show which container asked, so it gets only the names of the default network. */
-function needsRedirection(attached: readonly Pick<Attachment, "containerId" | "network">[]): Promise<boolean> {
-  return includesDockers(attached.filter((one) => one.network === defaultNetwork).map((one) => one.containerId));
 }

@@ -4,34 +4,68 @@ import { type Attachment, hasAttachments, listAttached, recordTag } from "../../
 import { askDocker } from "../../host/docker.ts";
 import { isDockers } from "../containers/owners.ts";
 
-export interface NamedEndpoint {
-  readonly attachment: Attachment;
-  /** The container's name, and its aliases on this network. */
-  readonly names: readonly string[];
+/** A running container, as Docker describes it. */
+export interface DockerContainer {
+  readonly id: string;
+  readonly name: string;
+  /** The path of its network namespace. */
+  readonly netns: string;
   /** True also without a health check. */
   readonly isHealthy: boolean;
-  /** The container's `--dns` servers. */
+  /** Its `--dns` servers. */
   readonly servers: readonly unknown[];
+  /** Its interfaces on the mesh, each with the names that Docker gives it. */
+  readonly endpoints: readonly { readonly attachment: Attachment; readonly names: readonly string[] }[];
+  /** Ids of its networks that are not weave's. */
+  readonly otherNetworks: readonly string[];
+  /** The names under which it finds other containers by `--link`. */
+  readonly links: readonly string[];
 }
 
 /** Docker answers about a container that is starting only when it has started. */
 const startMsMax = 60_000;
 const aliasesMax = 32;
 
-/** The endpoints of one container; empty if it is gone. */
-export async function namedEndpointsOf(id: string): Promise<readonly NamedEndpoint[]> {
-  if (!hasAttachments()) return [];
-  const container = await ask(`/containers/${encodeURIComponent(id)}/json`);
-  if (!isFields(container) || typeof container["Name"] !== "string") return [];
-  const name = container["Name"].replace(/^\//, "");
-  // Docker adds the short id as an alias.
-  const isAlias = (text: unknown): text is string => typeof text === "string" && text !== id.slice(0, 12);
-  return endpointsOf(container, await listAttached()).map(({ attachment, aliases }) => ({
-    attachment,
-    names: [name, ...(Array.isArray(aliases) ? aliases.filter(isAlias).slice(0, aliasesMax) : [])],
-    isHealthy: !["starting", "unhealthy"].includes(String(fieldsAt(fieldsAt(container, "State"), "Health")["Status"])),
+/** Undefined if it is gone, or not on the mesh. */
+export async function containerOnMesh(id: string): Promise<DockerContainer | undefined> {
+  const container = hasAttachments() ? await inspect("containers", id) : {};
+  if (typeof container["Name"] !== "string") return undefined;
+  const onMesh = endpointsOf(container, await listAttached());
+  if (onMesh.length === 0) return undefined;
+  const others = networksOf(container).filter((one) => !onMesh.some(({ network }) => network === one));
+  const health = fieldsAt(fieldsAt(container, "State"), "Health")["Status"];
+  return {
+    id,
+    name: container["Name"].replace(/^\//, ""),
+    netns: String(fieldsAt(container, "NetworkSettings")["SandboxKey"]),
+    isHealthy: health !== "starting" && health !== "unhealthy",
     servers: listAt(fieldsAt(container, "HostConfig"), "Dns"),
-  }));
+    endpoints: onMesh.map(({ attachment, network }) => ({ attachment, names: namesOf(container, network) })),
+    otherNetworks: others.map((one) => String(one["NetworkID"])),
+    links: networksOf(container).flatMap((one) =>
+      listAt(one, "Links").map((link) => String(link).replace(/.*[:/]/, "")),
+    ),
+  };
+}
+
+/** The names of all containers on the network with this id. */
+export async function namesOnNetwork(id: string): Promise<readonly string[]> {
+  const members = Object.keys(fieldsAt(await inspect("networks", id), "Containers"));
+  const containers = await Promise.all(members.map((member) => inspect("containers", member)));
+  return containers.flatMap((container) =>
+    networksOf(container).flatMap((network) => (network["NetworkID"] === id ? namesOf(container, network) : [])),
+  );
+}
+
+/** The names that Docker's resolver has for a container on one network; first its own. */
+function namesOf(container: Fields, network: Fields): readonly string[] {
+  const names = [
+    String(container["Name"]).replace(/^\//, ""),
+    ...listAt(network, "Aliases").slice(0, aliasesMax),
+    String(container["Id"]).slice(0, 12),
+    fieldsAt(container, "Config")["Hostname"],
+  ];
+  return [...new Set(names)].filter((name): name is string => typeof name === "string" && name !== "");
 }
 
 /** Ids of the running containers that are on a network of weave. */
@@ -42,13 +76,22 @@ export async function containersOnMesh(): Promise<readonly string[]> {
   return containers.filter((one) => endpointsOf(one, attached).length > 0).map((one) => String(one["Id"]));
 }
 
+function networksOf(container: Fields): readonly Fields[] {
+  return Object.values(fieldsAt(fieldsAt(container, "NetworkSettings"), "Networks")).filter(isFields);
+}
+
 function endpointsOf(container: Fields, attached: readonly Attachment[]) {
-  const networks = Object.values(fieldsAt(fieldsAt(container, "NetworkSettings"), "Networks")).filter(isFields);
-  return networks.flatMap(({ EndpointID: endpoint, Aliases: aliases }) => {
-    const tag = recordTag(String(endpoint));
+  return networksOf(container).flatMap((network) => {
+    const tag = recordTag(String(network["EndpointID"]));
     const attachment = attached.find((one) => one.tag === tag && isDockers({ container: one.containerId }));
-    return attachment === undefined ? [] : [{ attachment, aliases }];
+    return attachment === undefined ? [] : [{ attachment, network }];
   });
+}
+
+/** Empty if the object does not exist. */
+async function inspect(kind: "containers" | "networks", id: string): Promise<Fields> {
+  const found = await ask(`/${kind}/${encodeURIComponent(id)}${kind === "containers" ? "/json" : ""}`);
+  return isFields(found) ? found : {};
 }
 
 /** Undefined if the object does not exist. @throws when Docker does not answer */

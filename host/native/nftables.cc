@@ -5,6 +5,7 @@
 #include <linux/membarrier.h>
 #include <linux/netlink.h>
 #include <net/if.h>
+#include <netinet/in.h>
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -122,6 +123,40 @@ napi_value openNetlink(napi_env env, napi_callback_info info) {
   return integer(env, descriptor);
 }
 
+// openSocketIn(path of a network namespace; whether it is TCP; IPv4 address; port; address to connect to, or 0; its port): a
+// descriptor that does not block, or a negative errno. A TCP socket that does not connect listens.
+napi_value openSocketIn(napi_env env, napi_callback_info info) {
+  char path[4096] = {};
+  size_t count = 2;
+  napi_value values[2] = {};
+  bool isStream = false;
+  napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
+  napi_get_value_string_utf8(env, values[0], path, sizeof path, nullptr);
+  napi_get_value_bool(env, values[1], &isStream);
+  const auto endpoint = [](int32_t address, int32_t port) {
+    return sockaddr_in{AF_INET, htons(static_cast<uint16_t>(port)), {htonl(static_cast<uint32_t>(address))}, {}};
+  };
+  const sockaddr_in own = endpoint(argument<2>(env, info), argument<3>(env, info));
+  const sockaddr_in peer = endpoint(argument<4>(env, info), argument<5>(env, info));
+  const int descriptor = inNamespace(path, [isStream] {
+    const int opened = socket(AF_INET, (isStream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    return opened < 0 ? -errno : opened;
+  });
+  if (descriptor < 0) return integer(env, descriptor);
+  const int on = 1;
+  // The loopback interface may still be down, and connections of an earlier router may linger.
+  setsockopt(descriptor, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
+  if (isStream) setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  const auto begin = [&] {
+    if (peer.sin_port == 0) return !isStream || listen(descriptor, SOMAXCONN) == 0;
+    return connect(descriptor, reinterpret_cast<const sockaddr *>(&peer), sizeof peer) == 0 || errno == EINPROGRESS;
+  };
+  if (bind(descriptor, reinterpret_cast<const sockaddr *>(&own), sizeof own) == 0 && begin()) return integer(env, descriptor);
+  const int error = errno;
+  close(descriptor);
+  return integer(env, -error);
+}
+
 // Whether these messages end an answer: an acknowledgement, an error or the end of a list.
 bool isEnd(const char *bytes, ssize_t length) {
   int left = static_cast<int>(length);
@@ -184,6 +219,7 @@ napi_value packetsGone(napi_env env, napi_callback_info) {
 
 void defineNftables(napi_env env, napi_value exports) {
   define(env, exports, "openNetlink", openNetlink);
+  define(env, exports, "openSocketIn", openSocketIn);
   define(env, exports, "askNetlink", askNetlink);
   define(env, exports, "createTap", createTap);
   define(env, exports, "packetsGone", packetsGone);

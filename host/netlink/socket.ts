@@ -74,7 +74,7 @@ export class NetlinkSocket {
   }
 }
 
-function answerOf(bytes: Buffer | number): Answer {
+export function answerOf(bytes: Buffer | number): Answer {
   if (typeof bytes === "number") return { messages: [], refusals: [{ errno: bytes, sequence: 0 }] };
   const all = [...messagesIn(bytes)];
   return {

@@ -1,9 +1,11 @@
 /** The kernel's nf_tables by netlink: transactions, and questions whose answers are lists. */
+import { close } from "node:fs";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
 import { headerBytes, type Message, MessageWriter } from "../netlink/message.ts";
 import {
   type Answer,
+  answerOf,
   describeErrno,
   NETLINK_NETFILTER,
   NetlinkSocket,
@@ -29,6 +31,21 @@ export async function commit(transaction: Transaction, netns?: string): Promise<
   // The kernel answers only messages that change something.
   if (transaction.changes.length === 0) return;
   assertAccepted(transaction, await changes.exchange(transaction.end(), netns));
+}
+
+/**
+ * Commits a transaction that creates an owned table. The table lasts until the returned function is called, or this process ends.
+ * @throws HOST_NFTABLES_REFUSED
+ */
+export async function commitOwned(transaction: Transaction, netns: string): Promise<() => void> {
+  const addon = loadAddon();
+  const descriptor = addon.openNetlink(netns, NETLINK_NETFILTER, false);
+  if (descriptor < 0) throw refusal(-descriptor, `cannot enter ${netns}`);
+  const release = () => close(descriptor, () => {});
+  const answer = answerOf(await addon.askNetlink(descriptor, transaction.end(), false));
+  if (answer.refusals.length > 0) release();
+  assertAccepted(transaction, answer);
+  return release;
 }
 
 /**

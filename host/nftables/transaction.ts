@@ -103,10 +103,11 @@ export class Transaction {
     return this.#makesIntervals;
   }
 
-  addTable(): void {
+  /** `isOwned`: the kernel deletes the table when the socket that created it closes. It needs Linux 5.12. */
+  addTable(isOwned = false): void {
     this.#message("table", "add", this.table.name);
-    // NFTA_TABLE_FLAGS: wakes a table that another program made dormant.
-    this.#to.u32(nfta.table.flags, 0);
+    // NFT_TABLE_F_OWNER. 0 wakes a table that another program made dormant.
+    this.#to.u32(nfta.table.flags, isOwned ? 2 : 0);
     this.#needs(optionsOfTable(this.table.family));
   }
 

@@ -43,6 +43,7 @@ export function addDnsCommands(program: Command): void {
       "Run it on an admin. The host can then add NAME with addresses of its own, and with any address outside the mesh. weave status dns lists the approvals.",
     examples: [
       ["dns-approve '*.apps' server", ""],
+      ["dns-approve xmpp.meet.jitsi server", "a container's alias outside the mesh's domain"],
       ["dns-approve printer office", "then, on office: weave dns-add 192.0.2.7 --name printer"],
     ],
   }).action(async (name: string, host: string, options: NameOptions) =>

@@ -1,0 +1,136 @@
+/**
+ * Puts this host's DNS server in front of Docker's resolver, in each container that is on a network of weave (decision 0075).
+ *
+ * Since Docker 28 the container's namespace exists when Docker calls the plugin. Older releases create it later, so the server gets
+ * there only when the container has started, and may miss its first questions.
+ */
+import { type Attachment, listAttached, recordTag } from "../../host/attachment.ts";
+import { linkLocalAddress } from "../../host/bridge.ts";
+import { netnsIdentityIfAny, ownNetnsIdentity } from "../../host/netns.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { oneAtATime, queuesByName } from "../../host/turns.ts";
+import type { HostNames } from "../dns/host-names.ts";
+import { type DockerContainer, namesOnNetwork } from "./names.ts";
+
+export type ResolverPorts = Pick<HostNames, "inContainers" | "readClients">;
+
+interface Sandbox {
+  /** The server was not there before the container's first process. */
+  isLate: boolean;
+  /** Why the server is not there. */
+  failure?: string | undefined;
+  /** Known when it has started. */
+  container?: DockerContainer;
+}
+
+export class DockerResolvers {
+  readonly #names: ResolverPorts;
+  /** By `Attachment.sandbox`. */
+  readonly #sandboxes = new Map<string, Sandbox>();
+  /** The names on Docker's own networks, by the network's id, until that network changes. */
+  readonly #namesOn = new Map<string, Promise<readonly string[]>>();
+  readonly #inTurn = oneAtATime();
+  readonly #bySandbox = queuesByName();
+  /** A sandbox was added after the last listing of interfaces. Its container may have ended before that listing. */
+  #hasNew = false;
+
+  constructor(names: ResolverPorts) {
+    this.#names = names;
+  }
+
+  /** Whether some questions of this interface's container reach the mesh only by the redirection on the host. */
+  needsRedirection({ sandbox = "" }: Pick<Attachment, "sandbox">): boolean {
+    const known = this.#sandboxes.get(sandbox);
+    return known !== undefined && (known.isLate || known.failure !== undefined);
+  }
+
+  warnings(): readonly string[] {
+    return [...this.#sandboxes.values()].flatMap((sandbox) => warningOf(sandbox) ?? []);
+  }
+
+  /** After Docker's call `Join`. `netns`: its `SandboxKey`. */
+  async joined(netns: string): Promise<void> {
+    const sandbox = await this.#serve(netns);
+    sandbox.isLate ||= sandbox.failure !== undefined;
+  }
+
+  /** For a container that has started or changed. @throws when Docker does not answer */
+  async update(container: DockerContainer): Promise<void> {
+    (await this.#serve(container.netns)).container = container;
+    await this.#sendLocalNames(container);
+  }
+
+  /** A container joined or left the network with this id. Undefined: any network may have changed. @throws as `update` */
+  async networkChanged(id: string | undefined): Promise<void> {
+    if (id === undefined) this.#namesOn.clear();
+    else this.#namesOn.delete(id);
+    const containers = [...this.#sandboxes.values()].flatMap(({ container }) => container ?? []);
+    const affected = containers.filter(({ otherNetworks }) => otherNetworks.some((one) => one === (id ?? one)));
+    await Promise.all(affected.map((container) => this.#sendLocalNames(container)));
+  }
+
+  /** A name on one of the container's other networks comes first, so that no member of the mesh can take it. */
+  #sendLocalNames({ netns, otherNetworks, links }: DockerContainer): Promise<void> {
+    return this.#bySandbox(netns, async () => {
+      for (const id of otherNetworks) if (!this.#namesOn.has(id)) this.#namesOn.set(id, namesOnNetwork(id));
+      const names = await Promise.all(otherNetworks.flatMap((id) => this.#namesOn.get(id) ?? []));
+      const lowerCase = [...links, ...names.flat()].map((name) => name.toLowerCase());
+      this.#names.inContainers.setLocalNames(recordTag(netns), lowerCase);
+    });
+  }
+
+  /**
+   * Leaves the containers that are not on the mesh any more, because our sockets keep a namespace alive. Returns the ids of those that
+   * the DNS server has lost.
+   */
+  reconcile(haveInterfacesChanged: boolean): Promise<readonly string[]> {
+    return this.#inTurn(async () => {
+      if ((haveInterfacesChanged || this.#hasNew) && this.#sandboxes.size > 0) {
+        this.#hasNew = false;
+        const present = new Set((await listAttached()).map(({ sandbox }) => sandbox));
+        for (const id of this.#sandboxes.keys()) {
+          if (present.has(id)) continue;
+          this.#sandboxes.delete(id);
+          this.#names.inContainers.stopIn(id);
+        }
+      }
+      const served = this.#names.inContainers.sandboxes;
+      return [...this.#sandboxes].flatMap(([id, { container, failure }]) =>
+        served.has(id) || failure !== undefined ? [] : (container?.id ?? []),
+      );
+    });
+  }
+
+  /** Never fails: a container must start even if it cannot find names. */
+  #serve(netns: string): Promise<Sandbox> {
+    return this.#inTurn(async () => {
+      const id = recordTag(netns);
+      this.#hasNew ||= !this.#sandboxes.has(id);
+      const sandbox = this.#sandboxes.get(id) ?? { isLate: false };
+      this.#sandboxes.set(id, sandbox);
+      try {
+        if (((await netnsIdentityIfAny(netns)) ?? ownNetnsIdentity) === ownNetnsIdentity)
+          throw new Error(`${netns} is not a container's network namespace`);
+        await this.#names.readClients();
+        await this.#names.inContainers.serveIn(id, netns);
+        sandbox.failure = undefined;
+      } catch (error) {
+        sandbox.failure = (error as Error).message;
+      }
+      return sandbox;
+    });
+  }
+}
+
+/** The redirection on the host knows only the default network's names. */
+function warningOf({ isLate, failure, container }: Sandbox): string | undefined {
+  if (container === undefined || (!isLate && failure === undefined)) return undefined;
+  const { name, endpoints, servers } = container;
+  const isSeparate = endpoints.some(({ attachment }) => attachment.network !== defaultNetwork);
+  if (!isSeparate || servers.includes(linkLocalAddress)) return undefined;
+  const problem =
+    failure === undefined
+      ? "may not find names of other hosts in its first second, because Docker is older than release 28"
+      : `does not find names of other hosts: ${failure}`;
+  return `the container ${name} ${problem}. Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
+}

@@ -1,0 +1,172 @@
+/** Names of Docker's containers as their neighbours find them, without `--dns`. h1 runs Docker 28, and h2 an older release. */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { processesOf } from "../../weave-cli/lab/host-process.ts";
+import { labStart } from "../../weave-cli/lab/power.ts";
+import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
+import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
+import { meshLab, until } from "./mesh-lab.ts";
+import { busyboxImage, makeBusyboxImage } from "./podman-host.ts";
+
+const lab = meshLab({ hosts: 2, containers: 0 });
+const hosts = ["h1", "h2"] as const;
+/** The answer of the hosts' name server for every name. */
+const outside = "192.0.2.80";
+let folder: string;
+
+const docker = async (host: string, words: string, ...more: string[]) =>
+  (await lab.ok(host, dockerClient, ...words.split(" "), ...more)).trim();
+/** Returns its address on the network. */
+async function start(host: string, name: string, network: string, ...flags: string[]): Promise<string> {
+  await docker(host, `run --detach --name ${name} --network ${network}`, ...flags, busyboxImage, "sleep", "1000");
+  return docker(host, "inspect --format", `{{.NetworkSettings.Networks.${network}.IPAddress}}`, name);
+}
+const lookUps = (names: readonly string[]) =>
+  names.map((name) => `echo $(nslookup -type=a ${name} | sed -n '3,$s/^Address: //p' | sort).`).join("; ");
+const answersIn = (printed: string) => printed.split("\n").map((line) => line.slice(0, -1));
+const finds = async (host: string, client: string, ...names: string[]) =>
+  answersIn(await docker(host, `exec ${client} sh -c`, lookUps(names)));
+/** In a new container, so that the first question counts. */
+const findsAtOnce = async (flags: string, ...names: string[]) =>
+  answersIn(await docker("h1", `run --rm ${flags} ${busyboxImage} sh -c`, lookUps(names)));
+const isKnown = (host: string, name: string) =>
+  until(async () => (await lab.client(host).call("GET /v1/names")).names.some((one) => one.name === name), {
+    what: `${name} on ${host}`,
+  });
+const warnings = async (host: string) => (await lab.client(host).call("GET /v1/status")).router.warnings.join("\n");
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "weave-docker-names-"));
+  await makeBusyboxImage(folder);
+  await writeFile(join(folder, "resolv.conf"), "nameserver 10.99.0.2\n");
+  const dnsmasq = "dnsmasq --no-resolv --no-hosts --keep-in-foreground --bind-interfaces --pid-file --log-facility=-";
+  const answering = `--listen-address=10.99.0.2 --address=/#/${outside}`;
+  await lab.start("h2", "sh", "-c", `exec ${dnsmasq} ${answering} 2>&1`).printed("started");
+  await Promise.all(
+    hosts.map(async (host) => {
+      await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
+      await startDocker(lab, host, folder, host === "h1" ? { release: 28 } : {});
+      await docker(host, "load --quiet --input", join(folder, "busybox.tar"));
+      const hasNetwork = async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0;
+      await until(hasNetwork, { what: `the network of ${host}`, everyMs: 300 });
+      await docker(host, "network create -d weave --ipam-driver null back");
+      await start(host, `client-${host}`, "weave");
+    }),
+  );
+});
+
+afterAll(async () => {
+  await lab.lab("down");
+  await endContainers(folder);
+  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+});
+
+test("every name that Docker gives a container is found from another host, and only on its network", async () => {
+  const address = await start("h2", "chat", "back", "--network-alias=xmpp.meet.jitsi", "--hostname=rabbit1");
+  const id = (await docker("h2", "inspect --format {{.Id}} chat")).slice(0, 12);
+  await isKnown("h1", "rabbit1.weave.local");
+  const names = ["chat", "xmpp.meet.jitsi", "rabbit1", id, "chat.back"];
+  expect(await findsAtOnce("--network back", ...names, "meet.jitsi", "client-h2")).toEqual([
+    ...names.map(() => address),
+    outside,
+    outside,
+  ]);
+  expect(await finds("h1", "client-h1", ...names)).toEqual(names.map(() => outside));
+  const reverse = await docker("h1", `run --rm --network back ${busyboxImage} nslookup ${address}`);
+  expect(reverse.match(/(?<=name = ).*/g)).toEqual(["chat.weave.local"]);
+  expect(await warnings("h2")).toMatch(/the container chat .* older than release 28.*dns: 169\.254\.67\.83/);
+  expect(await lab.ok("h1", "nft", "list", "tables")).not.toContain("weave_docker_dns");
+});
+
+test("a container on several networks finds the names of all, and first those of Docker's own", async () => {
+  await docker("h1", "network create private");
+  const [local, far] = await Promise.all([
+    start("h1", "local", "private", "--network-alias=db"),
+    start("h2", "far", "weave", "--network-alias=db"),
+  ]);
+  await isKnown("h1", "db.weave.local");
+  const [chat] = await finds("h2", "chat", "chat");
+  const flags = "--network weave --network back --network private";
+  expect(await findsAtOnce(flags, "db", "local", "far", "chat")).toEqual([local, local, far, chat]);
+  await docker("h1", "network connect private client-h1");
+  await until(async () => (await finds("h1", "client-h1", "db"))[0] === local, { what: "the local db" });
+  await docker("h1", "rm --force local");
+  await until(async () => (await finds("h1", "client-h1", "db"))[0] === far, { what: "the mesh's db" });
+});
+
+test("other names go where Docker sends them: to the container's --dns, and nowhere from an internal network", async () => {
+  await docker("h1", "network create -d weave --ipam-driver null --internal inner");
+  expect(await findsAtOnce("--network inner", "example.org")).toEqual([""]);
+  // No server listens there.
+  expect(await findsAtOnce("--network weave --dns 127.0.0.9", "example.org", "far")).toEqual([
+    "",
+    expect.stringMatching(/^10\./),
+  ]);
+});
+
+test("questions by TCP are answered and passed on", async () => {
+  const pid = await docker("h1", "inspect --format {{.State.Pid}} client-h1");
+  const dig = (name: string) => lab.ok("h1", "nsenter", "-n", "-t", pid, "dig", "+short", "+tcp", "@127.0.0.11", name);
+  expect([await dig("far"), await dig("example.org")]).toEqual([expect.stringMatching(/^10\./), `${outside}\n`]);
+});
+
+test("answers have the replicas of all hosts, and lose an unhealthy one within 2 seconds of Docker's event", async () => {
+  const check = ["--network-alias=web", "--health-cmd=test -e /well", "--health-interval=300ms", "--health-retries=1"];
+  const [near, far] = await Promise.all(hosts.map((host) => start(host, `web-${host}`, "weave", ...check)));
+  const allFind = async (...addresses: (string | undefined)[]) => {
+    const answers = await Promise.all(hosts.map((host) => finds(host, `client-${host}`, "web")));
+    return answers.flat().every((answer) => answer === addresses.toSorted().join(" "));
+  };
+  await until(() => allFind(near, far), { what: "both, while neither is healthy" });
+  await docker("h2", "exec web-h2 touch /well");
+  await until(() => allFind(far), { what: "the one whose check has passed" });
+  await docker("h1", "exec web-h1 touch /well");
+  await until(() => allFind(near, far), { what: "both" });
+
+  // Each line has the time in milliseconds before the question, and the answer.
+  const asking = `while :; do echo $(date +%s%3N) $(dig +short @127.0.0.11 web); sleep 0.1; done`;
+  const clients = await Promise.all(
+    hosts.map(async (host) => {
+      const pid = await docker(host, `inspect --format {{.State.Pid}} client-${host}`);
+      const client = lab.start(host, "nsenter", "-n", "-t", pid, "sh", "-c", asking);
+      onTestFinished(() => client.stop());
+      await client.printed(` ${near}`);
+      return client;
+    }),
+  );
+  const since = (Date.now() / 1000).toFixed(3);
+  const events = lab.start("h1", dockerClient, "events", "--since", since, "--format", "{{.TimeNano}} {{.Action}}");
+  onTestFinished(() => events.stop());
+  await docker("h1", "exec web-h1 rm /well");
+  await events.printed("health_status: unhealthy");
+  const eventMs = Number(/(\d+) health_status: unhealthy/.exec(events.stdout())?.[1]) / 1e6;
+  // A client may keep an answer for its time to live, which is one second.
+  for (const client of clients) {
+    const late = () =>
+      client
+        .stdout()
+        .split("\n")
+        .slice(0, -1)
+        .filter((line) => Number.parseInt(line, 10) > eventMs + 1_000);
+    await until(async () => late().length >= 3, { what: "three more answers" });
+    expect(new Set(late().map((line) => line.replace(/^\d+ /, "")))).toEqual(new Set([far]));
+  }
+});
+
+test("a container publishes port 53, and the DNS server still answers", async () => {
+  const address = await start("h1", "hole", "bridge", "-p", "53:53/udp", "-p", "53:53/tcp");
+  expect(address).not.toBe("");
+  const pid = await docker("h1", "inspect --format {{.State.Pid}} client-h1");
+  expect(await lab.ok("h1", "nsenter", "-n", "-t", pid, "dig", "+short", "@169.254.67.83", "far")).toMatch(/^10\./);
+});
+
+test("without the router a container finds other names, and with it the mesh's again", async () => {
+  const routers = async () => processesOf(hostNamed(await readLab(lab.name), "h1"), "router");
+  for (const { pid } of await routers()) process.kill(pid, "SIGKILL");
+  await until(async () => (await routers()).length === 0, { what: "the router's end" });
+  expect(await finds("h1", "client-h1", "example.org", "far")).toEqual([outside, outside]);
+  await labStart(lab.name, "h1");
+  await until(async () => (await finds("h1", "client-h1", "far"))[0]?.startsWith("10."), { what: "the mesh's name" });
+});
