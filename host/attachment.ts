@@ -42,6 +42,8 @@ export interface Attachment {
   readonly runtimeId?: string | undefined;
   /** Its port is closed, because the container's labels are not known yet. */
   readonly isPending?: boolean | undefined;
+  /** All networks of its container are Docker's `--internal` ones. */
+  readonly isInternal?: boolean | undefined;
   /** Counts from 0, and differs between the interfaces of a sandbox. */
   readonly rank?: number | undefined;
   /** Traffic that leaves the host from its subnet gets the host's address. */
@@ -60,7 +62,7 @@ export interface AttachmentsFound {
   readonly halfMade: readonly string[];
 }
 
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y" | "o" | "u";
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y" | "o" | "u" | "z";
 
 /** The prefix of the names of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -160,15 +162,17 @@ function recordText(record: {
   readonly masquerade?: boolean | undefined;
   readonly usesRoutes?: boolean | undefined;
   readonly isMachine?: boolean | undefined;
+  readonly isInternal?: boolean | undefined;
 }): string {
   const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, tag: n, pod: k, masquerade } = record;
   const s = record.allowed?.length ? record.allowed : undefined;
   const w = record.network === defaultNetwork ? undefined : record.network;
   const r = record.usesRoutes === true ? 1 : undefined;
   const v = record.isMachine === true ? 1 : undefined;
+  const z = record.isInternal === true ? 1 : undefined;
   const u = record.isPending === true ? 1 : undefined;
   const { sandbox: x, rank: y, runtimeId: o } = record;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, o, u, q: masquerade === true ? 1 : undefined });
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, o, u, z, q: masquerade === true ? 1 : undefined });
 }
 
 /** The common 12 bytes of the IPv6 addresses, if the rest follows from the IPv4 addresses. That saves room in the record. */
@@ -219,6 +223,7 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       ...(record.r === 1 && { usesRoutes: true }),
       ...(typeof record.x === "string" && typeof record.y === "number" && { sandbox: record.x, rank: record.y }),
       ...(typeof record.o === "string" && { runtimeId: record.o }),
+      ...(record.z === 1 && { isInternal: true }),
       ...(record.u === 1 && { isPending: true }),
       ...(record.q === 1 && { masquerade: true }),
     };

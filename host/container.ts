@@ -33,6 +33,8 @@ export interface Container {
   readonly health?: string | undefined;
   /** The id of the pod of podman whose network it holds. */
   readonly pod?: string | undefined;
+  /** As `Attachment.isInternal`. Undefined: unknown. */
+  readonly isInternal?: boolean | undefined;
 }
 
 /**

@@ -104,6 +104,7 @@ export class DescribedInterfaces {
       ...before,
       ...(isDockers({ container: before.containerId }) && { runtimeId: identityOf({ containerId: container.id }) }),
       isPending: false,
+      isInternal: container.isInternal ?? before.isInternal,
       allowed,
       usesRoutes: destinations.length > 0,
     };

@@ -23,7 +23,7 @@ export interface Description {
 }
 
 /** A container as its runtime reports it, also before it runs. */
-export type Reported = Pick<Container, "id" | "name" | "runtime" | "labels" | "image">;
+export type Reported = Pick<Container, "id" | "name" | "runtime" | "labels" | "image" | "isInternal">;
 
 const keyPrefix = "containers/";
 /** The limit for containers that are not attached. Only Docker reports that a container is removed. */

@@ -21,9 +21,11 @@ export interface Clients {
   readonly containers: ReadonlyMap<string, readonly number[]>;
   /** For other clients: devices behind a LAN port, and floating addresses. */
   readonly subnets: readonly Subnet[];
+  /** Addresses of containers without a way out. A forwarded question would be one. */
+  readonly internal: ReadonlySet<string>;
 }
 
-export const noClients: Clients = { containers: new Map(), subnets: [] };
+export const noClients: Clients = { containers: new Map(), subnets: [], internal: new Set() };
 export const defaultNetworkOnly: readonly number[] = [defaultNetwork];
 
 export function clientsOf(attached: readonly Attachment[], subnets: readonly Subnet[]): Clients {
@@ -36,7 +38,7 @@ export function clientsOf(attached: readonly Attachment[], subnets: readonly Sub
     for (const one of interfaces)
       for (const address of addressesOn(one)) containers.set(address, [...new Set([one.network, ...all])]);
   }
-  return { containers, subnets };
+  return { containers, subnets, internal: new Set(attached.filter((one) => one.isInternal).flatMap(addressesOn)) };
 }
 
 /** Never empty. The first is the network that the address is on. */

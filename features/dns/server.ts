@@ -224,7 +224,9 @@ export class DnsServer {
       send(response.bytes);
       return;
     }
-    const answer = await this.#upstream.ask(query, isStream, this.#quotaKey(client), sandbox?.netns);
+    const answer = this.clients.internal.has(client)
+      ? undefined
+      : await this.#upstream.ask(query, isStream, this.#quotaKey(client), sandbox?.netns);
     if (answer !== undefined && !isRefusal(answer)) {
       this.counts.forwarded++;
       send(answer);

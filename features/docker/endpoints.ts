@@ -19,7 +19,7 @@ import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { dockerError, unsupported } from "./error.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
-import { firstRoutes, reconcileRoutes } from "./network-routes.ts";
+import { firstRoutes, multicastGroups, reconcileRoutes } from "./network-routes.ts";
 
 /** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
@@ -113,10 +113,10 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
   if (rank === undefined)
     throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
   await writeRecord({ ...attachment, sandbox, rank });
-  await overlay.recordsChanged();
   if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
   const container = await containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
   const destinations = await openIfKnown(container, attachment, overlay);
+  await overlay.recordsChanged();
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
   return {
     // With a gateway, Docker does not connect the container to its own bridge.
@@ -153,7 +153,7 @@ async function openIfKnown(
  */
 function onLinkRoutes(rank: number, isGuest = false): readonly string[] {
   const toServer = subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank });
-  return [formatCidr(toServer), ...(rank === 0 && !isGuest ? ["224.0.0.0/4"] : [])];
+  return [formatCidr(toServer), ...(rank === 0 && !isGuest ? [multicastGroups] : [])];
 }
 
 /** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */

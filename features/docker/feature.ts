@@ -8,8 +8,9 @@ import type { HostNames } from "../dns/host-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { answerDockersCall } from "./docker.ts";
 import { HostDocker } from "./host-docker.ts";
+import { containerNamed } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
-import { reconcileRoutes } from "./network-routes.ts";
+import { reconcileRoutes, removeMulticastRoute } from "./network-routes.ts";
 
 /** `socket`: the path of the router's API. */
 export function dockerFeature(
@@ -24,10 +25,14 @@ export function dockerFeature(
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
       publish: (...given) => names.publish(...given),
-      describe: ({ containerId: container, interface: name, sandbox }, id) =>
+      describe: ({ containerId: container, interface: name, sandbox, isPending }, id) =>
         resolveContainer(`docker:${id}`)
           .then(async (running) => {
-            await overlay.describe({ container, interface: name }, running);
+            const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
+            if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
+            if (isPending && isGuest) await removeMulticastRoute(running.netns);
+            await overlay.describe({ container, interface: name }, { ...running, isInternal });
+            await overlay.recordsChanged();
             if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);
           })
           .then(

@@ -2,7 +2,7 @@
  * Finds the container of an endpoint while it starts. Docker tells its plugins nothing about containers, and answers no question
  * about one that is starting. Its lists of endpoints and of containers do not wait, however (decision 0079).
  */
-import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
+import { fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
 import { askDocker } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
 
@@ -19,21 +19,30 @@ export async function containerOfEndpoint(network: string, endpoint: string): Pr
   const inspected = await ask(`/networks/${encodeURIComponent(network)}`);
   const endpoints = Object.values(isFields(inspected) ? fieldsAt(inspected, "Containers") : {}).filter(isFields);
   const name = textAt(endpoints.find((one) => one["EndpointID"] === endpoint) ?? {}, "Name");
-  if (name === undefined) return undefined;
-  const listed = await ask(`/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify({ name: [name] }))}`);
-  const containers = Array.isArray(listed) ? listed.filter(isFields) : [];
-  const found = containers.find((one) => listAt(one, "Names").includes(`/${name}`));
-  if (found === undefined) return undefined;
-  const labels = fieldsAt(found, "Labels") as Reported["labels"];
-  const image = textAt(found, "ImageID");
-  return { id: String(found["Id"]), name, runtime: "docker", labels, image, isGuest: await isGuest(found) };
+  return name === undefined ? undefined : containerNamed(name);
 }
 
-async function isGuest(container: Fields): Promise<boolean> {
-  const mode = textAt(fieldsAt(container, "HostConfig"), "NetworkMode") ?? "default";
-  const first = await ask(`/networks/${mode === "default" ? "bridge" : encodeURIComponent(mode)}`);
-  const networks = fieldsAt(fieldsAt(container, "NetworkSettings"), "Networks");
-  return isFields(first) && first["Driver"] !== "weave" && Object.hasOwn(networks, String(first["Name"]));
+/** Undefined: Docker does not answer in time. */
+export async function containerNamed(name: string): Promise<Joining | undefined> {
+  const filters = encodeURIComponent(JSON.stringify({ name: [name] }));
+  const [listed, known] = await Promise.all([ask(`/containers/json?all=1&filters=${filters}`), ask("/networks")]);
+  if (!Array.isArray(listed) || !Array.isArray(known)) return undefined;
+  const found = listed.filter(isFields).find((one) => listAt(one, "Names").includes(`/${name}`));
+  if (found === undefined) return undefined;
+  const joined = Object.keys(fieldsAt(fieldsAt(found, "NetworkSettings"), "Networks"));
+  const networks = known
+    .filter(isFields)
+    .filter((one) => joined.some((key) => key === one["Name"] || key === one["Id"]));
+  const mode = textAt(fieldsAt(found, "HostConfig"), "NetworkMode")?.replace(/^default$/, "bridge");
+  return {
+    id: String(found["Id"]),
+    name,
+    runtime: "docker",
+    labels: fieldsAt(found, "Labels") as Reported["labels"],
+    image: textAt(found, "ImageID"),
+    isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
+    isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
+  };
 }
 
 async function ask(path: string): Promise<unknown> {

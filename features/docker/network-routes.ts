@@ -8,13 +8,15 @@ import { ipv6Of } from "../../base/ipv6.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { routesThrough } from "../../host/inside.ts";
 import { listLinks } from "../../host/netlink/link.ts";
-import { mainTable, replaceRoutes } from "../../host/netlink/route.ts";
+import { listRoutes, mainTable, replaceRoutes } from "../../host/netlink/route.ts";
 import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/turns.ts";
 import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
+import { interfacePrefix } from "./addresses.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
+export const multicastGroups = "224.0.0.0/4";
 const bySandbox = queuesByName();
 
 /** The subnets of the separate networks that this host's Docker has. A container that starts may be on any of them. */
@@ -54,6 +56,13 @@ export async function reconcileRoutes(sandbox: string, netns: string, overlay: D
     );
     await deleteListed(outdated, netns);
   });
+}
+
+/** For a guest (`Joining.isGuest`) that Docker started before its API answered. */
+export async function removeMulticastRoute(netns: string): Promise<void> {
+  const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
+  const ours = routes.filter((one) => one.destination === multicastGroups && one.device?.startsWith(interfacePrefix));
+  await deleteListed(ours, netns);
 }
 
 /** The subnet of `weave` without `others`, in each family that the interface has. */

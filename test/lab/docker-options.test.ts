@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { dockerClient, dockerRelease, endContainers, startDocker } from "./docker-host.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
 
 const releases = "WEAVE_TEST_DOCKER" in process.env ? [dockerRelease, dockerRelease] : ([20, 26, 28] as const);
@@ -21,21 +21,25 @@ const lab = meshLab({ hosts: hosts.length, containers: 0 });
 const underlay = (number: number) => `10.99.0.${number}`;
 const web = (number: number) => `10.32.7.${number}`;
 let folder: string;
+let daemons: readonly LabProgram[];
 
 /** Runs a line of the shell, in which `docker` is the host's client. */
 const shell = async (host: string, line: string) =>
   (await lab.ok(host, "sh", "-ec", `docker() { ${dockerClient} "$@"; }; ${line}`)).trim();
 /** Prints the page, or "failed". A test that expects that waits for the shorter time. */
 const get = (address: string, seconds = 20) => `timeout ${seconds} wget -qO- ${address} || echo failed`;
+const multicast = 'ip route get 239.1.1.1 | grep -o "eth[a-z]*"';
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "weave-options-"));
   await makeBusyboxImage(folder);
   await writeFile(join(folder, "resolv.conf"), `nameserver ${underlay(1)}\n`);
-  await Promise.all(
+  const words = ["--no-resolv", "--no-hosts", "--keep-in-foreground", "--bind-interfaces", "--pid-file"];
+  lab.start("h1", "dnsmasq", ...words, `--listen-address=${underlay(1)}`, "--address=/example.org/192.0.2.80");
+  daemons = await Promise.all(
     hosts.map(async ({ host, release, number }) => {
       await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
-      await startDocker(lab, host, folder, { release });
+      const daemon = await startDocker(lab, host, folder, { release });
       // Docker sets this policy only if it enables forwarding itself, and a lab's hosts forward already.
       await shell(host, `iptables -P FORWARD DROP; docker load --quiet --input ${folder}/busybox.tar`);
       await until(async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0, {
@@ -43,6 +47,7 @@ beforeAll(async () => {
         everyMs: 300,
       });
       await shell(host, `docker run -d --name web-${host} --network weave --ip ${web(number)} -p 8080:80 ${webImage}`);
+      return daemon;
     }),
   );
 });
@@ -58,7 +63,6 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
   const run = (flags: string, ...script: string[]) =>
     type(`docker run --rm ${flags} ${busyboxImage} sh -c '${script.join("; ")}'`);
   const inside = (name: string, ...script: string[]) => type(`docker exec ${name} sh -c '${script.join("; ")}'`);
-  const multicast = 'ip route get 239.1.1.1 | grep -o "eth[a-z]*"';
   const [near, far] = [`${underlay(number)}:8080`, `${underlay(next)}:8080`];
 
   describe("options", { concurrent: false }, () => {
@@ -73,7 +77,7 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
     });
 
     test("network connect and disconnect leave the way out, the ports and multicast where they are", async () => {
-      await type(`docker run -d --name guest -p 8081:80 ${webImage}`);
+      await type(`docker run -d --name guest --stop-timeout 0 -p 8081:80 ${webImage}`);
       for (const step of ["network connect weave", "restart -t 0"]) {
         await type(`docker ${step} guest`);
         expect(await inside("guest", get(web(next)), multicast, get(far))).toEqual(["hello", "eth", "hello"]);
@@ -123,14 +127,36 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
     });
 
     test("--internal has no way out, also for a container that adds a route", async () => {
-      await type("docker network create -d weave --ipam-driver null --internal closed");
+      await type(
+        "docker network create -d weave --ipam-driver null --internal closed",
+        `docker run -d --name closed --network closed --cap-add NET_ADMIN ${busyboxImage}`,
+      );
       const script = [
         "ip route add default via 169.254.67.83",
         get(far, 1),
         get(near, 1),
         get("169.254.67.83:8080", 1),
       ];
-      expect(await run("--network closed --cap-add NET_ADMIN", ...script)).toEqual(["failed", "failed", "failed"]);
+      expect(await inside("closed", ...script)).toEqual(["failed", "failed", "failed"]);
+    });
+
+    test("nor by DNS, unless the container is on another network too", async () => {
+      const lookUp = (name: string) => `nslookup -type=a ${name} 169.254.67.83 | grep -m1 -c ^Name: || true`;
+      const script = [lookUp("closed.weave.local"), lookUp("example.org")];
+      expect(await inside("closed", ...script)).toEqual(["1", "0"]);
+      expect(await run("--network closed", lookUp("example.org"))).toEqual(["0"]);
+      await type("docker exec closed ip route del default || true", "docker network connect bridge closed");
+      await until(async () => (await inside("closed", ...script)).join() === "1,1", { what: "a forwarded answer" });
     });
   });
+});
+
+test.runIf(process.env["WEAVE_TEST_FULL"] === "1")("multicast stays on its network when Docker restarts", async () => {
+  const { host, release } = hosts.at(-1) ?? expect.fail();
+  await shell(host, "docker network connect weave guest; docker update --restart always guest");
+  await shell(host, "docker kill $(docker ps --format '{{.Names}}' | grep -v guest); kill $(cat /run/docker.pid)");
+  await daemons.at(-1)?.ended;
+  await startDocker(lab, host, folder, { release });
+  const script = `docker exec guest sh -c '${get(web(1), 2)}; ${multicast}' || true`;
+  await until(async () => (await shell(host, script)) === "hello\neth", { what: "the container to be back" });
 });
