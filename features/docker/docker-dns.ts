@@ -9,7 +9,7 @@
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { parseIpv4 } from "../../base/address.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
+import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { chainsFrom } from "../../host/kernel/state.ts";
 import { fromCgroup, goto, match, type Rule, translateTo, transportHas } from "../../host/nftables/rules.ts";
@@ -59,11 +59,13 @@ export function redirectDockerDns({ domain, bridges, servers, cgroup }: DockerDn
   const isDns = match("udp dport", "==", 53);
   // A container with `--dns` keeps its server.
   const toHostsServers = servers.length === 0 ? [] : [match("ip daddr", "==", servers)];
+  // A container with the route `default` asks through the mesh's bridge, which also carries questions between containers.
+  const entrances = servers.length === 0 ? bridges : [...bridges, overlayBridge];
   const ofDockerd = (id: number) => cgroupLevels.map((level) => [isDns, fromCgroup(id, level), goto("names")]);
   const chains = chainsFrom(
     {
       names: nameRules(domain),
-      containers: [[isDns, match("iifname", "==", bridges), ...toHostsServers, goto("names")]],
+      containers: [[isDns, match("iifname", "==", entrances), ...toHostsServers, goto("names")]],
       ...(cgroup !== undefined && { dockerd: ofDockerd(cgroup) }),
     },
     {
