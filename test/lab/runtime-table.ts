@@ -43,7 +43,7 @@ class Column {
       printed = await this.output(host, role, line);
       return printed === wanted;
     };
-    await until(isPrinted, { what: line, everyMs: 300, timeoutMs: 40000 }).catch(() => {});
+    await until(isPrinted, { what: line, everyMs: 300 }).catch(() => {});
     expect(printed, `${this.name(role)}# ${line}`).toBe(wanted);
   }
 }
