@@ -240,8 +240,8 @@ export class HostNames {
     await this.#share();
   }
 
-  #withHealth({ unhealthy: _, ...registration }: Registration): Registration {
-    return this.#unhealthy.has(registration.owner) ? { ...registration, unhealthy: true } : registration;
+  #withHealth(registration: Registration): Registration {
+    return { ...registration, unhealthy: this.#unhealthy.has(registration.owner) || undefined };
   }
 
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
@@ -407,7 +407,8 @@ export class HostNames {
     return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
   }
 
-  viewOf({ network, alias: _, ...registration }: Registration): RegisteredName {
+  viewOf({ network, owner, name, addresses, services, unhealthy }: Registration): RegisteredName {
+    const registration = { owner, name, addresses, services, ...(unhealthy && { unhealthy }) };
     if (network === defaultNetwork) return registration;
     return { ...registration, network: this.#ports.networks.find(network)?.name ?? String(network) };
   }

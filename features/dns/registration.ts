@@ -16,7 +16,7 @@ export interface Registration {
   /** Not the container's own name. Reverse look-ups leave it out. */
   readonly alias?: true;
   /** The container's health check fails, or has not passed yet. It is in an answer only if no healthy one has the name. */
-  readonly unhealthy?: true;
+  readonly unhealthy?: true | undefined;
 }
 
 export const addressesMax = 256;

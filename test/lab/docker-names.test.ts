@@ -114,8 +114,8 @@ test("questions by TCP are answered and passed on", async () => {
 
 test("answers have the replicas of all hosts, and lose an unhealthy one within 2 seconds of Docker's event", async () => {
   const check = ["--network-alias=web", "--health-cmd=test -e /well", "--health-interval=300ms", "--health-retries=1"];
-  const [near, far] = await Promise.all(hosts.map((host) => start(host, `web-${host}`, "weave", ...check)));
-  const allFind = async (...addresses: (string | undefined)[]) => {
+  const [near = "", far = ""] = await Promise.all(hosts.map((host) => start(host, `web-${host}`, "weave", ...check)));
+  const allFind = async (...addresses: string[]) => {
     const answers = await Promise.all(hosts.map((host) => finds(host, `client-${host}`, "web")));
     return answers.flat().every((answer) => answer === addresses.toSorted().join(" "));
   };
@@ -169,4 +169,16 @@ test("without the router a container finds other names, and with it the mesh's a
   expect(await finds("h1", "client-h1", "example.org", "far")).toEqual([outside, outside]);
   await labStart(lab.name, "h1");
   await until(async () => (await finds("h1", "client-h1", "far"))[0]?.startsWith("10."), { what: "the mesh's name" });
+});
+
+test("the router keeps no socket in a container that has ended", async () => {
+  const pid = await docker("h1", "inspect --format {{.State.Pid}} client-h1");
+  const holder = lab.start("h1", "nsenter", "-n", "-t", pid, "sh", "-c", "echo $$; exec sleep 1000");
+  onTestFinished(() => holder.stop());
+  await holder.printed("\n");
+  const inside = () =>
+    lab.ok("h1", "nsenter", "-n", "-t", holder.stdout().trim(), "sh", "-c", "ss -ltun; nft list tables");
+  expect(await inside()).toMatch(/:6753.*weave_dns/s);
+  await docker("h1", "rm --force client-h1");
+  await until(async () => !/:6753|weave_dns/.test(await inside()), { what: "the sockets to close" });
 });
