@@ -6,6 +6,7 @@ import { forgetDescription } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { HostNames } from "../dns/host-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
+import { interfacePrefix } from "./addresses.ts";
 import { answerDockersCall } from "./docker.ts";
 import { HostDocker } from "./host-docker.ts";
 import { containerNamed } from "./labels.ts";
@@ -30,7 +31,7 @@ export function dockerFeature(
           .then(async (running) => {
             const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
             if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
-            if (isPending && isGuest) await removeMulticastRoute(running.netns);
+            if (isPending && isGuest) await removeMulticastRoute(running.netns, interfacePrefix);
             await overlay.describe({ container, interface: name }, { ...running, isInternal });
             await overlay.recordsChanged();
             if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);

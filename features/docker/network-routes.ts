@@ -13,7 +13,6 @@ import { deleteListed } from "../../host/netlink/rtnetlink.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/turns.ts";
 import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
-import { interfacePrefix } from "./addresses.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
 export const multicastGroups = "224.0.0.0/4";
@@ -59,7 +58,7 @@ export async function reconcileRoutes(sandbox: string, netns: string, overlay: D
 }
 
 /** For a guest (`Joining.isGuest`) that Docker started before its API answered. */
-export async function removeMulticastRoute(netns: string): Promise<void> {
+export async function removeMulticastRoute(netns: string, interfacePrefix: string): Promise<void> {
   const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
   const ours = routes.filter((one) => one.destination === multicastGroups && one.device?.startsWith(interfacePrefix));
   await deleteListed(ours, netns);
