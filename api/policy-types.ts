@@ -34,6 +34,13 @@ export interface PodMachine {
 /** How policies identify a container outside of Kubernetes. */
 export type Labelled = Pick<PodObject, "namespace" | "name" | "labels">;
 
+/** An absent field stays as it is. */
+export interface LabelChange {
+  readonly name: string;
+  readonly namespace?: string | undefined;
+  readonly labels?: Labels | undefined;
+}
+
 export type Protocol = "TCP" | "UDP" | "SCTP";
 
 export interface NamedPort {

@@ -1,6 +1,6 @@
 /** The interface between the router and its features. README.md shows how to add a feature. */
 
-import type { Labelled } from "../api/policy-types.ts";
+import type { LabelChange } from "../api/policy-types.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { Cidr } from "../base/address.ts";
 import type { DurableState, DurableWrite, EventOutput } from "../base/machine.ts";
@@ -62,14 +62,19 @@ export interface Feature extends Partial<AttachHooks> {
 export interface AttachHooks {
   /** Called before a container gets its interface. An exception refuses the container. */
   beforeAttach(
-    container: Omit<Attachment, "hostInterface"> & { readonly labelled?: Labelled | undefined },
+    container: Omit<Attachment, "hostInterface"> & {
+      readonly labelled?: LabelChange | undefined;
+      /** DNS names that `afterAttach` will get. */
+      readonly names?: readonly string[] | undefined;
+    },
     signal: AbortSignal | undefined,
   ): Promise<void>;
-  /** Called after `weave attach`, with the DNS names that the user asked for. Returns warnings for the user. */
+  /** Called after `weave attach`, with the DNS names that the user asked for, and those that they replace. Returns warnings for the user. */
   afterAttach(
     container: Container,
     attachment: Attachment,
     names: readonly string[] | undefined,
+    former?: readonly string[],
   ): Promise<readonly string[]>;
   /** Called after an interface is gone, or could not be created. */
   afterDetach(container: Pick<Attachment, "containerId" | "interface">): void;

@@ -13,6 +13,8 @@ type Labels = Readonly<Record<string, string>>;
 const composePrefix = "com.docker.compose.";
 export const composeProject = `${composePrefix}project`;
 const composeService = `${composePrefix}service`;
+/** Compose 2 sets the last to the id of the image, which the image cannot contain. */
+const composeProofs = ["container-number", "config-hash", "image"].map((name) => composePrefix + name);
 
 /** Asks the runtime about the image, unless the container has no labels. @throws HOST_IMAGE_UNKNOWN */
 export async function ownLabelsOf(
@@ -32,9 +34,7 @@ export async function ownLabelsOf(
  */
 export function withoutInherited(labels: Labels, ofImage: Readonly<Record<string, unknown>>): Labels {
   const isOwn = (key: string) => labels[key] !== ofImage[key];
-  const isOfCompose = [`${composePrefix}container-number`, `${composePrefix}config-hash`].some(
-    (key) => key in labels && isOwn(key),
-  );
+  const isOfCompose = composeProofs.some((key) => key in labels && isOwn(key));
   const counts = (key: string) =>
     key === composeProject || key === composeService
       ? isOfCompose || isOwn(key)

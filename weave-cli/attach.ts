@@ -32,10 +32,10 @@ export async function attach(words: readonly string[], options: AttachOptions): 
     addresses,
     network: options.network,
     interface: options.interface,
-    ...(options.allowAddress && { allowedAddresses: options.allowAddress }),
-    routes: options.route,
+    ...(options.allowAddress && { allowedAddresses: given(options.allowAddress) }),
+    routes: options.route && given(options.route),
     namespace,
-    labels: label && Object.fromEntries(label.map(splitLabel)),
+    labels: label && Object.fromEntries(given(label).map(splitLabel)),
     names,
   });
   const json = options.json ?? false;
@@ -53,6 +53,9 @@ async function noteName(id: string): Promise<void> {
   if (name !== undefined) note(`weave: containers of all hosts find it as ${name}. Try: weave dns-lookup ${name}`);
   if (listening.includes(linkLocalAddress)) note(`weave: it finds their names at the DNS server ${linkLocalAddress}`);
 }
+
+/** An empty value removes what the flag set before. */
+const given = (values: readonly string[]) => values.filter((text) => text !== "");
 
 function splitLabel(text: string): readonly [string, string] {
   const at = text.indexOf("=");

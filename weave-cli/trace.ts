@@ -34,7 +34,7 @@ interface Checked {
 }
 
 const defaultNetworkName = "weave";
-/** Each pair costs a call. Replicas have the same labels, so further ones add nothing. */
+/** Each pair costs a call. */
 const pairsMax = 256;
 
 export async function trace(
@@ -60,10 +60,12 @@ export async function trace(
     });
   // One allowed address is enough to get in.
   const policy = (checked.find(({ verdict }) => isAllowed(verdict)) ?? checked[0])?.verdict;
-  const refused = isAllowed(policy) ? checked.filter(({ verdict }) => !isAllowed(verdict)) : [];
+  const different = checked.filter(({ verdict }) => policy && outcomeOf(verdict) !== outcomeOf(policy));
   const notes = [
     ...found.notes,
-    ...refused.map(({ start, goal }) => `policies refuse the connection from ${start} to ${goal}`),
+    ...different.map(
+      ({ start, goal }) => `policies decide differently for other addresses. See weave trace ${start} ${goal}`,
+    ),
     ...(hasPolicies && source === undefined && end !== undefined
       ? [`policies were not checked; name the container that connects: weave trace CONTAINER ${target}`]
       : []),
@@ -72,6 +74,12 @@ export async function trace(
   const path = { ...found, from: { ...found.from, text: from }, to: { ...found.to, text: to }, notes };
   print({ json }, { path, policy }, traceText);
   if (!path.reachable || !isAllowed(policy)) process.exitCode = exitStatuses.failed.status;
+}
+
+function outcomeOf(verdict: Verdict): string {
+  return "allowed" in verdict
+    ? String(verdict.allowed)
+    : verdict.openings.map(({ protocol, firstPort, lastPort }) => `${protocol} ${firstPort} ${lastPort}`).join();
 }
 
 /** The pairs of addresses between which packets can pass. */

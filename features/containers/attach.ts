@@ -16,7 +16,7 @@ import type {
   DetachedView,
 } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import type { Labelled } from "../../api/policy-types.ts";
+import type { LabelChange } from "../../api/policy-types.ts";
 import { formatCidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -41,13 +41,14 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressesFor, addressRequestsOf, distinct, giveBack, heldBy, longestOf } from "./address-requests.ts";
 import { adoptionOf, claimBorne } from "./adoption.ts";
-import { changesOf, interfaceToChange, labelledBy } from "./attach-request.ts";
+import { changesOf, interfaceToChange } from "./attach-request.ts";
 import { idOf, notAttached } from "./container-id.ts";
 import { assertOwnMacs, macFor, takeMac } from "./container-mac.ts";
 import { routesOf } from "./container-routes.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
 import { type Described, DescribedInterfaces } from "./described-interfaces.ts";
 import {
+  changeOfLabels,
   describe,
   descriptionOf,
   forgetDescription,
@@ -86,7 +87,7 @@ export interface Joining {
   readonly extras?: AttachExtras & {
     readonly mac?: string | undefined;
     /** For NetworkPolicy. A Kubernetes pod gets its labels from the API server. */
-    readonly labelled?: Labelled | undefined;
+    readonly labelled?: LabelChange | undefined;
   };
 }
 
@@ -106,7 +107,7 @@ export interface Containers extends Feature {
    */
   describe(owner: AddressOwner, container: Reported | Container, changes?: Settings): Promise<Described>;
   /** Docker starts the container of this closed port before it reports its labels. */
-  awaitLabels(attachment: Attachment): Promise<void>;
+  holdRoutes(attachment: Attachment): Promise<void>;
   detach(container: string, interfaceName: string | undefined, network?: string): Promise<DetachedView>;
   /** Its runtime gave it another MAC, which must not be another container's here. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
   takeMac(owner: AddressOwner, mac: string): Promise<void>;
@@ -282,7 +283,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const description = container.labels && (await describe(ports.store, container, changes));
     const settings = description ? settingsIn(description) : changes;
     const routes = network.number === defaultNetwork ? settings.routes : undefined;
-    const labelled = description ? labelledIn(description) : labelledBy(request);
+    const labelled = description
+      ? labelledIn(description)
+      : changeOfLabels(request.container.split("/").at(-1) ?? "", changes);
     const extras = { labelled, allowed: settings.allowed, ...routesOf({ routes }) };
     const name = request.interface ?? interfaceFor(network);
     const addressRequests = addressRequestsOf(request.addresses ?? []);
@@ -317,7 +320,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       routesOf(request);
       const existing = await interfaceToChange(ports.store, container, network, request);
       const { attachment, warnings } = await (existing === undefined
-        ? attachInterface(container, network, request, signal)
+        ? described.inTurn(container.id, () => attachInterface(container, network, request, signal))
         : containers.describe(ownerOf(existing.attachment), existing.container, changesOf(request)));
       return { ...view(attachment), warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())] };
     },
@@ -325,7 +328,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     join,
     describe: (owner, container, changes) =>
       oneAtATime(owner.container, () => described.apply(owner, container, changes)),
-    awaitLabels: (attachment) => described.awaitLabels(attachment),
+    holdRoutes: (attachment) => described.holdRoutes(attachment),
 
     async detach(text, interfaceName, networkName) {
       const network = networkName === undefined ? undefined : ports.networks.get(networkName);
@@ -376,7 +379,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       adoption.look(attached);
       const pending = attached.filter(({ isPending }) => isPending);
       await described.close(pending);
-      for (const one of pending) if (isDockers(ownerOf(one))) await described.awaitLabels(one);
+      for (const one of pending) if (isDockers(ownerOf(one))) await described.holdRoutes(one);
     },
 
     warnings: () => [...adoption.warnings(), ...described.warnings()],

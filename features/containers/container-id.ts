@@ -15,7 +15,7 @@ export async function idOf(text: string, attached: readonly Attachment[], ipam: 
   const resolved = await resolveContainer(text);
   if (ids.includes(resolved.id)) return resolved.id;
   if (attached.some(({ runtimeId }) => runtimeId === identityOf({ containerId: resolved.id }))) {
-    const reason = `Docker put ${text} on the mesh, and takes it off: docker network disconnect`;
+    const reason = `Docker connected ${text} to the mesh. Use docker network disconnect`;
     throw apiError("DETACH_REFUSED", reason, { container: resolved.id });
   }
   throw notAttached(text);

@@ -2,12 +2,14 @@
  * Applies a container's description to an interface that its runtime made: labels for policies, floating addresses, routes and
  * names. The port stays closed until that has succeeded (decision 0079).
  */
+
 import { apiError } from "../../api/error.ts";
 import { event } from "../../base/machine.ts";
 import { changeRecord, interfacesIn, routeThroughHost } from "../../host/attached-interface.ts";
-import { type Attachment, findAttachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
+import { type Attachment, encodeAlias, findAttachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
+import { queuesByName } from "../../host/turns.ts";
 import type { AttachHooks, FeatureContext } from "../feature.ts";
 import { ClosedPorts } from "./closed-ports.ts";
 import { destinationsOf } from "./container-routes.ts";
@@ -15,6 +17,7 @@ import {
   allDescriptions,
   containerName,
   describe,
+  descriptionOf,
   labelledIn,
   type Reported,
   settingsIn,
@@ -32,6 +35,8 @@ export interface Described {
 }
 
 export class DescribedInterfaces {
+  /** By the container's id. Its interfaces share one description. */
+  readonly inTurn = queuesByName();
   readonly #ports: FeatureContext;
   readonly #prepare: AttachHooks["beforeAttach"];
   readonly #closed: ClosedPorts;
@@ -69,7 +74,7 @@ export class DescribedInterfaces {
   }
 
   /** For a container that Docker starts although its labels are unknown: it may be any of those that have routes. */
-  awaitLabels({ hostInterface }: Attachment): Promise<void> {
+  holdRoutes({ hostInterface }: Attachment): Promise<void> {
     const routes = allDescriptions(this.#ports.store).flatMap((one) => settingsIn(one).routes ?? []);
     return this.#closed.hold(hostInterface, routes.flatMap(destinationsOf));
   }
@@ -83,13 +88,14 @@ export class DescribedInterfaces {
     const before = await findAttachment({ containerId: owner.container, interface: owner.interface });
     if (before === undefined) throw apiError("CONTAINER_UNKNOWN", `${container.name} is not attached`, { ...owner });
     try {
-      return await this.#apply(before, container, changes);
+      return await this.inTurn(container.id, () => this.#apply(before, container, changes));
     } catch (error) {
       const state = before.isPending ? "is cut off from the mesh" : "does not have all of its settings";
       if (changes === undefined)
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
-      // Other containers must not wait for this one without end.
-      await this.#closed.release(before.hostInterface);
+      // It is not among the containers that the others wait for.
+      if (descriptionOf(this.#ports.store, { containerId: container.id }) === undefined)
+        await this.#closed.release(before.hostInterface);
       throw error;
     }
   }
@@ -108,32 +114,50 @@ export class DescribedInterfaces {
       allowed,
       usesRoutes: destinations.length > 0,
     };
-    await this.#prepare({ ...attachment, labelled: labelledIn(description) }, undefined);
+    // A description that cannot be recorded must not be stored.
+    encodeAlias(attachment);
+    const isRunning = "netns" in container;
+    // Also if the rest fails, these packets then end at the closed port, and do not take another way.
+    if (isRunning && before.isPending) {
+      await this.#route(before, container, destinations);
+      await this.#closed.release(port);
+    }
+    await this.#prepare({ ...attachment, labelled: labelledIn(description), names }, undefined);
+    const stored = descriptionOf(store, attachment);
     storeDescription(store, description, await attached());
-    const siblings = "netns" in container ? await this.#route(attachment, container, destinations) : undefined;
+    const siblings = isRunning ? await this.#route(before, container, destinations) : undefined;
     await changeRecord(attachment);
     await this.#closed.open(port);
     this.#troubles.delete(port);
-    if (!("netns" in container)) return { attachment, destinations, warnings: [] };
+    if (!isRunning) return { attachment, destinations, warnings: [] };
 
-    const warnings = [...(names.length === 0 ? [] : await hooks.afterAttach(container, attachment, names))];
+    const former = ((stored && settingsIn(stored).names) ?? []).filter((name) => !names.includes(name));
+    const hasNames = names.length + former.length > 0;
+    const warnings = [
+      ...(hasNames ? await hooks.afterAttach(container, attachment, names, former) : []),
+      ...(description.fromLabels.ignored ?? []).map(
+        (key) => `its label ${key} has no effect, because its image has the same one`,
+      ),
+    ];
     if (routes.length > 0 && !siblings?.some(({ network }) => network === defaultNetwork))
-      warnings.push("its routes have no effect, because only the network weave has routes");
+      warnings.push("its routes have no effect, because it is not on the network weave");
     if (warnings.length > 0) this.#report(attachment, `container ${container.name}: ${warnings.join("; ")}`);
     return { attachment, destinations, warnings };
   }
 
   /** Returns all of the container's interfaces. */
-  async #route(attachment: Attachment, { netns }: Container, destinations: readonly string[]) {
+  async #route(before: Attachment, { netns }: Container, destinations: readonly string[]) {
     const all = await interfacesIn(netns);
-    const name = all.find((one) => one.attachment.hostInterface === attachment.hostInterface)?.name;
+    const name = all.find((one) => one.attachment.hostInterface === before.hostInterface)?.name;
     if (name === undefined) {
-      const container = containerName(this.#ports.store, attachment);
+      const container = containerName(this.#ports.store, before);
       throw apiError("CONTAINER_UNKNOWN", `the interface has left ${container}`, { container });
     }
-    this.#names.set(attachment.hostInterface, name);
+    this.#names.set(before.hostInterface, name);
     const { gateway } = placeOf(this.#ports.ipam(), [], undefined);
-    await routeThroughHost({ netns, interface: name, gateway }, destinations);
+    // Other routes to the host are those of a CNI configuration.
+    if (destinations.length > 0 || before.usesRoutes)
+      await routeThroughHost({ netns, interface: name, gateway }, destinations);
     return all.map((one) => one.attachment);
   }
 

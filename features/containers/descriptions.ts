@@ -2,7 +2,7 @@
  * The name and the settings of each container of Docker and podman. They are stored, because they must outlast a restart of the
  * container and of the host: a runtime does not remember `weave attach`, and may have removed the container's image.
  */
-import type { Labelled } from "../../api/policy-types.ts";
+import type { LabelChange } from "../../api/policy-types.ts";
 import { type Attachment, identityOf } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { ownLabelsOf } from "../../host/container-labels.ts";
@@ -47,7 +47,8 @@ export function containerName(store: Store, container: Pick<Attachment, "contain
 export async function describe(store: Store, container: Reported, changes: Settings = {}): Promise<Description> {
   const { id, name } = container;
   const before = read(store, keyOf(id));
-  const fromLabels = before?.fromLabels ?? (container.labels ? settingsOf(await ownLabelsOf(container)) : {});
+  const fromLabels =
+    before?.fromLabels ?? (container.labels ? settingsOf(await ownLabelsOf(container), container.labels) : {});
   const serial = before?.serial ?? Math.max(0, ...allDescriptions(store).map((one) => one.serial)) + 1;
   return { id, name, fromLabels, fromAttach: withChanges(before?.fromAttach ?? {}, changes), serial };
 }
@@ -57,11 +58,17 @@ export function settingsIn({ fromLabels, fromAttach }: Description): Settings {
   return { ...withChanges(fromLabels, fromAttach), labels: { ...fromLabels.labels, ...fromAttach.labels } };
 }
 
-/** Undefined: neither its runtime nor `weave attach` has labels for it, so it keeps those of its CNI configuration. */
-export function labelledIn(description: Description): Labelled | undefined {
-  if (description.fromLabels.labels === undefined && description.fromAttach.labels === undefined) return undefined;
-  const { namespace = "default", labels = {} } = settingsIn(description);
-  return { namespace, name: description.name, labels };
+/** A container whose runtime has no labels keeps those of its CNI configuration, unless `weave attach` replaces them. */
+export function labelledIn(description: Description): LabelChange | undefined {
+  const { name, fromLabels, fromAttach } = description;
+  if (fromLabels.labels === undefined) return changeOfLabels(name, fromAttach);
+  const { namespace = "default", labels } = settingsIn(description);
+  return { name, namespace, labels };
+}
+
+/** Undefined: the settings change no label. */
+export function changeOfLabels(name: string, { namespace, labels }: Settings): LabelChange | undefined {
+  return namespace === undefined && labels === undefined ? undefined : { name, namespace, labels };
 }
 
 /** Writes only a change. Forgets the oldest descriptions of containers that are not among `attached`. */
@@ -71,7 +78,9 @@ export function storeDescription(store: Store, description: Description, attache
   if (value.equals(store.get(key) ?? Buffer.alloc(0))) return;
   const used = new Set([key, ...attached.map((one) => keyPrefix + identityOf(one))]);
   const stopped = allDescriptions(store).filter(({ id }) => !used.has(keyOf(id)));
-  const oldest = stopped.toSorted((a, b) => b.serial - a.serial).slice(stoppedMax);
+  // Labels can be read again, and the changes of `weave attach` cannot.
+  const changes = ({ fromAttach }: Description) => Number(Object.keys(fromAttach).length > 0);
+  const oldest = stopped.toSorted((a, b) => changes(b) - changes(a) || b.serial - a.serial).slice(stoppedMax);
   store.write([{ key, value }, ...oldest.map(({ id }) => ({ key: keyOf(id), value: undefined }))]);
 }
 

@@ -23,7 +23,7 @@ export interface DualAddress {
   readonly ipv6: string | undefined;
 }
 
-export interface Overlay extends Pick<Containers, "describe" | "awaitLabels"> {
+export interface Overlay extends Pick<Containers, "describe" | "holdRoutes"> {
   readonly machines: Pick<VirtualMachines, "podOf">;
   readonly networks: Networks;
   /** The default MTU of containers' interfaces. */
@@ -96,7 +96,7 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
       return attachment;
     },
     describe: (...given) => containers.describe(...given),
-    awaitLabels: (attachment) => containers.awaitLabels(attachment),
+    holdRoutes: (attachment) => containers.holdRoutes(attachment),
     recordsChanged: () => parts.names.readClients(),
     takeMac: (owner, mac) => containers.takeMac(owner, mac),
     leave: (owner) => containers.leave(owner),

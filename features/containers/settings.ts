@@ -16,21 +16,26 @@ export interface Settings {
   readonly routes?: readonly string[] | undefined;
   /** As `Attachment.allowed`. */
   readonly allowed?: readonly string[] | undefined;
+  /** Labels of weave that the container has from its image, or that its user repeated from there. */
+  readonly ignored?: readonly string[] | undefined;
 }
 
 const prefix = "weave.";
 const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => prefix + flag);
 
 /**
- * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are skipped.
+ * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are skipped. `all` includes those of its image.
  * @throws API_REQUEST_INVALID, ROUTE_INVALID if a label that starts with `weave.` is wrong
  */
-export function settingsOf(labels: Readonly<Record<string, string>>): Settings {
+export function settingsOf(labels: Readonly<Record<string, string>>, all = labels): Settings {
   const entries = Object.entries(labels);
   const invalid = (key: string, wanted: string) =>
     apiError("API_REQUEST_INVALID", `the label ${key}=${labels[key]} is not valid. Use ${wanted}`, { field: key });
   const unknown = entries.find(([key]) => key.startsWith(prefix) && !settingLabels.includes(key));
-  if (unknown !== undefined) throw invalid(unknown[0], `one of ${settingLabels.join(", ")}`);
+  if (unknown !== undefined)
+    throw apiError("API_REQUEST_INVALID", `unknown label ${unknown[0]}. Use one of ${settingLabels.join(", ")}`, {
+      field: unknown[0],
+    });
   const listAt = (key: string) => labels[key]?.split(/[\s,]+/).filter((text) => text !== "");
 
   const namespace = labels["weave.namespace"] ?? namespaceOfProject(labels[composeProject]);
@@ -41,10 +46,18 @@ export function settingsOf(labels: Readonly<Record<string, string>>): Settings {
     throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
+  const ignored = settingLabels.filter((key) => key in all && !(key in labels));
   const selectable = entries.filter(
     ([key, value]) => !key.startsWith(prefix) && isLabelKey(key) && isLabelValue(value),
   );
-  return { namespace, labels: Object.fromEntries(selectable), names: listAt("weave.name"), routes, allowed };
+  return {
+    namespace,
+    labels: Object.fromEntries(selectable),
+    names: listAt("weave.name"),
+    routes,
+    allowed,
+    ...(ignored.length > 0 && { ignored }),
+  };
 }
 
 /** A project's name may contain `_`, and may be longer than a namespace's. */

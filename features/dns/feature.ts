@@ -18,7 +18,10 @@ export function namesFeature(
   return Object.assign(names, {
     handlers: namesHandlers({ ...context, names, containers }),
     metrics: async () => withReading(namesMetrics, { names: names.status() }),
-    beforeAttach: () => names.started(),
+    beforeAttach({ names: wanted = [] }: { readonly names?: readonly string[] | undefined }) {
+      for (const name of wanted) names.whole(name);
+      return names.started();
+    },
   });
 }
 

@@ -180,12 +180,14 @@ export class HostNames {
     container: Container,
     attachment: Attachment,
     wanted: readonly string[] | undefined,
+    former: readonly string[] = [],
   ): Promise<readonly string[]> {
     const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
     const addresses = addressesOn(attachment);
     const { containerId: owner, network } = attachment;
     this.#saw(owner, addresses);
     await this.readClients();
+    await this.remove((one) => one.owner === owner && former.some((text) => this.whole(text) === one.name));
     for (const name of new Set(names)) await this.add({ owner, name, network, addresses, services: {} });
     const refusals = names.flatMap((name) => this.refusalOf({ name, addresses })?.message ?? []);
     const [name] = names;

@@ -114,7 +114,11 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
     throw dockerError("DOCKER_TOO_MANY_NETWORKS", `a container can be on at most ${ranks.length} networks of weave`);
   await writeRecord({ ...attachment, sandbox, rank });
   if (siblings.length > 0) await reconcileRoutes(sandbox, textAt(request, "SandboxKey") ?? "", overlay);
-  const container = await containerOfEndpoint(textAt(request, "NetworkID") ?? "", endpointOf(request));
+  const container = await containerOfEndpoint(
+    textAt(request, "NetworkID") ?? "",
+    endpointOf(request),
+    overlay.isDockerUp(),
+  );
   const destinations = await openIfKnown(container, attachment, overlay);
   await overlay.recordsChanged();
   const throughHost = destinations.filter((one) => !halvesOfDefault.includes(one));
@@ -133,17 +137,30 @@ export async function joinEndpoint(request: Fields, overlay: DockerOverlay): Pro
 }
 
 /**
- * Applies the container's labels before it starts, and returns the networks that it must send to its host. If Docker does not
- * answer, the port stays closed until it does.
+ * Applies the container's labels before it starts, and returns the networks that it must send to its host. While Docker itself
+ * starts, the port stays closed.
+ * @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_OPTION_UNSUPPORTED, and the errors of wrong labels
  */
 async function openIfKnown(
   container: Joining | undefined,
   attachment: Attachment,
-  overlay: Overlay,
+  overlay: DockerOverlay,
 ): Promise<readonly string[]> {
-  if (container !== undefined) return (await overlay.describe(ownerBy(attachment), container)).destinations;
-  await overlay.awaitLabels(attachment);
-  return [];
+  if (container === undefined) {
+    // A new container may have routes that this host does not know yet.
+    if (overlay.isDockerUp())
+      throw dockerError(
+        "DOCKER_ENDPOINT_UNKNOWN",
+        "Docker did not report the container's labels in time. Start it again",
+      );
+    await overlay.holdRoutes(attachment);
+    return [];
+  }
+  const { destinations } = await overlay.describe(ownerBy(attachment), container);
+  const other = destinations.some((one) => halvesOfDefault.includes(one)) && container.wayOut;
+  if (!other) return destinations;
+  const text = `${container.name} has the route default, but its packets could leave by Docker's network ${other}. Take it off that network, or make that network internal`;
+  throw dockerError("DOCKER_OPTION_UNSUPPORTED", text, { option: "weave.route" });
 }
 
 /**

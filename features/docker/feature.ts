@@ -48,6 +48,7 @@ export function dockerFeature(
   const served: DockerOverlay = {
     ...overlay,
     dockerNetworks: docker.networks,
+    isDockerUp: () => docker.isFollowed,
     ipv6Prefix: () => ipam().ipv6Prefix,
     latest: { ipv6: new Map() },
   };

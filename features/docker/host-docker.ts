@@ -109,6 +109,10 @@ export class HostDocker {
     await this.#redirectFor((await listAttached()).filter(({ sandbox }) => sandbox === recordTag(netns)));
   }
 
+  get isFollowed(): boolean {
+    return this.#unfollow !== undefined;
+  }
+
   warnings(): readonly string[] {
     return [this.#network.trouble ?? [], this.#resolvers?.warnings() ?? []].flat();
   }
@@ -153,7 +157,8 @@ export class HostDocker {
     void this.#retrying(async () => {
       await this.networks.read();
       await this.#resolvers?.networkChanged(undefined);
-      for (const id of await containersOnMesh()) await this.#publish(id);
+      // One container must not keep the ports of the others closed.
+      await Promise.all((await containersOnMesh()).map((id) => this.#retrying(() => this.#publish(id))));
       if (hasAttachments()) await this.#redirectFor(await listAttached());
     });
     return true;

@@ -7,25 +7,37 @@ import { askDocker } from "../../host/docker.ts";
 import type { Reported } from "../containers/descriptions.ts";
 
 /** A Docker that starts restarts its containers before its API answers. Each of them waits this long. */
-const timeoutMs = 2_000;
+const startingMs = 2_000;
+/** A Docker that has answered before is only busy. It waits 30 seconds for its plugin. */
+const busyMs = 10_000;
 
 export interface Joining extends Reported {
   /** It was created on a network of another driver, and is still on it. */
   readonly isGuest: boolean;
+  /** One of its networks by which packets can leave the host without weave. */
+  readonly wayOut: string | undefined;
 }
 
-/** Undefined: Docker does not answer in time, or does not list the endpoint. */
-export async function containerOfEndpoint(network: string, endpoint: string): Promise<Joining | undefined> {
-  const inspected = await ask(`/networks/${encodeURIComponent(network)}`);
+/** Undefined: Docker does not answer in time, or does not list the endpoint. `isUp`: Docker has finished its start. */
+export async function containerOfEndpoint(
+  network: string,
+  endpoint: string,
+  isUp: boolean,
+): Promise<Joining | undefined> {
+  const timeoutMs = isUp ? busyMs : startingMs;
+  const inspected = await ask(`/networks/${encodeURIComponent(network)}`, timeoutMs);
   const endpoints = Object.values(isFields(inspected) ? fieldsAt(inspected, "Containers") : {}).filter(isFields);
   const name = textAt(endpoints.find((one) => one["EndpointID"] === endpoint) ?? {}, "Name");
-  return name === undefined ? undefined : containerNamed(name);
+  return name === undefined ? undefined : containerNamed(name, timeoutMs);
 }
 
 /** Undefined: Docker does not answer in time. */
-export async function containerNamed(name: string): Promise<Joining | undefined> {
+export async function containerNamed(name: string, timeoutMs = startingMs): Promise<Joining | undefined> {
   const filters = encodeURIComponent(JSON.stringify({ name: [name] }));
-  const [listed, known] = await Promise.all([ask(`/containers/json?all=1&filters=${filters}`), ask("/networks")]);
+  const [listed, known] = await Promise.all([
+    ask(`/containers/json?all=1&filters=${filters}`, timeoutMs),
+    ask("/networks", timeoutMs),
+  ]);
   if (!Array.isArray(listed) || !Array.isArray(known)) return undefined;
   const found = listed.filter(isFields).find((one) => listAt(one, "Names").includes(`/${name}`));
   if (found === undefined) return undefined;
@@ -41,11 +53,12 @@ export async function containerNamed(name: string): Promise<Joining | undefined>
     labels: fieldsAt(found, "Labels") as Reported["labels"],
     image: textAt(found, "ImageID"),
     isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
+    wayOut: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
     isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
   };
 }
 
-async function ask(path: string): Promise<unknown> {
+async function ask(path: string, timeoutMs: number): Promise<unknown> {
   const answer = await askDocker(path, { timeoutMs });
   return answer?.status === 200 ? JSON.parse(answer.text) : undefined;
 }

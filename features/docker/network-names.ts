@@ -12,6 +12,8 @@ import { dockerError } from "./error.ts";
 
 /** The router as Docker's plugin uses it. */
 export interface DockerOverlay extends Overlay {
+  /** Docker has finished its start: its API has answered. */
+  isDockerUp(): boolean;
   readonly dockerNetworks: Pick<DockerNetworkNames, "get" | "names" | "read">;
   /** Undefined until the mesh has one. */
   ipv6Prefix(): Uint8Array | undefined;

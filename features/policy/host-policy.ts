@@ -13,7 +13,7 @@ import type {
   PolicyVerdictView,
 } from "../../api/policy.ts";
 import {
-  type Labelled,
+  type LabelChange,
   type PodObject,
   type PolicyChanges,
   type PolicyName,
@@ -204,7 +204,7 @@ export class HostPolicy {
    * @throws POLICY_POD_UNKNOWN, HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING: then it must not be made
    */
   async beforeAttach(
-    container: PodInterface & { readonly labelled?: Labelled | undefined },
+    container: PodInterface & { readonly labelled?: LabelChange | undefined },
     signal?: AbortSignal,
   ): Promise<void> {
     const { pod, labelled } = container;

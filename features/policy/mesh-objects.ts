@@ -7,6 +7,7 @@
 import { apiError } from "../../api/error.ts";
 import {
   type ClusterPolicyObject,
+  type LabelChange,
   type Labelled,
   type NamespaceObject,
   type PodObject,
@@ -188,9 +189,9 @@ export class MeshObjects {
    * Labels a container that is about to be attached; without `labelled` it keeps its earlier labels. False: it has none.
    * @throws POLICY_INVALID if the labels are not valid, or this host has more than it can share
    */
-  async label(id: string, labelled: Labelled | undefined, addresses: readonly string[]): Promise<boolean> {
+  async label(id: string, labelled: LabelChange | undefined, addresses: readonly string[]): Promise<boolean> {
     const before = this.#own.get(id);
-    const known = labelled === undefined ? before : labelsRead(id, labelled);
+    const known = labelled === undefined ? before : labelsRead(labelled, before);
     if (known === undefined) return false;
     this.#own.set(id, { ...known, id, addresses });
     try {
@@ -316,10 +317,11 @@ function sharedValueOf(name: string, said: object, what = name): readonly [name:
 }
 
 /** @throws POLICY_INVALID */
-function labelsRead(id: string, labelled: Labelled): Labelled {
+function labelsRead(change: LabelChange, before: Labelled | undefined): Labelled {
+  const { name, namespace = before?.namespace ?? "default", labels = before?.labels ?? {} } = change;
   try {
-    return readLabelled(labelled);
+    return readLabelled({ name, namespace, labels });
   } catch (error) {
-    throw apiError("POLICY_INVALID", `labels of ${id}: ${(error as Error).message}`, { object: id });
+    throw apiError("POLICY_INVALID", `labels of ${name}: ${(error as Error).message}`, { object: name });
   }
 }

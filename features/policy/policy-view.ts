@@ -192,7 +192,7 @@ export function endsMeant(cluster: Cluster, from: string, to: string, source: ke
 /** Why a name may be unknown, by where labels come from. */
 const nameless = {
   kubernetes: "no pod has this name. For a pod in its node's network use the node's address",
-  mesh: "no container with labels has this name. Use its address, or see weave policy show",
+  mesh: "no container with labels has this name. Use its address, or label it with weave attach --label KEY=VALUE",
 };
 
 function addressesMeant({ pods }: Cluster, text: string, source: keyof typeof nameless): readonly NumberedIp[] {

@@ -130,6 +130,9 @@ test("weave attach changes a container that is on the network, also for after it
   const traced = await lab.exec("h2", "weave", "trace", "other", "pg:5432");
   expect(traced.stdout).toMatch(/^other on this host -> pg on .*refused by policy/);
   expect(traced.status).toBe(1);
+  await lab.ok("h1", "weave", "attach", "--route", "", "--name", "store", "pg");
+  expect(await docker("h1", "exec", "pg", "ip", "route")).not.toContain("192.168.5.0");
+  expect(await lab.ok("h1", "weave", "status", "dns")).not.toContain("postgres");
 });
 
 test("a policy covers a container's addresses on all networks", async () => {
@@ -161,11 +164,16 @@ test("the labels of an image grant nothing, and a container with a wrong label d
   await docker("h2", "commit", "--change", `LABEL ${labels}`, "other", "impostor");
   await start("h2", "impostor", "impostor");
   expect(await Promise.all([reaches("impostor", "pg"), reaches("impostor", dbAddress)])).toEqual([false, false]);
-  expect(await docker("h2", "exec", "impostor", "ip", "route")).not.toContain("0.0.0.0/1");
+  expect(await docker("h2", "exec", "impostor", "ip", "route", "get", "192.0.2.1")).toContain("dev eth0");
+  const warns = async () => (await lab.ok("h2", "weave", "status")).includes("impostor: its label weave.route has no");
+  await until(warns, { what: "the warning about the image's label" });
 
   const run = (label: string, ...command: string[]) =>
     lab.exec("h2", dockerClient, "run", "--rm", "--network", "weave", "--label", label, busyboxImage, ...command);
-  expect((await run("weave.routes=default", "true")).stderr).toContain("the label weave.routes=default is not valid");
+  expect((await run("weave.routes=default", "true")).stderr).toContain("unknown label weave.routes");
+  await docker("h2", "create", "--name", "leaky", "--network", "weave", "--label", "weave.route=default", busyboxImage);
+  await docker("h2", "network", "connect", "bridge", "leaky");
+  expect((await lab.exec("h2", dockerClient, "start", "leaky")).stderr).toContain("could leave by Docker's network");
   // As its first instruction, so nothing has left by Docker's own bridge.
   expect(await run("weave.route=default", "ip", "route", "get", "192.0.2.1")).toMatchObject({
     stdout: expect.stringContaining("dev ethwe0"),
