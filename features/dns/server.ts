@@ -216,7 +216,9 @@ export class DnsServer {
         sandbox.timer ??= setTimeout(sandbox.known.resolve, localNamesMsMax);
         response = await sandbox.known.promise.then(respond);
       }
-      if (sandbox.localNames?.has(nameAsked(query))) response = { kind: "forward" };
+      // The name may belong to a private network of the container. The client asks again.
+      if (sandbox.localNames === undefined) return;
+      if (sandbox.localNames.has(nameAsked(query))) response = { kind: "forward" };
     }
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {

@@ -1,6 +1,7 @@
 /** The router as the network and address plugin of this host's Docker. */
 
 import { formatCidr } from "../../base/address.ts";
+import { event as eventOf } from "../../base/machine.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { forgetDescription } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
@@ -38,7 +39,10 @@ export function dockerFeature(
           })
           .then(
             () => true,
-            () => false,
+            ({ message: reason }: Error) => {
+              event(eventOf("info", "container-not-described", { container: id.slice(0, 12), reason }));
+              return false;
+            },
           ),
       forget: (id) => forgetDescription(store, id),
       allowForwarding,

@@ -210,13 +210,15 @@ export class HostDocker {
   #publish(id: string, former?: string): Promise<void> {
     return this.#byContainer(id, async () => {
       const container = await containerOnMesh(id);
-      if (container === undefined) return;
-      for (const { attachment, names } of container.endpoints) {
-        if (this.#isClosed) return;
+      if (container === undefined || this.#isClosed) return;
+      // Names first: they carry the health, which the names from labels need.
+      const applied = container.endpoints.map(async ({ attachment, names }) => {
+        const published = this.#ports.publish(attachment, names, former, container.isHealthy);
+        await published.catch(() => {});
         if (!(await this.#ports.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
-        await this.#ports.publish(attachment, names, former, container.isHealthy);
-      }
-      if (!this.#isClosed) await this.#resolvers?.update(container);
+        await published;
+      });
+      await Promise.all([...applied, this.#resolvers?.update(container)]);
     });
   }
 

@@ -73,7 +73,10 @@ export class DockerResolvers {
   #sendLocalNames({ netns, otherNetworks, links }: DockerContainer): Promise<void> {
     return this.#bySandbox(netns, async () => {
       for (const id of otherNetworks) if (!this.#namesOn.has(id)) this.#namesOn.set(id, namesOnNetwork(id));
-      const names = await Promise.all(otherNetworks.flatMap((id) => this.#namesOn.get(id) ?? []));
+      const names = await Promise.all(otherNetworks.flatMap((id) => this.#namesOn.get(id) ?? [])).catch((error) => {
+        for (const id of otherNetworks) this.#namesOn.delete(id);
+        throw error;
+      });
       const lowerCase = [...links, ...names.flat()].map((name) => name.toLowerCase());
       this.#names.inContainers.setLocalNames(recordTag(netns), lowerCase);
     });
