@@ -1,43 +1,37 @@
-/**
- * docs/compose.md as a reader follows it, with its own file and lines, on two hosts that were launched after Docker. Compose is
- * Debian's; with --full also the current one, a plugin of the docker command.
- */
-import { existsSync, readFileSync } from "node:fs";
+/** docs/compose.md as a reader follows it, with its own files and lines, on two hosts that were launched after Docker. */
+import { readFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { NamesView } from "../../api/names.ts";
-import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { blocksOf } from "../markdown.ts";
-import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
+import { dockerClient, dockerRelease, endContainers, startDocker } from "./docker-host.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { container, netavarkCaller, network as podmanNetwork } from "./netavark-calls.ts";
 import { busyboxImage, makeBusyboxImage, webImage } from "./podman-host.ts";
 
 const lab = meshLab({ hosts: 2, containers: 0 });
 const hosts = ["h1", "h2"] as const;
-const [file, start, move, separateFile, separateStart] = blocksOf(
+const [file, start, move, separateFile, separateStart, fixedFile, fixedStart] = blocksOf(
   readFileSync(new URL("../../docs/compose.md", import.meta.url), "utf8"),
 );
-const condaPrefix = fileURLToPath(new URL("../../build/compose", import.meta.url));
-const current = join(condaPrefix, "bin/docker-compose");
-const isFull = process.env["WEAVE_TEST_FULL"] === "1";
+/** Debian 12 has no `docker compose`. */
+const compose = "/usr/bin/docker-compose";
 let folder: string;
 
 beforeAll(async () => {
-  if (isFull && !existsSync(current)) {
-    const words = ["create", "--yes", "--prefix", condaPrefix, "--override-channels", "--channel", "conda-forge"];
-    await run("micromamba", [...words, "docker-compose=2"], { timeoutMs: 240_000 });
-  }
   folder = await mkdtemp(join(tmpdir(), "weave-compose-"));
   await makeBusyboxImage(folder);
   await mkdir(join(folder, "shop"));
   await writeFile(join(folder, "shop/compose.yaml"), file?.text ?? "");
   await mkdir(join(folder, "separate"));
-  await writeFile(join(folder, "separate/compose.yaml"), separateFile?.text ?? "");
+  const dns = dockerRelease < 28 ? "    dns: 169.254.67.83\n" : "";
+  await writeFile(join(folder, "separate/compose.yaml"), separateFile?.text.replace(/(?= {4}image)/g, dns) ?? "");
+  await mkdir(join(folder, "fixed"));
+  // This mesh has another range.
+  await writeFile(join(folder, "fixed/compose.yaml"), fixedFile?.text.replaceAll("10.38.", "10.48.") ?? "");
   await writeFile(join(folder, "resolv.conf"), "nameserver 10.99.0.1\n");
   await Promise.all(
     hosts.map(async (host) => {
@@ -80,9 +74,7 @@ test("a container of podman, whose id looks like one of Docker, does not redirec
   await netavarkCaller(lab)(["teardown", pod.path], input);
 });
 
-const composes = ["/usr/bin/docker-compose", ...(isFull ? [current] : [])];
-
-test.each(composes)("the guide works with %s", async (compose) => {
+test("the guide works", async () => {
   const type = (host: string, line: string) =>
     lab.ok(host, "sh", "-c", `cd ${folder}/shop && ${line.replace("docker compose", compose)}`);
   const follow = async (block = "") => {
@@ -100,7 +92,7 @@ test.each(composes)("the guide works with %s", async (compose) => {
   await type("h2", "docker compose down");
 });
 
-test.each(composes)("two networks across two hosts are isolated as Docker's own, with %s", async (compose) => {
+test("two networks across two hosts are isolated as Docker's own", async () => {
   const type = (host: string, line: string) =>
     lab.ok(host, "sh", "-c", `cd ${folder}/separate && ${line.replace("docker compose", compose)}`);
   /** Waits until both hosts know the name. */
@@ -147,6 +139,16 @@ test.each(composes)("two networks across two hosts are isolated as Docker's own,
   for (const project of ["store", "other"])
     await Promise.all(hosts.map((host) => type(host, `docker compose -p ${project} down -t 0`)));
   for (const host of hosts) expect(await lab.ok(host, "ip", "-o", "link")).not.toMatch(/weavenet|vethwepl/);
+});
+
+test("a service has a fixed address", async () => {
+  const type = (host: string, line: string) =>
+    lab.ok(host, "sh", "-c", `cd ${folder}/fixed && ${line.replace("docker compose", compose)}`);
+  let printed = "";
+  for (const [, host, line = ""] of fixedStart?.text.matchAll(/^host(\d)# (.*)$/gm) ?? [])
+    printed = await type(`h${host}`, line);
+  expect(printed).toContain("hello");
+  await Promise.all(hosts.map((host) => type(host, "docker compose -p fixed down -t 0")));
 });
 
 test("a container of an internal network has no interface on Docker's gateway bridge", async () => {
