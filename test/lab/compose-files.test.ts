@@ -53,7 +53,7 @@ async function up(words: readonly string[], placed: Readonly<Record<(typeof host
     run,
     gets,
     /** Waits, because a name needs a moment to reach the other host. */
-    async reaches(service: string, ...names: string[]) {
+    reaches: async (service: string, ...names: string[]) => {
       for (const name of names) await until(() => gets(service, name), { what: `${service} to reach ${name}` });
     },
   };
