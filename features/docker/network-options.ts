@@ -52,7 +52,7 @@ export function createNetwork(request: Fields, overlay: DockerOverlay): object {
   for (const [option, value] of Object.entries(given)) {
     const { accepts, instead } = driverOptions.get(option) ?? {};
     if (accepts?.(String(value))) continue;
-    const why = `weave does not support ${option}=${value}${instead === undefined ? "" : `. ${instead}`}`;
+    const why = `weave does not support ${option}=${String(value)}${instead === undefined ? "" : `. ${instead}`}`;
     throw unsupported(why, `--opt ${option}`, `\`${option}\` from \`driver_opts\``);
   }
   return {};
