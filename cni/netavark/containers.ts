@@ -33,7 +33,7 @@ export function speedUpArp(netns: string, name: string): Promise<void> {
 /** To the kernel's defaults. A request that is still unanswered would fail then, so it first gets the time for some more. */
 function restoreArpLater(netns: string, name: string): void {
   // The container may have ended.
-  setTimeout(() => setArpRetries(netns, name, 1_000, 3).catch(() => {}), 20 * fastArpMs).unref();
+  setTimeout(() => void setArpRetries(netns, name, 1_000, 3).catch(() => {}), 20 * fastArpMs).unref();
 }
 
 function setArpRetries(netns: string, name: string, everyMs: Millis, count: number): Promise<void> {

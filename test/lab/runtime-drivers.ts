@@ -25,7 +25,7 @@ export interface Runtime {
   readonly namespace: string;
   /** The key of the label whose value is a container's name. */
   readonly nameLabel: string;
-  start(host: string, services: readonly Service[]): Promise<void>;
+  readonly start: (host: string, services: readonly Service[]) => Promise<void>;
   /** Runs a line of the shell in a container. */
   exec(host: string, name: string, line: string): Promise<RunResult>;
   restart(host: string, name: string): Promise<unknown>;
