@@ -58,6 +58,10 @@ if [ -n "$programs" ]; then
   mount --bind "$own/plugins" /usr/libexec/docker/cli-plugins
   for name in docker docker-compose; do mount --bind "$programs/$name" "/usr/bin/$name"; done
 fi
+# With nftables, Docker leaves this to the administrator.
+case "$*" in *nftables*) sysctl -qw net.ipv4.ip_forward=1 ;; esac
+# Debian 12's runc has no time namespaces.
+case $programs in */29) set -- "$@" --feature time-namespaces=false ;; esac
 # A control group of its own, as under systemd.
 mkdir -p "$group"
 echo $$ >"$group/cgroup.procs"

@@ -40,8 +40,7 @@ beforeAll(async () => {
     hosts.map(async ({ host, release, number }) => {
       await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
       const daemon = await startDocker(lab, host, folder, { release });
-      // Docker sets this policy only if it enables forwarding itself, and a lab's hosts forward already.
-      await shell(host, `iptables -P FORWARD DROP; docker load --quiet --input ${folder}/busybox.tar`);
+      await shell(host, `docker load --quiet --input ${folder}/busybox.tar`);
       await until(async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0, {
         what: `the network of ${host}`,
         everyMs: 300,
