@@ -133,8 +133,7 @@ export class HostDocker {
     const lost = (await this.#resolvers?.reconcile(interfaces || ports)) ?? [];
     if (this.#unfollow === undefined && !(await this.#follow())) return;
     for (const id of lost) void this.#retrying(() => this.#publish(id));
-    for (const id of [...this.#undescribed])
-      if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
+    for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#ports.subnet();
     const before = this.#network.trouble;
     if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#options.socket)))
