@@ -10,6 +10,7 @@ export const RegisteredName = v.object({
   ),
   addresses: v.array(v.string()),
   services: about(v.record(v.string(), integer), "Ports by service: `_http._tcp`."),
+  alias: v.optional(about(v.boolean(), "Not the container's own name. Reverse look-ups leave it out.")),
   unhealthy: v.optional(
     about(v.boolean(), "The container's health check has not passed. It is only used if no healthy one has the name."),
   ),

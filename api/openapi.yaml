@@ -2177,6 +2177,7 @@ components:
                 propertyNames: {type: string}
                 additionalProperties: {type: integer}
                 description: "Ports by service: `_http._tcp`."
+              alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
               unhealthy:
                 type: boolean
                 description: The container's health check has not passed. It is only used if no healthy one has the name.
@@ -2643,6 +2644,7 @@ components:
           propertyNames: {type: string}
           additionalProperties: {type: integer}
           description: "Ports by service: `_http._tcp`."
+        alias: {type: boolean, description: Not the container's own name. Reverse look-ups leave it out.}
         unhealthy:
           type: boolean
           description: The container's health check has not passed. It is only used if no healthy one has the name.

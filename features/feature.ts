@@ -69,7 +69,7 @@ export interface AttachHooks {
     },
     signal: AbortSignal | undefined,
   ): Promise<void>;
-  /** Called after `weave attach`, with the DNS names that the user asked for, and those that they replace. Returns warnings for the user. */
+  /** Called after `weave attach`, with the DNS names that the user asked for. With `former` they are aliases, and replace those. Returns warnings for the user. */
   afterAttach(
     container: Container,
     attachment: Attachment,

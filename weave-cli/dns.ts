@@ -78,7 +78,7 @@ async function addressesOf(name: string, resolver: Resolver): Promise<readonly s
  * names of weave.local are served at 169.254.67.83; other names are forwarded to 192.0.2.1
  *
  * NAME  ADDRESSES  CONTAINER     HOST
- * db    10.32.0.2  4f0c11d2a5b3  h1
+ * db    10.32.0.2  db            h1
  */
 export function namesText({ domain, listening, failures, upstream, names, approvals }: NamesView): string {
   const where = listening.length === 0 ? "not served on this host" : `served at ${listening.join(", ")}`;
@@ -90,11 +90,20 @@ export function namesText({ domain, listening, failures, upstream, names, approv
   const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
   const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
   const approved = approvals.map(({ name, host }) => [short(name), host.nickname || "(gone)"]);
+  // A runtime's container is known to other hosts only by its DNS names. The aliases are marked.
+  const own = new Map(
+    names
+      .filter(({ alias }) => !alias)
+      .toReversed()
+      .map((one) => [`${one.host.name} ${one.owner}`, short(one.name)]),
+  );
+  const containerOf = (owner: string, host: string) =>
+    (/^([0-9a-f]{64}$|\+docker:)/.test(owner) ? own.get(`${host} ${owner}`) : undefined) ?? owner;
   const rows = names.map(({ name, network, addresses, owner, host, away, unhealthy }) => [
     short(name),
     ...(hasSeparate ? [network ?? "weave"] : []),
     addresses.join(" "),
-    /^[0-9a-f]{64}$/.test(owner) ? owner.slice(0, 12) : owner,
+    containerOf(owner, host.name),
     `${host.nickname}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
   ]);
   return [

@@ -6,8 +6,10 @@ import { interfacesIn } from "../../host/attached-interface.ts";
 import { type Attachment, identityOf } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { hostError } from "../../host/error.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
 import type { FeatureContext } from "../feature.ts";
-import type { Network } from "../networks/network.ts";
+import type { Networks } from "../networks/host-networks.ts";
+import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { containerName, descriptionOf } from "./descriptions.ts";
 import { isDockers } from "./owners.ts";
 import { interfaceFor } from "./placement.ts";
@@ -15,6 +17,22 @@ import type { Settings } from "./settings.ts";
 
 export function changesOf({ namespace, labels, names, routes, allowedAddresses }: AttachRequest): Settings {
   return { namespace, labels, names, routes, allowed: allowedAddresses };
+}
+
+/**
+ * The network that the request is about. A request that changes settings and names no network means one that the container is on:
+ * labelling a container of a separate network must not put it on the default network.
+ * @throws NETWORK_UNKNOWN
+ */
+export async function networkMeant(networks: Networks, { netns }: Container, request: AttachRequest): Promise<Network> {
+  const isChange = Object.values(changesOf(request)).some((value) => value !== undefined);
+  const isOpen =
+    isChange && request.network === undefined && request.interface === undefined && !request.addresses?.length;
+  const numbers = (isOpen ? await interfacesIn(netns) : []).map(({ attachment }) => attachment.network);
+  const present = numbers.includes(defaultNetwork)
+    ? undefined
+    : numbers.flatMap((number) => networks.find(number) ?? [])[0];
+  return present ?? networks.get(request.network ?? defaultNetworkName);
 }
 
 /**

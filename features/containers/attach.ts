@@ -41,7 +41,7 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { addressesFor, addressRequestsOf, distinct, giveBack, heldBy, longestOf } from "./address-requests.ts";
 import { adoptionOf, claimBorne } from "./adoption.ts";
-import { changesOf, interfaceToChange } from "./attach-request.ts";
+import { changesOf, interfaceToChange, networkMeant } from "./attach-request.ts";
 import { idOf, notAttached } from "./container-id.ts";
 import { assertOwnMacs, macFor, takeMac } from "./container-mac.ts";
 import { routesOf } from "./container-routes.ts";
@@ -295,7 +295,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const labelNames = request.names === undefined ? (settings.names ?? []) : [];
     const warnings = [
       ...(await ports.hooks.afterAttach(container, attachment, request.names)),
-      ...(labelNames.length === 0 ? [] : await ports.hooks.afterAttach(container, attachment, labelNames)),
+      ...(labelNames.length === 0 ? [] : await ports.hooks.afterAttach(container, attachment, labelNames, [])),
     ];
     return { attachment, warnings };
   }
@@ -315,9 +315,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
 
     async attach(request, signal) {
       const container = await resolveContainer(request.container);
-      const network = ports.networks.get(request.network ?? defaultNetworkName);
+      const network = await networkMeant(ports.networks, container, request);
       // Refuses routes that are wrong, or on a separate network.
-      routesOf(request);
+      routesOf({ ...request, network: network.name });
       const existing = await interfaceToChange(ports.store, container, network, request);
       const { attachment, warnings } = await (existing === undefined
         ? described.inTurn(container.id, () => attachInterface(container, network, request, signal))

@@ -24,6 +24,11 @@ export function routesOf(
   return { routes, usesRoutes: routes.length > 0 };
 }
 
+export function routesNeedDefaultNetwork(container: string): Error {
+  const reason = `${container} has the label weave.route, but only the network ${defaultNetworkName} has routes. Put it on that network, or remove the label`;
+  return apiError("ROUTE_REFUSED", reason, { container });
+}
+
 /** @throws ROUTE_INVALID */
 export function destinationsOf(text: string): readonly string[] {
   const network = parseCidr(text === "default" ? "0.0.0.0/0" : text);

@@ -12,7 +12,7 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import { queuesByName } from "../../host/turns.ts";
 import type { AttachHooks, FeatureContext } from "../feature.ts";
 import { ClosedPorts } from "./closed-ports.ts";
-import { destinationsOf } from "./container-routes.ts";
+import { destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
 import {
   allDescriptions,
   containerName,
@@ -25,12 +25,14 @@ import {
 } from "./descriptions.ts";
 import { type AddressOwner, isDockers } from "./owners.ts";
 import { placeOf } from "./placement.ts";
-import type { Settings } from "./settings.ts";
+import { type Settings, settingLabels } from "./settings.ts";
 
 export interface Described {
   readonly attachment: Attachment;
   /** The networks that the container must send to its host through this interface. */
   readonly destinations: readonly string[];
+  /** The container has routes, also if they lead through another interface. */
+  readonly hasRoutes: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -106,6 +108,7 @@ export class DescribedInterfaces {
     const description = await describe(store, container, changes);
     const { allowed = before.allowed, routes = [], names = [] } = settingsIn(description);
     const destinations = before.network === defaultNetwork ? routes.flatMap(destinationsOf) : [];
+    const hasRoutes = routes.length > 0;
     const attachment: Attachment = {
       ...before,
       ...(isDockers({ container: before.containerId }) && { runtimeId: identityOf({ containerId: container.id }) }),
@@ -119,8 +122,10 @@ export class DescribedInterfaces {
     const isRunning = "netns" in container;
     // Also if the rest fails, these packets then end at the closed port, and do not take another way.
     if (isRunning && before.isPending) {
-      await this.#route(before, container, destinations);
+      const siblings = await this.#route(before, container, destinations);
       await this.#closed.release(port);
+      if (hasRoutes && !siblings.some(({ network }) => network === defaultNetwork))
+        throw routesNeedDefaultNetwork(container.name);
     }
     await this.#prepare({ ...attachment, labelled: labelledIn(description), names }, undefined);
     const stored = descriptionOf(store, attachment);
@@ -129,20 +134,20 @@ export class DescribedInterfaces {
     await changeRecord(attachment);
     await this.#closed.open(port);
     this.#troubles.delete(port);
-    if (!isRunning) return { attachment, destinations, warnings: [] };
+    if (!isRunning) return { attachment, destinations, hasRoutes, warnings: [] };
 
     const former = ((stored && settingsIn(stored).names) ?? []).filter((name) => !names.includes(name));
     const hasNames = names.length + former.length > 0;
     const warnings = [
       ...(hasNames ? await hooks.afterAttach(container, attachment, names, former) : []),
-      ...(description.fromLabels.ignored ?? []).map(
-        (key) => `its label ${key} has no effect, because its image has the same one`,
-      ),
+      ...settingLabels
+        .filter((key) => key in (description.fromLabels.ignored ?? {}))
+        .map((key) => `its label ${key} has no effect, because its image has the same one`),
     ];
-    if (routes.length > 0 && !siblings?.some(({ network }) => network === defaultNetwork))
+    if (hasRoutes && !siblings?.some(({ network }) => network === defaultNetwork))
       warnings.push("its routes have no effect, because it is not on the network weave");
     if (warnings.length > 0) this.#report(attachment, `container ${container.name}: ${warnings.join("; ")}`);
-    return { attachment, destinations, warnings };
+    return { attachment, destinations, hasRoutes, warnings };
   }
 
   /** Returns all of the container's interfaces. */

@@ -63,7 +63,7 @@ export function labelledIn(description: Description): LabelChange | undefined {
   const { name, fromLabels, fromAttach } = description;
   if (fromLabels.labels === undefined) return changeOfLabels(name, fromAttach);
   const { namespace = "default", labels } = settingsIn(description);
-  return { name, namespace, labels };
+  return { name, namespace, labels, ignored: fromLabels.ignored };
 }
 
 /** Undefined: the settings change no label. */

@@ -16,12 +16,12 @@ export interface Settings {
   readonly routes?: readonly string[] | undefined;
   /** As `Attachment.allowed`. */
   readonly allowed?: readonly string[] | undefined;
-  /** Labels of weave that the container has from its image, or that its user repeated from there. */
-  readonly ignored?: readonly string[] | undefined;
+  /** Labels that the container has from its image, or that its user repeated from there. They are only for warnings. */
+  readonly ignored?: Readonly<Record<string, string>> | undefined;
 }
 
 const prefix = "weave.";
-const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => prefix + flag);
+export const settingLabels = ["namespace", "name", "route", "allow-address"].map((flag) => prefix + flag);
 
 /**
  * `labels`: the container's own. Those that Kubernetes' syntax cannot hold are skipped. `all` includes those of its image.
@@ -46,7 +46,9 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
-  const ignored = settingLabels.filter((key) => key in all && !(key in labels));
+  const ignored = Object.entries(all).filter(
+    ([key, value]) => !(key in labels) && (settingLabels.includes(key) || isLabelValue(value)),
+  );
   const selectable = entries.filter(
     ([key, value]) => !key.startsWith(prefix) && isLabelKey(key) && isLabelValue(value),
   );
@@ -56,7 +58,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     names: listAt("weave.name"),
     routes,
     allowed,
-    ...(ignored.length > 0 && { ignored }),
+    ...(ignored.length > 0 && { ignored: Object.fromEntries(ignored) }),
   };
 }
 

@@ -180,15 +180,19 @@ export class HostNames {
     container: Container,
     attachment: Attachment,
     wanted: readonly string[] | undefined,
-    former: readonly string[] = [],
+    former?: readonly string[],
   ): Promise<readonly string[]> {
     const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
     const addresses = addressesOn(attachment);
     const { containerId: owner, network } = attachment;
     this.#saw(owner, addresses);
     await this.readClients();
-    await this.remove((one) => one.owner === owner && former.some((text) => this.whole(text) === one.name));
-    for (const name of new Set(names)) await this.add({ owner, name, network, addresses, services: {} });
+    await this.remove((one) => one.owner === owner && (former ?? []).some((text) => this.whole(text) === one.name));
+    for (const name of new Set(names)) {
+      const registration = { owner, name, network, addresses, services: {} };
+      const isAlias = former !== undefined && (this.#own.get(registration) ?? { alias: true }).alias;
+      await this.add({ ...registration, ...(isAlias && { alias: true }) });
+    }
     const refusals = names.flatMap((name) => this.refusalOf({ name, addresses })?.message ?? []);
     const [name] = names;
     if (wanted !== undefined || name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`))
@@ -409,8 +413,8 @@ export class HostNames {
     return this.#options.listenAt.length > 0 ? this.#options.domain : undefined;
   }
 
-  viewOf({ network, owner, name, addresses, services, unhealthy }: Registration): RegisteredName {
-    const registration = { owner, name, addresses, services, ...(unhealthy && { unhealthy }) };
+  viewOf({ network, owner, name, addresses, services, alias, unhealthy }: Registration): RegisteredName {
+    const registration = { owner, name, addresses, services, ...(alias && { alias }), ...(unhealthy && { unhealthy }) };
     if (network === defaultNetwork) return registration;
     return { ...registration, network: this.#ports.networks.find(network)?.name ?? String(network) };
   }

@@ -12,6 +12,8 @@ import { writeRecord } from "../../host/attach.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { halvesOfDefault } from "../../host/container-route.ts";
+import { defaultNetwork } from "../../host/network-devices.ts";
+import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { isDockers } from "../containers/owners.ts";
@@ -156,7 +158,9 @@ async function openIfKnown(
     await overlay.holdRoutes(attachment);
     return [];
   }
-  const { destinations } = await overlay.describe(ownerBy(attachment), container);
+  const { destinations, hasRoutes } = await overlay.describe(ownerBy(attachment), container);
+  if (hasRoutes && attachment.network !== defaultNetwork && !container.isOnWeave)
+    throw routesNeedDefaultNetwork(container.name);
   const other = destinations.some((one) => halvesOfDefault.includes(one)) && container.wayOut;
   if (!other) return destinations;
   const text = `${container.name} has the route default, but its packets could leave by Docker's network ${other}. Take it off that network, or make that network internal`;

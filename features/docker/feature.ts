@@ -3,7 +3,7 @@
 import { formatCidr } from "../../base/address.ts";
 import { event as eventOf } from "../../base/machine.ts";
 import { resolveContainer } from "../../host/container.ts";
-import { forgetDescription } from "../containers/descriptions.ts";
+import { descriptionOf, forgetDescription } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { HostNames } from "../dns/host-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -26,7 +26,16 @@ export function dockerFeature(
       names,
       subnet: () => (settings().isRouted ? undefined : formatCidr(settings().defaultSubnet)),
       createNetwork: (name, subnet) => overlay.networks.create(name, subnet),
-      publish: (...given) => names.publish(...given),
+      publish(attachment, wanted, former, isHealthy) {
+        // The container may have been renamed while no router ran.
+        const stored = descriptionOf(store, attachment)?.name;
+        return names.publish(
+          attachment,
+          wanted,
+          former ?? (wanted.includes(stored ?? "") ? undefined : stored),
+          isHealthy,
+        );
+      },
       describe: ({ containerId: container, interface: name, sandbox, isPending }, id) =>
         resolveContainer(`docker:${id}`)
           .then(async (running) => {

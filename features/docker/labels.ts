@@ -14,6 +14,8 @@ const busyMs = 10_000;
 export interface Joining extends Reported {
   /** It was created on a network of another driver, and is still on it. */
   readonly isGuest: boolean;
+  /** One of its networks is `weave`. */
+  readonly isOnWeave: boolean;
   /** One of its networks by which packets can leave the host without weave. */
   readonly wayOut: string | undefined;
 }
@@ -54,6 +56,7 @@ export async function containerNamed(name: string, timeoutMs = startingMs): Prom
     image: textAt(found, "ImageID"),
     isInternal: networks.length > 0 && networks.every((one) => one["Internal"] === true),
     wayOut: textAt(networks.find((one) => one["Driver"] !== "weave" && one["Internal"] !== true) ?? {}, "Name"),
+    isOnWeave: networks.some((one) => one["Name"] === "weave"),
     isGuest: networks.some((one) => one["Driver"] !== "weave" && [one["Name"], one["Id"]].includes(mode)),
   };
 }

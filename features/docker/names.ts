@@ -12,6 +12,8 @@ export interface DockerContainer {
   readonly netns: string;
   /** True also without a health check. */
   readonly isHealthy: boolean;
+  /** Its label `weave.route` has `default`. */
+  readonly hasDefaultRoute: boolean;
   /** Its `--dns` servers. */
   readonly servers: readonly unknown[];
   /** Its interfaces on the mesh, each with the names that Docker gives it. */
@@ -39,6 +41,7 @@ export async function containerOnMesh(id: string): Promise<DockerContainer | und
     name: container["Name"].replace(/^\//, ""),
     netns: String(fieldsAt(container, "NetworkSettings")["SandboxKey"]),
     isHealthy: health !== "starting" && health !== "unhealthy",
+    hasDefaultRoute: /\bdefault\b/.test(String(fieldsAt(fieldsAt(container, "Config"), "Labels")["weave.route"])),
     servers: listAt(fieldsAt(container, "HostConfig"), "Dns"),
     endpoints: onMesh.map(({ attachment, network }) => ({ attachment, names: namesOf(container, network) })),
     otherNetworks: others.map((one) => String(one["NetworkID"])),

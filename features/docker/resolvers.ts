@@ -130,10 +130,14 @@ function warningOf({ isLate, failure, container }: Sandbox): string | undefined 
   if (container === undefined || (!isLate && failure === undefined)) return undefined;
   const { name, endpoints, servers } = container;
   const isSeparate = endpoints.some(({ attachment }) => attachment.network !== defaultNetwork);
-  if (!isSeparate || servers.includes(linkLocalAddress)) return undefined;
+  if (servers.includes(linkLocalAddress)) return undefined;
+  const remedy = `Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
+  if (container.hasDefaultRoute && servers.length === 0)
+    return `the container ${name} asks the host's DNS servers through its route default, which does not lead to private addresses. ${remedy}`;
+  if (!isSeparate) return undefined;
   const problem =
     failure === undefined
       ? "may not find names of other hosts in its first second, because Docker is older than release 28"
       : `does not find names of other hosts: ${failure}`;
-  return `the container ${name} ${problem}. Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
+  return `the container ${name} ${problem}. ${remedy}`;
 }

@@ -137,6 +137,10 @@ export class HostPolicy {
     if (!this.#isOfKubernetes && this.#mesh.read(names)) this.#settle().catch(() => {});
   }
 
+  warnings(): readonly string[] {
+    return this.#mesh.warnings();
+  }
+
   ownersChanged(): void {
     if (!this.#isOfKubernetes && this.#mesh.review()) this.#settle().catch(() => {});
   }

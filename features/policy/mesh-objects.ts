@@ -9,6 +9,7 @@ import {
   type ClusterPolicyObject,
   type LabelChange,
   type Labelled,
+  type Labels,
   type NamespaceObject,
   type PodObject,
   type PolicyName,
@@ -62,6 +63,8 @@ export class MeshObjects {
   readonly #ports: MeshPorts;
   /** This host's containers, by id. */
   readonly #own = new Map<string, Container>();
+  /** By id, their labels that do not count. */
+  readonly #ignored = new Map<string, Labels>();
   /** This host's value as it was last shared, and as it was last read. */
   #shared: string | undefined = "[]";
   #heard: Uint8Array | undefined;
@@ -193,6 +196,7 @@ export class MeshObjects {
     const before = this.#own.get(id);
     const known = labelled === undefined ? before : labelsRead(labelled, before);
     if (known === undefined) return false;
+    if (labelled?.ignored) this.#ignored.set(id, labelled.ignored);
     this.#own.set(id, { ...known, id, addresses });
     try {
       await this.#shareOwn();
@@ -204,7 +208,24 @@ export class MeshObjects {
     return true;
   }
 
+  /** A user who repeats a label of the image believes that a policy selects the container. */
+  warnings(): readonly string[] {
+    return [...this.#ignored].flatMap(([id, ignored]) => {
+      const own = this.#own.get(id);
+      return [...this.#policies.values()].flatMap(({ metadata, spec }) => {
+        if (own === undefined || metadata.namespace !== own.namespace) return [];
+        // The spec is as another host wrote it.
+        const wanted = Object.entries(spec?.podSelector?.matchLabels ?? {});
+        const missing = wanted.filter(([key, value]) => own.labels[key] !== value);
+        if (missing.length === 0 || missing.some(([key, value]) => ignored[key] !== value)) return [];
+        const label = missing[0]?.join("=");
+        return `the policy ${policyIdOf(metadata)} does not select ${own.name}, because its image has the label ${label} too. Run weave attach --label ${label} ${own.name}`;
+      });
+    });
+  }
+
   async forget(id: string): Promise<void> {
+    this.#ignored.delete(id);
     if (this.#own.delete(id)) await this.#shareOwn();
   }
 

@@ -132,7 +132,9 @@ test("weave attach changes a container that is on the network, also for after it
   expect(traced.status).toBe(1);
   await lab.ok("h1", "weave", "attach", "--route", "", "--name", "store", "pg");
   expect(await docker("h1", "exec", "pg", "ip", "route")).not.toContain("192.168.5.0");
-  expect(await lab.ok("h1", "weave", "status", "dns")).not.toContain("postgres");
+  const names = await lab.ok("h1", "weave", "status", "dns");
+  expect(names).not.toMatch(/postgres|\+docker/);
+  expect(names).toMatch(/^store .* pg +h1/m);
 });
 
 test("a policy covers a container's addresses on all networks", async () => {
@@ -156,6 +158,10 @@ test("a policy covers a container's addresses on all networks", async () => {
       expect(await reaches("foe", address), address).toBe(false);
     }),
   );
+  await lab.ok("h1", "weave", "attach", "--label", "tier=data", "both");
+  expect(await interfacesOf("both")).toEqual(interfaces);
+  const routed = ["run", "--rm", "--network", "a", "--label", "weave.route=default", busyboxImage, "true"];
+  expect((await lab.exec("h1", dockerClient, ...routed)).stderr).toContain("only the network weave has routes");
   expect(await lab.ok("h1", "weave", "policy", "show", "default/db")).toMatch(/default\/both\b(?!@)/);
 });
 
@@ -167,6 +173,9 @@ test("the labels of an image grant nothing, and a container with a wrong label d
   expect(await docker("h2", "exec", "impostor", "ip", "route", "get", "192.0.2.1")).toContain("dev eth0");
   const warns = async () => (await lab.ok("h2", "weave", "status")).includes("impostor: its label weave.route has no");
   await until(warns, { what: "the warning about the image's label" });
+  await docker("h2", "commit", "--change", "LABEL app=db", "other", "labelled");
+  await start("h2", "repeated", "--label", "app=db", "labelled");
+  expect(await lab.ok("h2", "weave", "status")).toContain("the policy default/db does not select repeated");
 
   const run = (label: string, ...command: string[]) =>
     lab.exec("h2", dockerClient, "run", "--rm", "--network", "weave", "--label", label, busyboxImage, ...command);

@@ -26,7 +26,7 @@ export function addContainerCommands(program: Command): void {
     ],
   })
     .usage("[options] [ADDRESS...] CONTAINER")
-    .option("--network <NAME>", "the network; attach again for a further one (default: weave)")
+    .option("--network <NAME>", "the network; attach again for a further one (default: weave, or the one to change)")
     .option("--interface <NAME>", "name of the interface inside the container (default: ethwe, or ethweXXXX)")
     .option(
       "--allow-address <CIDR>",
