@@ -20,9 +20,10 @@ const labs = labFiles(`
 `);
 /** These count every packet or byte of memory, or keep all processors busy. */
 const labsAlone = labFiles("faults join map-large reach restart strangers");
-/** Only `./test/run --full`: soaks, and labs of protocols that the simulator or another lab also tests. */
+/** Only `./test/run --full`: soaks, and labs of what the simulator or another lab also tests. */
 const labsNightly = labFiles(`
-  addresses datapath-nat dialled faults kill-under-load line members-away members-replacement sparse
+  addresses datapath-nat dialled docker-options faults kill-under-load line members-away members-ejection
+  members-replacement podman sparse
 `);
 const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
 /** Only `./test/run --slow`. Each takes 7 to 45 seconds. */

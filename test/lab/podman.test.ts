@@ -81,7 +81,7 @@ test("the labels of an image select nothing", async () => {
 
 test("a wrong label keeps the port closed, and weave status says why", async () => {
   await start("wrong", "--label weave.rout=default");
-  const isReported = async () => (await lab.exec("h1", "weave", "status")).stdout.includes("weave.rout=default");
+  const isReported = async () => (await lab.exec("h1", "weave", "status")).stdout.includes("unknown label weave.rout.");
   await until(isReported, { what: "the warning" });
   expect(await inside("web", get(await addressOf("wrong")))).toBe("failed");
   await shell("podman rm -f -t0 wrong");

@@ -159,7 +159,10 @@ describe("a line", () => {
     expect(some.length).toBeGreaterThan(600);
     expect(some.length).toBeLessThan(800);
     const count = await countOf("h1", "h2");
-    expect(count["lost"]).toBe(1000 - some.length);
+    // The line also loses the hosts' own ARP requests, which the kernel repeats every few seconds.
+    const others = Number(count["lost"]) - (1000 - some.length);
+    expect(others).toBeGreaterThanOrEqual(0);
+    expect(others).toBeLessThan(10);
     expect((await arrivals("h2", 1, 200, 100)).length).toBe(200);
     await labSetLine(link("h1", "h2", true), { lossPpm: 0, duplicatePpm: 1_000_000 });
     expect((await arrivals("h1", 2, 50, 100)).length).toBe(100);

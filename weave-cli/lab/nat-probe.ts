@@ -48,6 +48,8 @@ export async function probeNats(lab: Lab, hosts: readonly LabHost[]): Promise<Re
       found.set(host, classify(JSON.parse(stdout) as Observations));
     });
   } finally {
+    // The kernel removes the link of a deleted namespace only later, and the next probe needs its name.
+    await run("ip", ["link", "delete", "probe"], { netns: netnsOfName(switchNetns(lab)), acceptStatus: [0, 1] });
     await clearNamespaces([probeNetns(lab)], []);
   }
   return found;
