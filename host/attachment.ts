@@ -77,7 +77,7 @@ export function hostInterfaceName(containerId: string, containerInterface: strin
   return namePrefix + digits.slice(-7);
 }
 
-/** The same for all interfaces of a container, whoever made them. A runtime's id is shortened, as its own commands do. */
+/** Identifies the container of an interface, also if Docker and `weave attach` each made one. A runtime's id is shortened, as its own commands do. */
 export function identityOf({ containerId, runtimeId }: Pick<Attachment, "containerId" | "runtimeId">): string {
   return runtimeId ?? (isRuntimeId(containerId) ? containerId.slice(0, 12) : containerId);
 }

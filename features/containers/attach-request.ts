@@ -36,8 +36,8 @@ export async function networkMeant(networks: Networks, { netns }: Container, req
 }
 
 /**
- * The interface by which a runtime put the container on the network, and the container as its runtime knows it. Undefined: the request is about an interface of
- * `weave attach`.
+ * The interface by which a runtime put the container on the network, and the container as its runtime knows it.
+ * Undefined: the request is about an interface of `weave attach`.
  * @throws NETWORK_REFUSED, HOST_INTERFACE_TAKEN
  */
 export async function interfaceToChange(

@@ -60,7 +60,7 @@ import {
 import { routingWarnings } from "./floating.ts";
 import type { MachinePod } from "./machine-plan.ts";
 import type { VirtualMachines } from "./machines.ts";
-import { hostsPrefix, isDockers, isKept } from "./owners.ts";
+import { hostsPrefix, isDockers, isKept, ownerBy } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 import type { Settings } from "./settings.ts";
 
@@ -132,6 +132,8 @@ const sweepEveryMs: Millis = 20_000;
 const changesAtOnce = 6;
 export function containersOf(ports: AttachPorts, options: AttachOptions): Containers {
   const oneAtATime = queuesByName();
+  /** By the container's id, because its interfaces share one description. Always taken before `oneAtATime`. */
+  const byDescription = queuesByName();
   const inKernel = atMost(changesAtOnce);
   const missingSince = new Map<string, Millis>();
   const adoption = adoptionOf(ports);
@@ -320,14 +322,14 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       routesOf({ ...request, network: network.name });
       const existing = await interfaceToChange(ports.store, container, network, request);
       const { attachment, warnings } = await (existing === undefined
-        ? described.inTurn(container.id, () => attachInterface(container, network, request, signal))
-        : containers.describe(ownerOf(existing.attachment), existing.container, changesOf(request)));
+        ? byDescription(container.id, () => attachInterface(container, network, request, signal))
+        : containers.describe(ownerBy(existing.attachment), existing.container, changesOf(request)));
       return { ...view(attachment), warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())] };
     },
 
     join,
     describe: (owner, container, changes) =>
-      oneAtATime(owner.container, () => described.apply(owner, container, changes)),
+      byDescription(container.id, () => oneAtATime(owner.container, () => described.apply(owner, container, changes))),
     holdRoutes: (attachment) => described.holdRoutes(attachment),
 
     async detach(text, interfaceName, networkName) {
@@ -379,7 +381,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       adoption.look(attached);
       const pending = attached.filter(({ isPending }) => isPending);
       await described.close(pending);
-      for (const one of pending) if (isDockers(ownerOf(one))) await described.holdRoutes(one);
+      for (const one of pending) if (isDockers(ownerBy(one))) await described.holdRoutes(one);
     },
 
     warnings: () => [...adoption.warnings(), ...described.warnings()],
@@ -409,10 +411,6 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     },
   };
   return containers;
-}
-
-function ownerOf({ containerId, interface: name }: Attachment): AddressOwner {
-  return { container: containerId, interface: name };
 }
 
 function isOf(attachment: Attachment, owner: AddressOwner): boolean {

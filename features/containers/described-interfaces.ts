@@ -9,7 +9,6 @@ import { changeRecord, interfacesIn, routeThroughHost } from "../../host/attache
 import { type Attachment, encodeAlias, findAttachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
-import { queuesByName } from "../../host/turns.ts";
 import type { AttachHooks, FeatureContext } from "../feature.ts";
 import { ClosedPorts } from "./closed-ports.ts";
 import { destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
@@ -37,8 +36,6 @@ export interface Described {
 }
 
 export class DescribedInterfaces {
-  /** By the container's id. Its interfaces share one description. */
-  readonly inTurn = queuesByName();
   readonly #ports: FeatureContext;
   readonly #prepare: AttachHooks["beforeAttach"];
   readonly #closed: ClosedPorts;
@@ -82,7 +79,7 @@ export class DescribedInterfaces {
   }
 
   /**
-   * Call it in the owner's turn. Without `netns` the container does not run yet: its runtime then adds the routes, and a second
+   * Call it in the turns of the container and of the owner. Without `netns` the container does not run yet: its runtime then adds the routes, and a second
    * call adds the names. `changes` are those of `weave attach`.
    * @throws CONTAINER_UNKNOWN, and the errors of `describe` and of an attach. A closed port then stays closed
    */
@@ -90,7 +87,7 @@ export class DescribedInterfaces {
     const before = await findAttachment({ containerId: owner.container, interface: owner.interface });
     if (before === undefined) throw apiError("CONTAINER_UNKNOWN", `${container.name} is not attached`, { ...owner });
     try {
-      return await this.inTurn(container.id, () => this.#apply(before, container, changes));
+      return await this.#apply(before, container, changes);
     } catch (error) {
       const state = before.isPending ? "is cut off from the mesh" : "does not have all of its settings";
       if (changes === undefined)

@@ -1,4 +1,5 @@
 /** Owners of addresses that are not a container's interface. A prefix of the container's id identifies each kind. */
+import type { Attachment } from "../../host/attachment.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 
 export type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
@@ -22,6 +23,10 @@ export const machineInterface = "eth0";
 /** `machine`: `namespace/uid`. */
 export function machineOwner(machine: string): AddressOwner {
   return { container: machinesPrefix + machine, interface: machineInterface };
+}
+
+export function ownerBy({ containerId, interface: name }: Attachment): AddressOwner {
+  return { container: containerId, interface: name };
 }
 
 export function isMachine({ container }: AddressOwner): boolean {

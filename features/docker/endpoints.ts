@@ -16,7 +16,7 @@ import { defaultNetwork } from "../../host/network-devices.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
-import { isDockers } from "../containers/owners.ts";
+import { isDockers, ownerBy } from "../containers/owners.ts";
 import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { dockerError, unsupported } from "./error.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
@@ -207,11 +207,6 @@ function endpointOf(request: Fields): string {
 
 /** The owner of an address that the network driver assigns. */
 const ownerByEndpoint = (request: Fields) => ownerFor(endpointOf(request).slice(0, 12));
-
-const ownerBy = ({ containerId, interface: name }: Attachment): AddressOwner => ({
-  container: containerId,
-  interface: name,
-});
 
 /** The interface's name in the host's namespace until Docker moves it: at most 15 characters, unlike those of bridge ports. */
 function waitingName({ container }: AddressOwner): string {
