@@ -1,20 +1,23 @@
 /**
  * Two hosts and a container on each, in network namespaces of their own, the same for every row: an underlay veth of MTU
  * 1,500 between the hosts (10.201.0.1 and .2), containers with MTU 1,376 whatever the row's own overhead is, so that rows
- * differ by their datapath and not by the size of their packets. Everything goes when the ground is disposed of:
- * processes by their ids, then namespaces, and with them every interface.
+ * differ by their datapath and not by the size of their packets. A third host (.3) has a link to each, and can relay.
+ * Everything goes when the ground is disposed of: processes by their ids, then namespaces, and with them every interface.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../host/netns.ts";
 import { run, runInBackground } from "../../host/run.ts";
+import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { prioritize } from "./priority.ts";
 
 export const containerMtu = 1_376;
 export const underlayMtu = 1_500;
 /** The interface of the underlay in each host. */
 export const underlayLink = "under0";
+/** The interface that leads to the third host. */
+export const thirdLink = "under1";
 export const bridge = "bench0";
 
 export type Condition = "veth" | "cubic" | "mtu";
@@ -24,11 +27,14 @@ export const conditions: Readonly<Record<Condition, string>> = {
   mtu: "the underlay carries frames of its MTU: UDP, tunnel and TCP segmentation offload off, GRO on",
 };
 
-export interface Place {
+export interface Host {
   readonly host: string;
-  readonly container: string;
   /** The underlay address. */
   readonly address: string;
+}
+
+export interface Place extends Host {
+  readonly container: string;
 }
 
 const notOffloaded = ["tx-udp-segmentation", "tx-udp_tnl-segmentation", "tx-udp_tnl-csum-segmentation", "tso"];
@@ -38,6 +44,9 @@ let made = 0;
 export class Ground implements AsyncDisposable {
   /** Index 0 sends in every figure. */
   readonly places: readonly [Place, Place];
+  readonly third: Host;
+  /** All three. */
+  readonly hosts: readonly Host[];
   /** For keys and configuration. */
   readonly folder: string;
   readonly #namespaces: readonly string[];
@@ -51,7 +60,9 @@ export class Ground implements AsyncDisposable {
       address: `10.201.0.${number}`,
     });
     this.places = [place(1), place(2)];
-    this.#namespaces = ["h1", "h2", "c1", "c2"].map(name);
+    this.third = place(3);
+    this.hosts = [...this.places, this.third];
+    this.#namespaces = ["h1", "h2", "h3", "c1", "c2"].map(name);
     this.folder = mkdtempSync(`${tmpdir()}/weave-bench-`);
   }
 
@@ -59,6 +70,7 @@ export class Ground implements AsyncDisposable {
     const ground = new Ground(String(++made));
     try {
       await ground.#bringUp(condition);
+      await ground.#linkThird();
       return ground;
     } catch (error) {
       await ground[Symbol.asyncDispose]();
@@ -79,6 +91,21 @@ export class Ground implements AsyncDisposable {
         const features = [...notOffloaded.flatMap((name) => [name, "off"]), "gro", "on"];
         await run("ethtool", ["-K", underlayLink, ...features], { netns: host });
       }
+    }
+  }
+
+  /** Without a switch, which would cost each packet between the first two hosts. */
+  async #linkThird(): Promise<void> {
+    const end = (link: string, from: Host, to: Host) =>
+      ipBatch(
+        [`address add ${from.address}/32 dev ${link}`, `link set ${link} up`, `route add ${to.address} dev ${link}`],
+        from.host,
+      );
+    await ipBatch(["link set lo up"], this.third.host);
+    for (const [index, place] of this.places.entries()) {
+      await ipBatch([`link add ${thirdLink} type veth peer under${index} netns ${this.#namespaces[2]}`], place.host);
+      await end(thirdLink, place, this.third);
+      await end(`under${index}`, this.third, place);
     }
   }
 

@@ -1,10 +1,22 @@
-/** Installs another commit of this repository, so that a benchmark can compare it with the working tree. */
+/** Installs other builds of weave below `build/`: another commit, or the working tree as a package. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../host/run.ts";
 
 const root = join(import.meta.dirname, "../..");
+
+/** The path of a `weave` with the files of a package, which takes less memory than a clone. */
+export async function installPackaged(): Promise<string> {
+  const folder = join(root, "build/bench/package");
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(join(folder, "node_modules"), { recursive: true });
+  const node = `node_modules/node-linux-${process.arch}`;
+  symlinkSync(join(root, node), join(folder, node));
+  const architecture = process.arch === "x64" ? "amd64" : process.arch;
+  await run("sh", [join(root, "deploy/package/build.sh"), folder, architecture], { timeoutMs: 900_000 });
+  return join(folder, "weave");
+}
 
 /** The path of a commit's `weave`. The first call installs it below `build/`, which takes some minutes. */
 export async function installCommit(name: string): Promise<string> {

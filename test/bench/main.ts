@@ -8,18 +8,17 @@ import { resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { figuresText, situations } from "./bad-link/situations.ts";
 import { type CniWay, cniText, cniWays, measureCni } from "./cni.ts";
-import { footprint } from "./footprint.ts";
-import { footprintText } from "./footprint-report.ts";
 import { type Condition, conditions, containerMtu, underlayMtu } from "./ground.ts";
-import { installCommit } from "./install-commit.ts";
+import { installCommit, installPackaged } from "./install-commit.ts";
 import { measureKubernetes } from "./kubernetes.ts";
 import { kubernetesText } from "./kubernetes-report.ts";
 import { type Figure, figures } from "./measure.ts";
 import { measureNames, missingForNames, namesText } from "./names.ts";
 import { measurePolicy, missingForPolicy, policyText } from "./policy.ts";
 import { missingInstruments } from "./programs.ts";
-import { rowReports, tableText } from "./report.ts";
+import { mediansText, rowReports, tableText } from "./report.ts";
 import { playRounds } from "./rounds.ts";
+import { nameBefore, type Row } from "./row.ts";
 import { rows } from "./rows.ts";
 
 interface Options {
@@ -30,7 +29,7 @@ interface Options {
   readonly rounds: number;
   readonly condition: Condition;
   readonly json?: string;
-  readonly idle?: true;
+  readonly table?: true;
   readonly badLink?: true | readonly string[];
   readonly cni?: CniWay;
   readonly policy?: true;
@@ -38,9 +37,7 @@ interface Options {
   readonly kubernetes?: true;
   readonly pods: number;
   readonly services: number;
-  readonly peers: number;
   readonly minutes: number;
-  readonly soak: number;
 }
 
 const upTo =
@@ -52,7 +49,6 @@ const upTo =
     return value;
   };
 const whole = upTo(3_600);
-const count = (text: string): number => (text === "0" ? 0 : whole(text));
 const someOf =
   (kind: string, known: readonly string[]) =>
   (text: string): readonly string[] => {
@@ -75,6 +71,15 @@ const listRows = (some: typeof rows | typeof situations) =>
 
 const program = new Command("test/bench/run")
   .description("Measures ways from container to container side by side, in network namespaces of its own.")
+  .addOption(
+    new Option("--table", "the table of docs/performance.md: weave as packaged, beside its peers")
+      .conflicts("against")
+      .implies({
+        only: ["vxlan", "sleeve-aes", "fast-path", "wireguard-go", "tailscale", "nebula"],
+        figures: Object.keys(figures).filter((figure) => figure !== "tcp4" && figure !== "udp100k"),
+        seconds: 1,
+      }),
+  )
   .option("--only <names>", "these rows, separated by commas (ratios are to vxlan and to wireguard-go)", names)
   .option("--figures <names>", "only these figures, separated by commas", someOf("figure", Object.keys(figures)))
   .option("--against <commit|folder>", "measure our rows also at this commit, or in this clone")
@@ -82,7 +87,6 @@ const program = new Command("test/bench/run")
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .addOption(new Option("--condition <name>", "of the underlay").choices(Object.keys(conditions)).default("veth"))
   .option("--json <file>", "write everything there too")
-  .option("--idle", "instead: processor time and memory of router and datapath process, in a lab")
   .option(
     "--bad-link [names]",
     "instead: these situations on bad links, separated by commas; all take an hour",
@@ -102,29 +106,21 @@ const program = new Command("test/bench/run")
   // A bridge has at most 1,023 ports.
   .option("--pods <n>", "with --kubernetes: pods in all", upTo(3_000), 1_000)
   .option("--services <n>", "with --kubernetes: Services", upTo(20_000), 5_000)
-  .option("--peers <n>", "with --idle: hosts beside the first", whole, 10)
-  .option(
-    "--minutes <n>",
-    "with --idle: how long at rest; with --kubernetes: how long pods are created at most",
-    whole,
-    2,
-  )
-  .option("--soak <minutes>", "with --idle: then under traffic, for so long", count, 0)
+  .option("--minutes <n>", "with --kubernetes: how long pods are created at most", whole, 2)
   .addHelpText("after", `\nRows:\n${listRows(rows)}\n\nSituations of --bad-link:\n${listRows(situations)}`)
   .addHelpText("after", `\nConditions:\n${list(conditions)}\n\nFigures:\n${list(figures)}`)
   .addHelpText(
     "after",
     `
-WIREGUARD_GO, NEBULA and NEBULA_CERT name binaries; else Go installs them by version, where Go is at hand. WEAVER names
-Weave Net's router, and FLANNELD Flannel's daemon. tinc, fastd and the measuring tools come from Debian's packages.
+Go builds wireguard-go, Tailscale and Nebula in the first run, which takes some minutes more. WIREGUARD_GO names another
+binary, WEAVER Weave Net's router, and FLANNELD Flannel's daemon. The measuring tools come from Debian's packages.
 A row whose program is missing is named below the table, with the reason.
 
 Read ratios, not figures: everything runs on this machine at once, and rows of one round share its mood. For a quick
 look: test/bench/run --only vxlan,sleeve-plain,wireguard-go --seconds 3 --rounds 3
 The effect of a change: test/bench/run --only sleeve-aes --against HEAD~ --figures tcp1,rttIdle --seconds 1 --rounds 15
 
---idle makes a lab of its own: each host has all others as peers. Processor time includes the programs that the router
-starts. An hour under traffic: test/bench/run --idle --soak 60
+The figures at rest and the failover take minutes, so only --table and --figures measure them.
 
 --kubernetes needs what ./test/run --kubernetes needs, and Go or FLANNELD. It raises some limits of the kernel until it
 ends. Its exit status is 1 after any error with weave. A quick look: test/bench/run --kubernetes --pods 30 --services 200
@@ -137,32 +133,22 @@ root, 130 ended by a signal; what it has started and made is gone in each case.`
 async function main(): Promise<number> {
   program.parse();
   const {
-    only,
     figures: wanted,
-    against,
     seconds,
     rounds,
     condition,
     json,
-    idle,
     badLink,
     cni,
     policy,
     names: ask,
-    peers,
-    minutes,
-    soak,
   } = program.opts<Options>();
-  if (idle === true) return measureFootprint({ peers, minutes, soak, ...(json === undefined ? {} : { json }) });
   if (program.opts<Options>().kubernetes === true) return measureCluster(program.opts<Options>());
   if (badLink !== undefined) return measureBadLinks(program.opts<Options>());
   if (cni !== undefined) return measurePlugins(cni, rounds, json);
   if (policy === true) return measurePolicies(rounds, json);
   if (ask === true) return measureQuestions(seconds, json);
-  const before = against === undefined ? undefined : await programOf(against);
-  const chosen = rows
-    .filter(({ name }) => only?.includes(name) ?? true)
-    .flatMap((row) => (before === undefined || row.withProgram === undefined ? [row] : [row, row.withProgram(before)]));
+  const chosen = await chooseRows(program.opts<Options>());
   if (lacks(await missingInstruments())) return 69;
   const interrupt = interruption();
   const results = await playRounds({
@@ -179,7 +165,7 @@ async function main(): Promise<number> {
   const set = `${condition} (${conditions[condition]}), TCP by ${congestion}, ${rounds} rounds, ${seconds} s a figure`;
   const mtus = `underlay MTU ${underlayMtu}, containers ${containerMtu}`;
   process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}; ${mtus}\n${set}\n\n`);
-  process.stdout.write(`${tableText(reports)}\n`);
+  process.stdout.write(`${tableText(reports)}\n\n${mediansText(reports)}\n`);
   if (json !== undefined)
     writeFileSync(
       json,
@@ -187,6 +173,20 @@ async function main(): Promise<number> {
     );
   if (interrupt.signal.aborted) return 130;
   return reports.some(({ name, trouble }) => trouble !== null && results.readings.has(name)) ? 1 : 0;
+}
+
+async function chooseRows({ only, against, table }: Options): Promise<readonly Row[]> {
+  const chosen = rows.filter(({ name }) => only?.includes(name) ?? true);
+  if (table === true) {
+    say("building the package's files");
+    const packaged = await installPackaged();
+    return chosen.map((row) => row.withProgram?.(packaged) ?? row);
+  }
+  if (against === undefined) return chosen;
+  const before = await programOf(against);
+  return chosen.flatMap((row) =>
+    row.withProgram === undefined ? [row] : [row, { ...row.withProgram(before), name: nameBefore(row.name) }],
+  );
 }
 
 /** The `weave` of a clone or of a commit. */
@@ -246,20 +246,6 @@ async function measureBadLinks({ badLink: wanted = true, rounds, seconds, json }
   }
   if (json !== undefined) writeFileSync(json, `${JSON.stringify({ machine, rounds, seconds, results }, null, 2)}\n`);
   return Number(results.some((result) => result.figures.some(({ value }) => value === null)));
-}
-
-/** Also returns 1 when memory grows. */
-async function measureFootprint(
-  options: Pick<Options, "peers" | "minutes" | "soak"> & { readonly json?: string },
-): Promise<number> {
-  if (options.soak > 0 && lacks(await missingInstruments())) return 69;
-  const interrupt = interruption();
-  const report = await footprint({ ...options, say, signal: interrupt.signal });
-  if (report === undefined) return 130;
-  process.stdout.write(`${machine.processor}, ${machine.cores} cores, Linux ${machine.kernel}\n`);
-  process.stdout.write(`${footprintText(report)}\n`);
-  if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify({ machine, ...report }, null, 2)}\n`);
-  return report.phases.some(({ grows }) => grows) ? 1 : 0;
 }
 
 /** Prints the missing requirement, if there is one. */

@@ -1,7 +1,6 @@
 /** The figures of a row that is up, one after the other. A figure that a program could not take is left out. */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { run } from "../../host/run.ts";
 import type { Condition, Ground } from "./ground.ts";
 import { runPrioritized } from "./priority.ts";
 import { usageOf } from "./process-usage.ts";
@@ -9,16 +8,25 @@ import { busySeconds, pingTimes, tcpReading, udpBytesPerSecond } from "./reading
 import type { Way } from "./row.ts";
 import { summaryOf } from "./statistics.ts";
 
-export const figures = {
+/** Taken in each round, from one row at a time. */
+const roundFigures = {
   tcp1: "TCP, one stream, Gbit/s",
   tcp4: "TCP, four streams, Gbit/s",
-  udp100k: "UDP 64 B received, sender limited to 100 kpps, kpps",
-  udpMax: "UDP 64 B received, sender not limited, kpps",
-  rttIdle: "ping RTT idle, ms",
-  rttLoaded: "ping RTT under a TCP stream, ms",
-  cpuPerGigabyte: "CPU seconds per gigabyte, whole machine",
-  memory: "resident memory of one host's processes, MB",
+  udp100k: "UDP of 64 bytes at 100,000 a second, thousands received",
+  udpMax: "UDP of 64 bytes, thousands received in a second",
+  rttIdle: "round trip, idle, ms",
+  rttLoaded: "round trip beside a TCP stream, ms",
+  cpuPerGigabyte: "CPU of the whole machine, s/GB",
+  memory: "resident memory after traffic, MB",
 } as const;
+type RoundFigure = keyof typeof roundFigures;
+export const restFigures = {
+  restMemory: "resident memory at rest, MB",
+  restPrivate: "private memory at rest, MB",
+  restCpu: "CPU at rest, % of a core",
+  restTraffic: "traffic at rest, MB a day",
+} as const;
+export const figures = { ...roundFigures, ...restFigures, failover: "failover to a relay, s" } as const;
 export type Figure = keyof typeof figures;
 export type Reading = Partial<Record<Figure, number>>;
 
@@ -26,7 +34,7 @@ export interface MeasureOptions {
   /** The duration of each timed measurement. */
   readonly seconds: number;
   readonly condition: Condition;
-  /** All by default. */
+  /** By default all but those at rest and the failover, which take minutes. */
   readonly figures?: readonly Figure[] | undefined;
 }
 
@@ -34,12 +42,10 @@ const datagramBytes = 64;
 const pingsPerSecond = 100;
 /** Until a TCP stream has found its speed. */
 const rampUpSeconds = 0.3;
-const reachableMsMax = 20_000;
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
 
 /** Starts the receiving end of all figures. It ends with the ground. */
 export async function serve(way: Way, ground: Ground): Promise<void> {
-  await awaitReachable(way);
   await ground.start(way.to, "iperf3", ["--server"]);
   await sleep(300);
 }
@@ -50,7 +56,7 @@ export async function measure(way: Way, { seconds, condition, figures: wanted }:
   const congestion = condition === "cubic" ? ["--congestion=cubic"] : [];
   let stream: Promise<Reading> | undefined;
   const oneStream = () => (stream ??= streamWithCost(way, seconds, congestion));
-  const takers: Readonly<Record<Figure, () => Promise<number | undefined>>> = {
+  const takers: Readonly<Record<RoundFigure, () => Promise<number | undefined>>> = {
     rttIdle: () => roundTrip(way, seconds),
     tcp1: async () => (await oneStream()).tcp1,
     cpuPerGigabyte: async () => (await oneStream()).cpuPerGigabyte,
@@ -61,7 +67,7 @@ export async function measure(way: Way, { seconds, condition, figures: wanted }:
     memory: async () => memoryOf(way.processes),
   };
   const reading: Reading = {};
-  for (const figure of Object.keys(takers) as Figure[]) {
+  for (const figure of Object.keys(takers) as RoundFigure[]) {
     const value = wanted?.includes(figure) === false ? undefined : await takers[figure]();
     if (value !== undefined) reading[figure] = value;
   }
@@ -84,17 +90,6 @@ async function kilopacketsReceived(way: Way, seconds: number, limit: number): Pr
   const words = ["--udp", `--length=${datagramBytes}`, `--bitrate=${datagramBytes * 8 * limit}`];
   const bytes = udpBytesPerSecond(await iperf(way, seconds, words));
   return bytes && bytes / datagramBytes / 1_000;
-}
-
-async function awaitReachable({ from, address }: Way): Promise<void> {
-  for (const deadline = performance.now() + reachableMsMax; performance.now() < deadline; ) {
-    const { status } = await run("ping", ["-n", "-c", "1", "-W", "1", address], {
-      netns: from,
-      acceptStatus: anyStatus,
-    });
-    if (status === 0) return;
-  }
-  throw new Error(`${address} is not reached within ${reachableMsMax / 1_000} s`);
 }
 
 async function iperf({ from, address }: Way, seconds: number, words: readonly string[]): Promise<string> {

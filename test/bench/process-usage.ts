@@ -8,34 +8,32 @@ import { readFileSync } from "node:fs";
 export interface ProcessUsage {
   /** Since it started. */
   readonly cpuSeconds: number;
-  /** The part that its child programs used. */
-  readonly childSeconds: number;
   readonly residentBytes: number;
   readonly proportionalBytes: number;
+  /** Private memory: the part that no file backs. */
+  readonly anonymousBytes: number;
 }
 
 /** `hertz` is the kernel's USER_HZ, 100. Undefined when the text is none. */
-export function cpuOf(
-  stat: string,
-  hertz = 100,
-): { readonly cpuSeconds: number; readonly childSeconds: number } | undefined {
+export function cpuOf(stat: string, hertz = 100): { readonly cpuSeconds: number } | undefined {
   // The program's name, in parentheses, may hold anything.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const [user, system, childUser, childSystem] = fields.slice(11, 15).map(Number);
   if (user === undefined || system === undefined || childUser === undefined || childSystem === undefined)
     return undefined;
-  const childSeconds = (childUser + childSystem) / hertz;
-  return { cpuSeconds: (user + system) / hertz + childSeconds, childSeconds };
+  return { cpuSeconds: (user + system + childUser + childSystem) / hertz };
 }
 
 /** Parses /proc/PID/smaps_rollup. */
-export function memoryOf(
-  rollup: string,
-): { readonly residentBytes: number; readonly proportionalBytes: number } | undefined {
+export function memoryOf(rollup: string): Omit<ProcessUsage, "cpuSeconds"> | undefined {
   const kibibytes = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(rollup)?.[1] ?? Number.NaN);
   const [resident, proportional] = [kibibytes("Rss"), kibibytes("Pss")];
   if (Number.isNaN(resident) || Number.isNaN(proportional)) return undefined;
-  return { residentBytes: resident * 1_024, proportionalBytes: proportional * 1_024 };
+  return {
+    residentBytes: resident * 1_024,
+    proportionalBytes: proportional * 1_024,
+    anonymousBytes: kibibytes("Anonymous") * 1_024,
+  };
 }
 
 /** @throws Error when there is no such process */

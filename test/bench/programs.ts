@@ -50,6 +50,14 @@ async function compileTests(module: string, folder: string, path: string): Promi
   await run("go", ["-C", source, "test", "-c", "-o", path, `./${folder}`], options);
 }
 
+/** The folder of the programs that a script beside this file builds. */
+export function builtBy(script: string): Promise<Program> {
+  return run("sh", [`${import.meta.dirname}/${script}`], { timeoutMs: 2 * installMsMax }).then(
+    ({ stdout }) => ({ path: stdout.trim() }),
+    (error: Error) => ({ missing: `${script} failed: ${error.message.slice(-300)}` }),
+  );
+}
+
 /** By its package's name in Debian, installed when it is missing. */
 export async function debianProgram(packageName: string, program: string, words: readonly string[]): Promise<Program> {
   if (await isInstalled(program, words)) return { path: program };
@@ -76,6 +84,7 @@ export async function missingInstruments(): Promise<string | undefined> {
   return reasonOf([
     await debianProgram("iproute2", "ip", ["-V"]),
     await debianProgram("ethtool", "ethtool", ["--version"]),
+    await debianProgram("nftables", "nft", ["--version"]),
     await debianProgram("iperf3", "iperf3", ["--version"]),
     await debianProgram("iputils-ping", "ping", ["-V"]),
   ]);

@@ -1,6 +1,6 @@
 /** The table that is made of readings. */
 import { expect, test } from "vitest";
-import { rowReports, tableText } from "./report.ts";
+import { mediansText, rowReports, tableText } from "./report.ts";
 
 const rows = [
   { name: "vxlan", what: "kernel" },
@@ -25,6 +25,10 @@ test("ratios are taken round by round; a round without a reading is left out", (
 test("a row is compared with itself in another version", () => {
   const readings = new Map([...results.readings, ["ours, before", [{ tcp1: 4 }, { tcp1: 16 }, { tcp1: 1 }]] as const]);
   expect(tableText(rowReports(rows, { readings, troubles: new Map() }))).toContain("| 0.75 |  | 1.25 |");
+});
+
+test("the medians have a column for each network, and no zero for a missing figure", () => {
+  expect(mediansText(rowReports(rows, results))).toContain("| TCP, one stream, Gbit/s | 12.0 | 12.5 |  |");
 });
 
 test("the table names what is missing", () => {

@@ -48,12 +48,23 @@ function figuresOf(
   return Object.fromEntries(entries);
 }
 
-/** Markdown, so that it can be pasted into a document. */
+const figuresIn = (reports: readonly RowReport[]) =>
+  (Object.keys(figures) as Figure[]).filter((figure) => reports.some((report) => report.figures[figure] !== undefined));
+
+/** All medians in one Markdown table, with a column for each network. */
+export function mediansText(reports: readonly RowReport[]): string {
+  const cell = (one: FigureReport | undefined) => (one === undefined ? "" : three(one.median));
+  const head = ["", ...reports.map(({ name }) => name)];
+  const body = figuresIn(reports).map((figure) => [
+    figures[figure],
+    ...reports.map((report) => cell(report.figures[figure])),
+  ]);
+  return [head, head.map(() => "---"), ...body].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
+/** A Markdown table for each figure, with ranges and ratios. */
 export function tableText(reports: readonly RowReport[]): string {
-  const shown = (Object.keys(figures) as Figure[]).filter((figure) =>
-    reports.some((report) => report.figures[figure] !== undefined),
-  );
-  const lines = shown.map((figure) => {
+  const lines = figuresIn(reports).map((figure) => {
     const body = reports.flatMap(({ name, figures: own }) => {
       const one = own[figure];
       if (one === undefined) return [];
@@ -73,5 +84,5 @@ export function tableText(reports: readonly RowReport[]): string {
   ].join("\n\n");
 }
 
-const three = (value: number) => (value >= 100 ? value.toFixed(0) : value.toPrecision(3));
+const three = (value: number) => (value >= 100 || value === 0 ? value.toFixed(0) : value.toPrecision(3));
 const ratio = (value: number | null) => (value === null ? "" : value.toFixed(2));

@@ -1,6 +1,8 @@
 /** Interleaved rounds: each takes every row once, in another order, so that other load on the machine affects all alike. */
+import { countedSeconds, measureAtRest, settleSeconds } from "./at-rest.ts";
+import { awaitDirect, measureFailover } from "./failover.ts";
 import { Ground } from "./ground.ts";
-import { type MeasureOptions, measure, type Reading, serve } from "./measure.ts";
+import { type MeasureOptions, measure, type Reading, restFigures, serve } from "./measure.ts";
 import type { Row, Way } from "./row.ts";
 
 export interface Results {
@@ -19,12 +21,15 @@ export interface RoundsOptions extends MeasureOptions {
   readonly signal: AbortSignal;
 }
 
+type Started = readonly [name: string, way: Way, ground: Ground];
+const failoversMax = 3;
+
 /** All rows are up from the first round to the last: to start one takes longer than to measure it. */
 export async function playRounds(options: RoundsOptions): Promise<Results> {
-  const { rows, rounds, condition, say, signal } = options;
+  const { rows, figures = [], rounds, condition, say, signal } = options;
   const troubles = new Map<string, string>();
   const readings = new Map<string, Reading[]>();
-  const ways: (readonly [name: string, way: Way])[] = [];
+  const ways: Started[] = [];
   await using grounds = new AsyncDisposableStack();
   for (const row of rows) {
     if (signal.aborted) break;
@@ -38,22 +43,36 @@ export async function playRounds(options: RoundsOptions): Promise<Results> {
     try {
       const ground = grounds.use(await Ground.make(condition));
       const way = await row.start(ground);
+      await awaitDirect(way, ground, signal);
       await serve(way, ground);
-      ways.push([row.name, way]);
+      ways.push([row.name, way, ground]);
     } catch (error) {
       troubles.set(row.name, (error as Error).message);
     }
   }
-  for (let round = 1; round <= rounds; round++) {
-    for (const [name, way] of shuffled(ways)) {
-      if (signal.aborted) return { readings, troubles };
-      say(`round ${round} of ${rounds}: ${name}`);
-      const reading = await measure(way, options).catch((error: Error) => {
-        troubles.set(name, error.message);
-        return {};
-      });
-      readings.get(name)?.push(reading);
+  const take = async ([name, way, ground]: Started, round: number, taker: typeof measureAtRest) => {
+    const own = readings.get(name) ?? [];
+    own[round] ??= {};
+    try {
+      if (!signal.aborted) Object.assign(own[round], await taker(way, ground, signal));
+    } catch (error) {
+      troubles.set(name, (error as Error).message);
     }
+  };
+  // Rest and failover mostly wait, so all rows do them at once.
+  if (figures.some((figure) => figure in restFigures)) {
+    say(`resting for ${settleSeconds} s, then counting for ${countedSeconds} s`);
+    await Promise.all(ways.map((started) => take(started, 0, measureAtRest)));
+  }
+  for (let round = 0; round < rounds && !signal.aborted; round++) {
+    say(`round ${round + 1} of ${rounds}`);
+    for (const started of shuffled(ways))
+      await take(started, round, (way, ground) => awaitDirect(way, ground, signal).then(() => measure(way, options)));
+  }
+  const failovers = figures.includes("failover") ? Math.min(rounds, failoversMax) : 0;
+  for (let round = 0; round < failovers && !signal.aborted; round++) {
+    say(`failover ${round + 1} of ${failovers}`);
+    await Promise.all(ways.map((started) => take(started, round, measureFailover)));
   }
   return { readings, troubles };
 }

@@ -4,14 +4,14 @@
  */
 import { writeFileSync } from "node:fs";
 import { run } from "../../host/run.ts";
-import { awaitLink, containerMtu, type Ground, type Place } from "./ground.ts";
-import { debianProgram, goProgram, pathOf, reasonOf } from "./programs.ts";
+import { awaitLink, containerMtu, type Ground, type Host } from "./ground.ts";
+import { builtBy, debianProgram, goProgram, pathOf, reasonOf } from "./programs.ts";
 import type { Row } from "./row.ts";
 
 const wireguardGo = () =>
   goProgram({
     variable: "WIREGUARD_GO",
-    module: "golang.zx2c4.com/wireguard@v0.0.0-20260522210424-ecfc5a8d5446",
+    module: "golang.zx2c4.com/wireguard@v0.0.0-20261024220952-b3bc704ef0ee",
     name: "wireguard",
   });
 const wg = () => debianProgram("wireguard-tools", "wg", ["--version"]);
@@ -29,7 +29,7 @@ export const wireguardAddress = (index: number): string => `10.203.0.${index + 1
 
 /** Joins two hosts by a tunnel. Returns the ids of its processes. */
 export async function startWireguard(
-  ground: Pick<Ground, "folder" | "start"> & { readonly places: readonly Omit<Place, "container">[] },
+  ground: Pick<Ground, "folder" | "start"> & { readonly places: readonly Host[] },
 ): Promise<readonly number[]> {
   const [program, tool] = [pathOf(await wireguardGo()), pathOf(await wg())];
   const keys = await Promise.all(ground.places.map(() => wireguardKeys(tool)));
@@ -60,23 +60,19 @@ async function wireguardKeys(tool: string): Promise<WireguardKeys> {
   return { secret, open: (await run(tool, ["pubkey"], { input: secret })).stdout.trim() };
 }
 
-const nebulaVersion = "v1.11.0";
-const nebulaProgram = (name: "nebula" | "nebula-cert", variable: string) =>
-  goProgram({ variable, module: `github.com/slackhq/nebula/cmd/${name}@${nebulaVersion}`, name });
-const nebulas = () => Promise.all([nebulaProgram("nebula", "NEBULA"), nebulaProgram("nebula-cert", "NEBULA_CERT")]);
-
 export const nebula: Row = {
   name: "nebula",
-  what: "nebula, AES-256-GCM",
-  missing: async () => reasonOf(await nebulas()),
+  what: "Nebula with offloads, AES-256-GCM",
+  missing: async () => reasonOf([await builtBy("nebula.sh")]),
   async start(ground) {
-    const [program, certifier] = (await nebulas()).map(pathOf) as [string, string];
+    const programs = pathOf(await builtBy("nebula.sh"));
+    const [program, certifier] = [`${programs}/nebula`, `${programs}/nebula-cert`];
     const { folder } = ground;
     const [authority, authorityKey] = [`${folder}/ca.crt`, `${folder}/ca.key`];
     await run(certifier, ["ca", "-name", "bench", "-out-crt", authority, "-out-key", authorityKey]);
     const processes: number[] = [];
     const link = (index: number) => `nebula${index + 1}`;
-    for (const [index, { host }] of ground.places.entries()) {
+    for (const [index, { host }] of ground.hosts.entries()) {
       const own = `${folder}/nebula-${index + 1}`;
       const signed = ["-name", `h${index + 1}`, "-networks", `10.203.0.${index + 1}/24`];
       const networks = [
@@ -92,33 +88,43 @@ export const nebula: Row = {
       processes.push(await ground.start(host, program, ["-config", `${own}.json`]));
     }
     for (const [index, { host }] of ground.places.entries()) await awaitLink(host, link(index));
-    return routedWay(ground, link, processes);
+    return { ...(await routedWay(ground, link, processes)), hasRelay: true };
   },
 };
 
-/** YAML's subset JSON. */
+/** In YAML's subset JSON. The third host is lighthouse and relay. Intervals and buffers are those of Nebula's example. */
 function nebulaConfiguration(ground: Ground, index: number, authority: string, own: string, device: string): string {
   const other = 1 - index;
-  const otherAddress = (ground.places[other] as (typeof ground.places)[number]).address;
+  const third = "10.203.0.3";
+  const isThird = ground.hosts[index] === ground.third;
+  const role = isThird
+    ? { lighthouse: { am_lighthouse: true }, relay: { am_relay: true } }
+    : {
+        static_host_map: { [third]: [`${ground.third.address}:4242`] },
+        lighthouse: { hosts: [third], interval: 60, local_allow_list: { "10.201.0.0/24": true } },
+        relay: { relays: [third] },
+      };
   // Containers' addresses too, which are not the host's own.
   const anyHost = { port: "any", proto: "any", host: "any", local_cidr: "0.0.0.0/0" };
   return JSON.stringify({
     pki: { ca: authority, cert: `${own}.crt`, key: `${own}.key` },
-    static_host_map: { [`10.203.0.${other + 1}`]: [`${otherAddress}:4242`] },
-    lighthouse: { am_lighthouse: false },
-    listen: { host: "0.0.0.0", port: 4242 },
+    ...role,
+    listen: { host: "0.0.0.0", port: 4242, udp_offloads: true, read_buffer: 3_412_512, write_buffer: 3_412_512 },
+    punchy: { punch: true },
     cipher: "aes",
     tun: {
       dev: device,
       mtu: containerMtu,
-      unsafe_routes: [{ route: `10.202.${other + 1}.0/24`, via: `10.203.0.${other + 1}` }],
+      use_offloads: true,
+      unsafe_routes: isThird ? [] : [{ route: `10.202.${other + 1}.0/24`, via: `10.203.0.${other + 1}` }],
     },
     logging: { level: "error" },
     firewall: { outbound: [anyHost], inbound: [anyHost] },
   });
 }
 
-async function routedWay(ground: Ground, link: (index: number) => string, processes: readonly number[]) {
+/** Adds the containers, and routes their networks through `link`. */
+export async function routedWay(ground: Ground, link: (index: number) => string, processes: readonly number[]) {
   const networks = ["10.202.1", "10.202.2"] as const;
   const [, address] = await ground.routeContainers(networks);
   for (const [index, { host }] of ground.places.entries())

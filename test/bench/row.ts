@@ -10,6 +10,8 @@ export interface Way {
   readonly address: string;
   /** Processes of the first host whose memory counts; none for the kernel's own. */
   readonly processes: readonly number[];
+  /** The third host takes part, and relays when the direct link fails. */
+  readonly hasRelay?: boolean;
 }
 
 export interface Row {

@@ -1,11 +1,10 @@
 /** The rows, in the table's order. */
-import { flannel } from "./flannel.ts";
 import { kernelVxlan, raw } from "./kernel.ts";
 import { nebula, wireguard } from "./routed.ts";
 import type { Row } from "./row.ts";
 import { acrossSegments } from "./segments.ts";
 import { ours } from "./sleeve.ts";
-import { fastd, tinc } from "./switched.ts";
+import { tailscale } from "./tailscale.ts";
 import { weaveNet } from "./weave-net.ts";
 
 /** Our paths, each pinned by flags. A row that took another path or cipher fails. */
@@ -38,10 +37,8 @@ export const rows: readonly Row[] = [
   ...our,
   ...acrossSegments,
   wireguard,
+  tailscale,
   nebula,
-  tinc,
-  fastd,
-  flannel,
   weaveNet({ name: "weave-net-plain", what: "Weave Net's sleeve (WEAVER)", encrypted: false }),
   weaveNet({ name: "weave-net-nacl", what: "Weave Net's sleeve, NaCl (WEAVER)", encrypted: true }),
 ];

@@ -1,5 +1,5 @@
 /**
- * Our own rows, started as a user would: `weave launch` on the first host, `weave launch ADDRESS` on the second, and
+ * Our own rows, started as a user would: `weave launch` on the first host, `weave launch ADDRESS` on the others, and
  * `weave attach`. The hosts share the machine's files, so each has its run directory, state and log in the ground's folder.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
-import { containerMtu, type Ground } from "./ground.ts";
-import { nameBefore, type Row } from "./row.ts";
+import { containerMtu, type Ground, type Host } from "./ground.ts";
+import type { Row } from "./row.ts";
 
 const weave = fileURLToPath(new URL("../../weave", import.meta.url));
 const readyMsMax = 30_000;
@@ -34,7 +34,7 @@ export function ours(row: OurRow): Row {
   return {
     name,
     what,
-    withProgram: (other) => ours({ ...row, name: nameBefore(name), program: other }),
+    withProgram: (other) => ours({ ...row, program: other }),
     async missing() {
       const { stdout } = await run(program, ["launch", "--help-all", "--help"]);
       const unknown = words.find((word) => !stdout.includes(`${word.split("=")[0]} `));
@@ -61,7 +61,9 @@ export function ours(row: OurRow): Row {
           await status(ground, index, ({ connections }) => connections.some((one) => one.carrier === carrier));
       }
       const { router, datapath } = await established(ground, 0, path, cipher);
+      await launch(ground, 2, program, [...common, one.address]);
       return {
+        hasRelay: true,
         from: one.container,
         to: two.container,
         address,
@@ -72,7 +74,7 @@ export function ours(row: OurRow): Row {
 }
 
 async function launch(ground: Ground, index: number, program: string, words: readonly string[]): Promise<void> {
-  const { host } = ground.places[index] as (typeof ground.places)[number];
+  const { host } = ground.hosts[index] as Host;
   const folder = folderOf(ground, index);
   mkdirSync(folder, { recursive: true });
   const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--nickname=h${index + 1}`];
@@ -110,7 +112,7 @@ function established(ground: Ground, index: number, path: string, cipher: string
 }
 
 async function status(ground: Ground, index: number, isEnough: (view: StatusView) => boolean): Promise<StatusView> {
-  const { host } = ground.places[index] as (typeof ground.places)[number];
+  const { host } = ground.hosts[index] as Host;
   for (const deadline = performance.now() + readyMsMax; ; await sleep(200)) {
     const options = { netns: host, environment: environmentOf(ground, index), acceptStatus: [0, 1, 4, 5, 6, 7, 8, 9] };
     const { stdout } = await run(weave, ["status", "--json"], options);

@@ -1,0 +1,45 @@
+/** What a row's first host costs while no container sends. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { run } from "../../host/run.ts";
+import { type Ground, thirdLink, underlayLink } from "./ground.ts";
+import type { Reading } from "./measure.ts";
+import { type ProcessUsage, usageOf } from "./process-usage.ts";
+import type { Way } from "./row.ts";
+
+/** Until the networks have stopped probing the path of the first pings. */
+export const settleSeconds = 75;
+export const countedSeconds = 120;
+
+export async function measureAtRest(way: Way, ground: Ground, signal: AbortSignal): Promise<Reading> {
+  const total = (part: keyof ProcessUsage) => way.processes.reduce((sum, pid) => sum + usageOf(pid)[part], 0);
+  await sleep(1_000 * settleSeconds, undefined, { signal });
+  const before = total("cpuSeconds");
+  const restTraffic = await megabytesPerDay(ground.places[0].host, [underlayLink, thirdLink], countedSeconds, signal);
+  if (way.processes.length === 0) return { restTraffic };
+  return {
+    restTraffic,
+    restCpu: (100 * (total("cpuSeconds") - before)) / countedSeconds,
+    restMemory: total("residentBytes") / 1e6,
+    restPrivate: total("anonymousBytes") / 1e6,
+  };
+}
+
+/** Counts TCP and UDP on these interfaces: sent and received, with IP headers. */
+export async function megabytesPerDay(
+  netns: string,
+  links: readonly string[],
+  seconds: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const count = `{ ${links.join(", ")} } meta l4proto { tcp, udp } counter`;
+  const input = `table inet bench {
+    chain in { type filter hook prerouting priority -1000; iifname ${count}; }
+    chain out { type filter hook postrouting priority 1000; oifname ${count}; }
+  }`;
+  await run("nft", ["-f", "-"], { netns, input });
+  await sleep(1_000 * seconds, undefined, { signal });
+  const { stdout } = await run("nft", ["list table inet bench"], { netns });
+  await run("nft", ["delete table inet bench"], { netns });
+  const bytes = [...stdout.matchAll(/bytes (\d+)/g)].reduce((sum, [, counted]) => sum + Number(counted), 0);
+  return ((bytes / 1e6) * 86_400) / seconds;
+}
