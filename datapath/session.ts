@@ -70,10 +70,6 @@ export class PeerSessions {
     return newest && !newest.sending && newest.suite !== undefined ? newest : undefined;
   }
 
-  byLocalIndex(index: number): Session | undefined {
-    return this.#sessions.find((session) => session.localIndex === index);
-  }
-
   byRemoteIndex(index: number): Session | undefined {
     return this.#sessions.find((session) => session.remoteIndex === index && session.suite !== undefined);
   }
