@@ -2,7 +2,7 @@
  * Lets the bridge's traffic pass other programs' firewall rules. With br_netfilter loaded, bridged frames pass the host's FORWARD hooks,
  * where our accept does not overrule another program's drop. So we add our rules to the chain that Docker documents for this
  * (DOCKER-USER) and to ufw's chains behind the user's rules, put the bridge into firewalld's zone `trusted`, and change nothing else.
- * `weave doctor` finds other rules that drop the traffic. Repeat this regularly: all three lose or reorder rules when they restart.
+ * `weave doctor` finds other rules that drop the traffic. Repeat this after their changes: all three lose or reorder rules when they restart.
  */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -85,7 +85,7 @@ export async function withdrawForwarding(bridge: string, netns?: string): Promis
     await run("firewall-cmd", [...where, ...trustedZone, `--remove-interface=${bridge}`], { acceptStatus: anyStatus });
 }
 
-async function hasAddress(bridge: string, netns: string | undefined): Promise<boolean> {
+export async function hasAddress(bridge: string, netns?: string): Promise<boolean> {
   const names = bridge === separateBridges ? (await separateNetworks(netns)).map(bridgeOf) : [bridge];
   for (const name of names) if ((await ipv4Addresses(name, netns).catch(() => [])).length > 0) return true;
   return false;
@@ -194,10 +194,15 @@ async function rulesIn(chain: Chain): Promise<readonly string[] | undefined> {
   }
 }
 
-/** Spares a host without the chain the program. The chains of iptables-legacy cannot be read by netlink. */
+/** Netlink neither lists the chains of iptables-legacy, nor announces their changes. */
+export async function usesLegacyTables(families: readonly Chain["family"][] = ["ip", "ip6"]): Promise<boolean> {
+  const lists = families.map((family) => readFile(`/proc/self/net/${family}_tables_names`, "utf8").catch(() => ""));
+  return (await Promise.all(lists)).some((names) => names.includes("filter"));
+}
+
+/** Spares a host without the chain the program. */
 async function mayExist({ family, name }: Chain): Promise<boolean> {
-  const legacyTables = await readFile(`/proc/self/net/${family}_tables_names`, "utf8").catch(() => "");
-  return legacyTables.includes("filter") || hasChain({ family, name: "filter" }, name);
+  return (await usesLegacyTables([family])) || hasChain({ family, name: "filter" }, name);
 }
 
 async function allowInFirewalld(bridge: string): Promise<void> {

@@ -33,7 +33,14 @@ import {
   removeBridge,
 } from "../host/bridge.ts";
 import { filterNewBridge } from "../host/bridged-frames.ts";
-import { allowForwarding, firewallsRevision, separateBridges, withdrawForwarding } from "../host/firewall.ts";
+import {
+  allowForwarding,
+  firewallsRevision,
+  hasAddress,
+  separateBridges,
+  usesLegacyTables,
+  withdrawForwarding,
+} from "../host/firewall.ts";
 import { removeAllLinks } from "../host/kernel/links.ts";
 import { kernelOf } from "../host/kernel/reconciler.ts";
 import { removeAllRouting } from "../host/kernel/routing.ts";
@@ -144,10 +151,12 @@ export class HostNetwork {
 
   begin(): void {
     kernelOf().watch(({ interfaces }) => (interfaces ? this.#restoreBridge() : undefined));
-    kernelOf().watch(
-      ({ interfaces, rules }) => (interfaces || rules ? this.allowForwarding() : undefined),
-      firewallsPauseMs,
-    );
+    let served = "";
+    kernelOf().watch(async ({ nftables, interfaces }) => {
+      const needs = [await hasAddress(overlayBridge), this.#parts.hasSeparateNetworks()].join();
+      if (nftables || needs !== served || (interfaces && (await usesLegacyTables()))) await this.allowForwarding();
+      served = needs;
+    }, firewallsPauseMs);
     kernelOf().watch(({ rules }) => (rules ? this.#followFirewalls() : undefined));
   }
 

@@ -12,6 +12,8 @@ export interface KernelChanges {
   readonly routes: boolean;
   /** Any table of nftables, and iptables on top of it. */
   readonly rules: boolean;
+  /** As `rules`, but only if the kernel announced it. */
+  readonly nftables: boolean;
   /** Our bridges, and containers' ports on them. */
   readonly ports: boolean;
   /** All other interfaces, and all addresses and routes. */
@@ -32,6 +34,7 @@ export interface KernelWatch {
 
 /** As `native/kernel_watch.cc` sets them. */
 const bits = { interfaces: 1, routes: 2, rules: 4, allTables: 8, ports: 16, host: 32, settings: 64 } as const;
+const unannouncedRules = 128;
 /** A program's changes often come in a burst. */
 const burstMs: Millis = 50;
 
@@ -68,7 +71,7 @@ export function watchKernel(changed?: () => void): KernelWatch {
 
 /** Reports that interfaces, routes and rules changed, for what the kernel does not announce: iptables-legacy, for example. */
 export function announceUnknownChanges(): void {
-  announce(bits.interfaces | bits.routes | bits.rules, []);
+  announce(bits.interfaces | bits.routes | unannouncedRules, []);
 }
 
 /** For a retry, which must repeat all work. */
@@ -101,7 +104,8 @@ function changesOf(changed: number, tables: ReadonlySet<string>): KernelChanges 
   return {
     interfaces: has("interfaces"),
     routes: has("routes"),
-    rules: has("rules"),
+    rules: has("rules") || (changed & unannouncedRules) !== 0,
+    nftables: has("rules"),
     ports: has("ports"),
     host: has("host"),
     settings: has("settings"),

@@ -272,6 +272,7 @@ export class FeatureRouter {
         host: is,
         settings: false,
         rules: false,
+        nftables: false,
         allTables: false,
         table: () => false,
       };
