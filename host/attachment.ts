@@ -268,6 +268,13 @@ export async function findAttachment(
   return attachmentOf(link, record);
 }
 
+/** Whether the container has the interface, even if another program took the host's end off the bridge. */
+export async function isInContainer(containerId: string, containerInterface: string): Promise<boolean> {
+  const link = await getLink(hostInterfaceName(containerId, containerInterface));
+  const record = decodeAlias(link?.alias);
+  return link !== undefined && record?.containerId === containerId && !attachmentOf(link, record).waits;
+}
+
 function isOurs({ name, master }: Link): boolean {
   return name.startsWith(namePrefix) && (master === undefined || networkOfBridge(master) !== undefined);
 }

@@ -26,6 +26,7 @@ import {
   assertRoomForAddresses,
   findAttachment,
   identityOf,
+  isInContainer,
   isRuntimeId,
   listAttached,
 } from "../../host/attachment.ts";
@@ -255,7 +256,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
   }
 
   /** Call it in the container's turn, like the next function. */
-  async function unplug(owner: AddressOwner): Promise<void> {
+  async function unplug(owner: AddressOwner, { prunes = true } = {}): Promise<void> {
     adoption.forget(owner);
     const gone = { containerId: owner.container, interface: owner.interface };
     await inKernel(() => detachContainer(gone));
@@ -265,11 +266,11 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     if (!isRuntimeId(owner.container)) forgetDescription(ports.store, owner.container);
     departures++;
     swept = swept.filter((one) => !isOf(one, owner));
-    await ports.networks.prune();
+    if (prunes) await ports.networks.prune();
   }
 
-  async function remove(owner: AddressOwner): Promise<void> {
-    await unplug(owner);
+  async function remove(owner: AddressOwner, { prunes = true } = {}): Promise<void> {
+    await unplug(owner, { prunes });
     await ports.request({ kind: "release", owner, address: undefined });
   }
 
@@ -365,8 +366,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     unplug: (owner) => oneAtATime(owner.container, () => unplug(owner)),
     releaseIfGone: (owner) =>
       oneAtATime(owner.container, async () => {
-        if (isIn(await listAttached(), owner)) return;
-        await remove(owner);
+        if (await isInContainer(owner.container, owner.interface)) return;
+        // Pruning lists all interfaces. The networks' own sweep does it once for all that vanished.
+        await remove(owner, { prunes: false });
         ports.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
       }),
 
@@ -401,7 +403,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       if (mode === "bridged") for (const attachment of attached) await giveIpv6(attachment, ipv6Prefix);
       const now = ports.clock.now();
       const owners = [...ports.ipam().allocations.map(({ owner }) => owner), ...ports.machines.interfaces()];
-      const gone = owners.filter((owner) => !isKept(owner) && !isIn(attached, owner));
+      // An interface that Docker brought back while no router was there is not in its container.
+      const inside = new Set(attached.filter(({ waits }) => !waits).map((one) => nameOf(ownerBy(one))));
+      const gone = owners.filter((owner) => !isKept(owner) && !inside.has(nameOf(owner)));
       const names = new Set(gone.map(nameOf));
       for (const name of missingSince.keys()) if (!names.has(name)) missingSince.delete(name);
       for (const owner of gone) {
@@ -416,11 +420,6 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
 
 function isOf(attachment: Attachment, owner: AddressOwner): boolean {
   return attachment.containerId === owner.container && attachment.interface === owner.interface;
-}
-
-/** Whether the owner's container has its interface; one that Docker brought back while no router was there has not. */
-function isIn(attached: readonly Attachment[], owner: AddressOwner): boolean {
-  return attached.some((one) => isOf(one, owner) && one.waits !== true);
 }
 
 function nameOf(owner: AddressOwner): string {

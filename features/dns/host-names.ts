@@ -128,7 +128,10 @@ export class HostNames {
   }
 
   async #look({ ports, host }: KernelChanges): Promise<void> {
-    if (ports || host) await Promise.all([this.#keepAttached(), this.readClients()]);
+    // Pods have no names, so a Kubernetes node need not list its interfaces.
+    const hasNames = () => this.#fresh.size > 0 || [...this.#own.values()].some(({ owner }) => this.#here.has(owner));
+    if (this.#toRecall.size > 0 || ((ports || host) && hasNames())) await this.#keepAttached();
+    if (ports || host) await this.readClients();
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));
