@@ -41,8 +41,6 @@ export type RouterErrorCode =
   | "POLICY_OF_KUBERNETES"
   /** No policy of this name was applied. Facts: namespace, name. */
   | "POLICY_UNKNOWN"
-  /** The changes are based on another revision than the router's. Facts: revision. */
-  | "POLICY_OUTDATED"
   /** Neither an address nor the name of exactly one pod. Facts: pod. */
   | "POLICY_POD_NOT_FOUND"
   /** The labels of a pod did not arrive in time. Facts: pod. */
@@ -188,7 +186,6 @@ const statusOfCode: Readonly<Record<string, number>> = {
   API_ROUTER_ENDING: 503,
   API_TIMEOUT: 504,
   API_INTERNAL: 500,
-  POLICY_OUTDATED: 409,
   MESH_WITHOUT_ADMINS: 409,
   NOT_AN_ADMIN: 403,
   HOST_IS_ADMIN: 409,

@@ -113,6 +113,11 @@ const table = {
     default: 100,
     help: "maximum number of control connections; data still travels directly in larger meshes. 2 to 100000; 0: no limit",
   },
+  kubernetes: {
+    value: "ROLE",
+    unset: "none",
+    help: "follow the cluster in whose pod the router runs: primary (as its pod network; implies --expect-policy) or secondary (beside another one)",
+  },
   "expect-policy": { help: "connect a pod only after the Kubernetes agent has reported its network policies" },
   "expose-from": {
     value: "ORIGINS",

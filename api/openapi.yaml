@@ -1323,21 +1323,21 @@ paths:
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyRevisionView"}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyRefusalsView"}}}
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     patch:
-      summary: Change the objects that policies depend on, if the router still has the given revision
+      summary: Change the objects that policies depend on
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/PolicyChangesRequest"}}}
       responses:
         "200":
           description: Success
-          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyRevisionView"}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/PolicyRefusalsView"}}}
         default:
-          description: Failure, POLICY_OUTDATED
+          description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/cni:
     post:
@@ -2490,7 +2490,6 @@ components:
     PolicyChangesRequest:
       type: object
       properties:
-        revision: {type: string, description: The revision in the router's last answer.}
         set: {$ref: "#/components/schemas/PolicyObjectsRequest"}
         removed:
           type: object
@@ -2502,7 +2501,7 @@ components:
             nodes: {type: array, items: {type: string}}
           required: [namespaces, pods, policies]
           description: Pods and policies as `namespace/name`, the others by name.
-      required: [revision, set, removed]
+      required: [set, removed]
     PolicyObjectsRequest:
       type: object
       properties:
@@ -2613,10 +2612,9 @@ components:
               lastPort: {type: integer, description: Included in the range.}
             required: [egressRule, ingressRule, protocol, firstPort, lastPort]
       required: [state, trouble, source, exempt, from, to, openings]
-    PolicyRevisionView:
+    PolicyRefusalsView:
       type: object
       properties:
-        revision: {type: string}
         refused:
           type: array
           items:
@@ -2627,7 +2625,7 @@ components:
               reason: {type: string}
             required: [kind, name, reason]
           description: Objects that the router cannot enforce.
-      required: [revision]
+      required: []
     PolicyStateView:
       type: object
       properties:

@@ -162,11 +162,6 @@ export interface PolicyObjects {
 
 /** `PATCH /v1/policy/kubernetes`. */
 export interface PolicyChanges {
-  /**
-   * The revision of the last answer. A change of another revision than the router's is refused (`POLICY_OUTDATED`), and
-   * the client sends everything again.
-   */
-  readonly revision: string;
   /** New or changed. */
   readonly set: PolicyObjects;
   /** Pods and policies as `namespace/name`, the others by name. */

@@ -138,7 +138,6 @@ export const PolicyObjectsRequest = v.object({
 
 const names = v.array(v.string());
 export const PolicyChangesRequest = v.object({
-  revision: about(v.string(), "The revision in the router's last answer."),
   set: PolicyObjectsRequest,
   removed: about(
     v.object({
@@ -152,9 +151,8 @@ export const PolicyChangesRequest = v.object({
   ),
 });
 
-export type PolicyRevisionView = Json<typeof PolicyRevisionView>;
-export const PolicyRevisionView = v.object({
-  revision: v.string(),
+export type PolicyRefusalsView = Json<typeof PolicyRefusalsView>;
+export const PolicyRefusalsView = v.object({
   refused: v.optional(
     about(
       v.array(v.object({ kind: v.picklist(objectKinds), name: v.string(), reason: v.string() })),

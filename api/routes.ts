@@ -46,7 +46,7 @@ import {
   PolicyObjectsRequest,
   PolicyOpeningsRequest,
   PolicyOpeningsView,
-  PolicyRevisionView,
+  PolicyRefusalsView,
   PolicyStatusView,
   PolicyVerdictRequest,
   PolicyVerdictView,
@@ -363,14 +363,13 @@ export const routes = {
     summary: "Replace all objects that policies depend on. They are in force when the router answers",
     request: PolicyObjectsRequest,
     bodyBytesMax: policyBytesMax,
-    answer: PolicyRevisionView,
+    answer: PolicyRefusalsView,
   },
   "PATCH /v1/policy/kubernetes": {
-    summary: "Change the objects that policies depend on, if the router still has the given revision",
+    summary: "Change the objects that policies depend on",
     request: PolicyChangesRequest,
     bodyBytesMax: policyBytesMax,
-    answer: PolicyRevisionView,
-    errors: ["POLICY_OUTDATED"],
+    answer: PolicyRefusalsView,
   },
 
   "POST /v1/cni": {

@@ -1,14 +1,14 @@
 /**
- * The Kubernetes agent: a separate process that uses the router only through its API. One watch reports the nodes. Each
- * part reconciles on its own schedule; a part that fails is retried with back-off and does not delay the others. While
- * the API server is unreachable, nothing changes.
+ * The Kubernetes agent. Each part runs after the events that concern it, and repeats only while it waits for a deadline.
+ * A part that fails is retried with back-off and does not delay the others. While the API server is unreachable, nothing changes.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleepFor } from "node:timers/promises";
-import { randomFraction, seededRandom } from "../base/random.ts";
+import type { WeaveError } from "../base/error.ts";
+import { seededRandom } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import { type CniFolders, placePlugins } from "../host/cni-files.ts";
-import { follow } from "./collection.ts";
+import { follow, onAnyChange } from "./collection.ts";
 import { Dialling } from "./dialling.ts";
 import { enrol } from "./enrolment.ts";
 import { HostNetwork } from "./host-network.ts";
@@ -16,53 +16,69 @@ import { Nodes } from "./nodes.ts";
 import type { Node } from "./objects.ts";
 import { Pods } from "./pods.ts";
 import { Policies } from "./policies.ts";
-import { repeat } from "./repeat.ts";
+import { repeat, Trigger } from "./repeat.ts";
+import { serviceRangesPath } from "./service-ranges.ts";
 import { placeStandardPlugins } from "./standard-plugins.ts";
-import type { Parts } from "./surroundings.ts";
+import type { Parts, Progress } from "./surroundings.ts";
 
 export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
   readonly folders: CniFolders;
 }
 
-const networkEveryMs = 2_000;
-const nodesEveryMs = 5_000;
-const servicesEveryMs = 60_000;
-const podsEveryMs = 300_000;
+/** The router's events. */
+export interface Agent {
+  /** Connections, reachable hosts or members changed. */
+  meshChanged(): void;
+  /** The router's readiness or the host's addresses changed. */
+  hostChanged(): void;
+}
 
-/** Runs until `signal`; leaves everything as it is then. */
-export async function runAgent(options: AgentOptions, signal: AbortSignal): Promise<void> {
+/** The least time between two runs of a part. */
+const pausesMs = { network: 2_000, condition: 2_000, services: 2_000, enrolment: 5_000, targets: 5_000, pods: 300_000 };
+/** A cluster before Kubernetes 1.33 gains ServiceCIDRs by an upgrade, which no watch reports. */
+const upgradeEveryMs = 600_000;
+
+/** Returns when the plugins are installed. Runs until `signal`, and leaves everything as it is then. */
+export async function startAgent(options: AgentOptions, signal: AbortSignal): Promise<Agent> {
   const { server, say, folders } = options;
   const nodes = new Nodes();
   const parts: Parts = { ...options, nodes, now: () => performance.now() };
-  const random = seededRandom(randomInt(2 ** 32));
   const sleep = (ms: Millis) => sleepFor(ms, undefined, { signal }).catch(() => {});
-  const surroundings = { sleep, random, say };
-  const every = (name: string, everyMs: Millis, look: () => Promise<void>) => {
-    const pause = () => sleep(everyMs * (0.9 + randomFraction(random) / 5));
-    return repeat({ name, look, pause }, surroundings, signal);
+  const failed = ({ code, message }: WeaveError) => say("warn", "cluster-unknown", { code, reason: message });
+  const surroundings = { sleep, random: seededRandom(randomInt(2 ** 32)), say, failed };
+  /** Returns the function that makes the part run again. */
+  const start = (name: keyof typeof pausesMs, work: () => Promise<Progress> | Promise<void>) => {
+    const trigger = new Trigger();
+    const look = async () => ((await work()) === "waiting" ? trigger.fire() : undefined);
+    const pause = () => sleep(pausesMs[name]).then(() => trigger.wait(signal));
+    void repeat({ name, look, pause }, surroundings, signal);
+    return trigger.fire;
   };
 
-  placePlugins(folders);
-  const dialling = new Dialling(parts);
-  const pods = new Pods(parts);
-  const failed = ({ code, message }: { readonly code: string; readonly message: string }) =>
-    say("warn", "nodes-unknown", { code, reason: message });
-  const keep = (node: Node) => node;
-  const podNetwork = () => {
+  async function startPodNetwork(): Promise<() => void> {
     placeStandardPlugins(folders.binDir);
     const network = new HostNetwork(parts, folders);
-    return [
-      every("network", networkEveryMs, () => network.look()),
-      every("services", servicesEveryMs, () => network.followServices()),
-      every("condition", nodesEveryMs, () => network.tell()),
-      new Policies(parts, surroundings).run(signal),
-    ];
+    await network.replaceWeaveNet();
+    const tell = start("condition", () => network.tell());
+    const look = start("network", () => network.look().finally(tell));
+    const readServices = start("services", () => network.followServices().finally(look));
+    nodes.onChange(tell);
+    network.watchFiles(look, signal);
+    const services = { paths: [serviceRangesPath], keep: () => {}, mayAppear: () => sleep(upgradeEveryMs) };
+    void follow(server, services, onAnyChange(readServices), surroundings, signal);
+    void new Policies(parts, surroundings).run(signal);
+    return look;
+  }
+
+  placePlugins(folders);
+  const hostChanged = options.isSecondary ? () => {} : await startPodNetwork();
+  const [dialling, pods] = [new Dialling(parts), new Pods(parts)];
+  const meshParts = [start("targets", () => dialling.look()), start("enrolment", () => enrol(parts))];
+  const meshChanged = () => {
+    for (const run of meshParts) run();
   };
-  await Promise.all([
-    follow(server, { path: "/api/v1/nodes", keep }, nodes, { sleep, random, failed }, signal),
-    every("targets", nodesEveryMs, () => dialling.look()),
-    every("enrolment", nodesEveryMs, () => enrol(parts)),
-    every("pods", podsEveryMs, () => pods.look()),
-    ...(options.isSecondary ? [] : podNetwork()),
-  ]);
+  nodes.onChange(meshChanged);
+  void follow(server, { path: "/api/v1/nodes", keep: (node: Node) => node }, nodes, surroundings, signal);
+  void follow(server, pods.collection, onAnyChange(start("pods", () => pods.look())), surroundings, signal);
+  return { meshChanged, hostChanged };
 }

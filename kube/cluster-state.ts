@@ -72,7 +72,7 @@ export class ClusterState {
   }
 
   /** Returns and clears the pending changes. An object that was added and deleted in between is listed as removed. */
-  takeChanges(): Omit<PolicyChanges, "revision"> {
+  takeChanges(): PolicyChanges {
     if (this.#areNodesNew) {
       this.policies.renew();
       this.#nodeObjects.replace(this.#nodes.all().map(keepNode));

@@ -7,7 +7,7 @@ import { WeaveError } from "../base/error.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { ApiServer } from "./api-server.ts";
-import { refusal } from "./error.ts";
+import { kubeError, refusal } from "./error.ts";
 import type { KubeList, KubeObject, Status, WatchEvent } from "./objects.ts";
 
 export interface Collection<T, Kept> {
@@ -21,11 +21,12 @@ export interface Collection<T, Kept> {
 
 /**
  * A custom resource, whose definition (CRD) may be installed and removed at any time. While the API server answers 404 at
- * all its paths it has no objects, and it is listed again after each back-off. No other failure means that.
+ * all its paths it has no objects, and it is listed again after `mayAppear`. No other failure means that.
  */
 export interface CustomCollection<T, Kept> extends Omit<Collection<T, Kept>, "path"> {
   /** One for each version; the first that is served counts. */
   readonly paths: readonly string[];
+  readonly mayAppear: () => Promise<void>;
 }
 
 export interface Listener<Kept> {
@@ -34,6 +35,8 @@ export interface Listener<Kept> {
   set(object: Kept): void;
   remove(object: Kept): void;
 }
+
+export const onAnyChange = (noted: () => void): Listener<unknown> => ({ replace: noted, set: noted, remove: noted });
 
 /** How the agent waits. */
 export interface Pacing {
@@ -100,10 +103,14 @@ export async function follow<T extends KubeObject, Kept>(
           position.version = seen;
           failures = 0;
         }
+      else if ("paths" in wanted) await wanted.mayAppear();
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof WeaveError)) throw error;
-      if (error.code === "KUBE_VERSION_GONE" || isNotServed(wanted, error)) position = undefined;
+      if (!(error instanceof WeaveError)) {
+        // All nodes get the same objects, so an exception would end all routers.
+        position = undefined;
+        failed(kubeError("KUBE_ANSWER_INVALID", `cannot read an object: ${(error as Error).message}`, {}, error));
+      } else if (error.code === "KUBE_VERSION_GONE" || isNotServed(wanted, error)) position = undefined;
       else failed(error);
     }
     // Wait after a normal end too, in case the server ends every watch at once.

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { StatusView } from "../api/status.ts";
 import { parseHostPort } from "../base/address.ts";
 import { placeFile } from "../host/place-file.ts";
-import type { Parts } from "./surroundings.ts";
+import type { Parts, Progress } from "./surroundings.ts";
 import { dialledBy, type MeshView, Targets } from "./targets.ts";
 
 export class Dialling {
@@ -19,14 +19,15 @@ export class Dialling {
     this.#ours = readTargets(this.#file);
   }
 
-  async look(): Promise<void> {
+  async look(): Promise<Progress> {
     const { router, nodes, node, now } = this.#parts;
-    if (!nodes.isKnown) return;
+    if (!nodes.isKnown) return "settled";
     const view = viewOf(await router.call("GET /v1/status"));
-    const wanted = this.#targets.look(now(), dialledBy(node, nodes.all()), view, nodes.get(node)?.underlay);
+    const time = now();
+    const wanted = this.#targets.look(time, dialledBy(node, nodes.all()), view, nodes.get(node)?.underlay);
     const missing = wanted.filter((address) => !view.targets.has(address));
     const left = this.#ours.filter((address) => !wanted.includes(address));
-    if (missing.length === 0 && left.length === 0) return;
+    if (missing.length === 0 && left.length === 0) return this.#targets.isWaiting(time) ? "waiting" : "settled";
     this.#remember([...new Set([...this.#ours, ...missing])]);
     // Separately, because the router refuses a Node's address that is inside the mesh.
     const results = await Promise.allSettled(missing.map((one) => router.call("POST /v1/connect", { targets: [one] })));
@@ -34,6 +35,7 @@ export class Dialling {
     this.#remember(this.#ours.filter((address) => !left.includes(address)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
     this.#parts.say("info", "targets-changed", { connected: missing.join(" "), forgotten: left.join(" ") });
+    return "waiting";
   }
 
   #remember(targets: readonly string[]): void {

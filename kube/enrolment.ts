@@ -6,13 +6,13 @@
 import { kubeError } from "./error.ts";
 import { meshIdAnnotation, routerKeyAnnotation } from "./nodes.ts";
 import { rangeRefusal, serviceRanges } from "./service-ranges.ts";
-import type { Parts } from "./surroundings.ts";
+import type { Parts, Progress } from "./surroundings.ts";
 
 /** @throws KUBE_CONFIG_INVALID, and as `ApiServer` */
-export async function enrol(parts: Parts): Promise<void> {
+export async function enrol(parts: Parts): Promise<Progress> {
   const { server, router, node, nodes, say } = parts;
   const known = nodes.get(node);
-  if (known === undefined) return;
+  if (known === undefined) return "settled";
   const status = await router.call("GET /v1/status");
   const { key, excluded } = status.router;
   // The list has all keys that were ever admitted, so a member does not fetch it.
@@ -20,14 +20,16 @@ export async function enrol(parts: Parts): Promise<void> {
   if (members.some((member) => member.key === key && member.state === "ejected")) {
     say("warn", "router-reset", { key, reason: "its key was ejected while the Node object was gone" });
     await router.call("POST /v1/leave", { force: true });
-    return;
+    return "settled";
   }
   const { meshId } = status.ipam;
-  if (known.key === key && known.hasRing === (meshId !== null)) return;
+  const progress = excluded === null && meshId !== null ? "settled" : "waiting";
+  if (known.key === key && known.hasRing === (meshId !== null)) return progress;
   // The controller founds the mesh when it sees the first key. After that the range cannot change.
   const refusal = meshId === null ? rangeRefusal(parts, await serviceRanges(server), status) : "";
   if (refusal !== "") throw kubeError("KUBE_CONFIG_INVALID", refusal);
   const annotations = { [routerKeyAnnotation]: key, [meshIdAnnotation]: meshId ?? "" };
   await server.call("PATCH", `/api/v1/nodes/${node}/status`, { metadata: { annotations } });
   say("info", meshId === null ? "waiting-for-controller" : "router-admitted", { key });
+  return progress;
 }

@@ -7,7 +7,7 @@
  * and load balancers use the NodePort of any node. So the host has its addresses on the mesh first.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, mkdirSync, watch } from "node:fs";
 import { whyNotReady } from "../api/readiness.ts";
 import { ipOf } from "../base/ip.ts";
 import { hasAttachments } from "../host/attachment.ts";
@@ -22,7 +22,7 @@ import {
 } from "../host/cni-files.ts";
 import { meshAddresses, meshAddressesMax } from "./nodes.ts";
 import { onlyFamily, rangeRefusal, serviceRanges } from "./service-ranges.ts";
-import type { Parts } from "./surroundings.ts";
+import type { Parts, Progress } from "./surroundings.ts";
 import { Verdict } from "./verdict.ts";
 
 export class HostNetwork {
@@ -44,10 +44,25 @@ export class HostNetwork {
     this.#folders = folders;
   }
 
-  async look(): Promise<void> {
+  /** Call it before the router answers: pods would start with Weave Net's configuration. */
+  async replaceWeaveNet(): Promise<void> {
+    if (weaveNetsFiles(this.#folders).length > 0) await this.#place(networkFile(this.#folders));
+  }
+
+  /** Only warns on a node that has used up its inotify instances. */
+  watchFiles(changed: () => void, signal: AbortSignal): void {
+    const failed = ({ message }: Error) => this.#parts.say("warn", "cni-folder-not-watched", { reason: message });
+    try {
+      mkdirSync(this.#folders.confDir, { recursive: true, mode: 0o755 });
+      watch(this.#folders.confDir, { signal }, changed).on("error", failed);
+    } catch (error) {
+      failed(error as Error);
+    }
+  }
+
+  async look(): Promise<Progress> {
     const file = networkFile(this.#folders);
-    // Do not wait for the router: as soon as it answers, pods would start with Weave Net's configuration.
-    if (weaveNetsFiles(this.#folders).length > 0) await this.#place(file);
+    await this.replaceWeaveNet();
     const knowsServices = this.#services !== undefined;
     this.#trouble = await this.#troubleNow();
     // The first pods would keep addresses of a family that the cluster does not have.
@@ -60,6 +75,7 @@ export class HostNetwork {
       putNetworkAside(this.#folders);
       this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#trouble });
     }
+    return this.#works === true && this.#trouble === "" ? "settled" : "waiting";
   }
 
   /** Reads the Service ranges. A cluster can gain a range, and with it an IP family, while it runs. */
@@ -101,8 +117,9 @@ export class HostNetwork {
         this.#refusal = rangeRefusal(this.#parts, this.#services ?? [], status);
         if (this.#refusal !== "") return this.#refusal;
       }
-      this.#addresses = (await router.call("POST /v1/gateway")).addresses;
-      return whyNotReady(await router.call("GET /v1/ready"));
+      const trouble = whyNotReady(await router.call("GET /v1/ready"));
+      if (trouble === "") this.#addresses = (await router.call("POST /v1/gateway")).addresses;
+      return trouble;
     } catch (error) {
       return (error as Error).message;
     }
@@ -110,7 +127,7 @@ export class HostNetwork {
 
   /** Writes the current state to the Node object, and corrects changes by other writers. */
   async tell(): Promise<void> {
-    const { server, node, nodes, say } = this.#parts;
+    const { node, nodes, say } = this.#parts;
     const known = nodes.get(node);
     if (this.#works === undefined || known === undefined) return;
     const status = this.#works ? "False" : "True";
@@ -119,12 +136,19 @@ export class HostNetwork {
     const mesh = own?.slice(0, meshAddressesMax) ?? known.mesh;
     const isSaid = known.network?.status === status && known.network.reason === reason;
     if (isSaid && known.mesh.join() === mesh.join()) return;
-    const time = new Date().toISOString();
     const message = this.#works ? "packets pass between containers" : this.#trouble;
-    const condition = { type: "NetworkUnavailable", status, reason, message };
-    const conditions = [{ ...condition, lastHeartbeatTime: time, lastTransitionTime: time }];
-    const metadata = { annotations: { [meshAddresses]: mesh.join() } };
-    await server.call("PATCH", `/api/v1/nodes/${node}/status`, { metadata, status: { conditions } });
+    await setCondition(this.#parts, { status, reason, message }, { [meshAddresses]: mesh.join() });
     if (!isSaid) say("info", "node-condition-set", { networkUnavailable: status, reason: message });
   }
+}
+
+/** Writes `NetworkUnavailable` on this host's Node. Throws as `ApiServer`. */
+export async function setCondition(
+  { server, node }: Pick<Parts, "server" | "node">,
+  condition: Readonly<Record<"status" | "reason" | "message", string>>,
+  annotations: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const time = new Date().toISOString();
+  const conditions = [{ type: "NetworkUnavailable", ...condition, lastHeartbeatTime: time, lastTransitionTime: time }];
+  await server.call("PATCH", `/api/v1/nodes/${node}/status`, { metadata: { annotations }, status: { conditions } });
 }

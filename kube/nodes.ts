@@ -43,11 +43,15 @@ export const meshAddressesMax = 32;
 export class Nodes implements Listener<Node> {
   /** By name; undefined before the first list. */
   #byName: Map<string, NodeFacts> | undefined;
-  #noted: () => void = () => {};
+  readonly #listeners: (() => void)[] = [];
 
-  /** `noted` is called when nodes were listed, and when their addresses or labels changed since. */
+  /** `noted` is called when nodes were listed, and when their facts changed since. */
   onChange(noted: () => void): void {
-    this.#noted = noted;
+    this.#listeners.push(noted);
+  }
+
+  #noted(): void {
+    for (const noted of this.#listeners) noted();
   }
 
   replace(nodes: readonly Node[]): void {
@@ -59,7 +63,7 @@ export class Nodes implements Listener<Node> {
     const { name } = node.metadata;
     const [before, facts] = [this.get(name), factsOf(node)];
     this.#byName?.set(name, facts);
-    if (before === undefined || textOf(before) !== textOf(facts)) this.#noted();
+    if (JSON.stringify(before) !== JSON.stringify(facts)) this.#noted();
   }
 
   remove(node: Node): void {
@@ -77,10 +81,6 @@ export class Nodes implements Listener<Node> {
   get(name: string): NodeFacts | undefined {
     return this.#byName?.get(name);
   }
-}
-
-function textOf({ underlay, mesh, labels }: NodeFacts): string {
-  return JSON.stringify([underlay, mesh, labels]);
 }
 
 export function factsOf({ metadata, status }: Node): NodeFacts {

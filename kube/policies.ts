@@ -1,24 +1,26 @@
 /**
  * Sends the objects that policies depend on to this host's router, which enforces them: the whole cluster once, then
  * changes. A single change is sent at once and further ones in batches, so a roll-out of a thousand pods costs a few
- * dozen requests. If the router's state is uncertain, everything is sent again.
+ * dozen requests. After a request that failed, everything is sent again.
  */
-import type { PolicyRevisionView } from "../api/policy.ts";
 import type { WeaveError } from "../base/error.ts";
 import type { Millis } from "../base/time.ts";
 import { ClusterState } from "./cluster-state.ts";
-import { follow, type Pacing } from "./collection.ts";
+import { follow, type Listener, type Pacing } from "./collection.ts";
 import { keepClusterPolicy, keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";
-import { repeat } from "./repeat.ts";
+import { repeat, Trigger } from "./repeat.ts";
 import type { Parts } from "./surroundings.ts";
 
 /** The pause between two requests. It doubles while changes keep arriving. */
 const pauseMsFirst: Millis = 20;
 const pauseMsMax: Millis = 500;
-/** A router that restarted from an older copy is found out by then, though nothing changes. */
-const checkEveryMs: Millis = 5_000;
-/** Lines in the log for one request. */
-const refusalsSaidMax = 20;
+/** New pods wait for a request that failed. */
+const retryMsMax: Millis = 5_000;
+const clusterPolicyDefinition = {
+  path: "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+  query: { fieldSelector: "metadata.name=clusternetworkpolicies.policy.networking.k8s.io" },
+  keep: () => {},
+};
 /** Both versions have the same fields. A cluster serves one or both, depending on the release of its CRD. */
 const clusterPolicyPaths = ["v1beta1", "v1alpha2"].map(
   (version) => `/apis/policy.networking.k8s.io/${version}/clusternetworkpolicies`,
@@ -28,19 +30,19 @@ export class Policies {
   readonly #parts: Pick<Parts, "server" | "router" | "nodes" | "say">;
   readonly #pacing: Pacing;
   readonly #cluster: ClusterState;
-  #wake = () => {};
+  readonly #changed = new Trigger();
   /** The API server's last logged error; empty after it has sent an update. */
   #trouble = "";
   #pauseMs = pauseMsFirst;
-  /** The router's revision according to its last answer; undefined: unknown. */
-  #revision: string | undefined;
+  /** The router has all changes that were taken. */
+  #isInStep = false;
 
   constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
     this.#parts = parts;
     this.#pacing = pacing;
     this.#cluster = new ClusterState(parts.nodes, () => {
       this.#trouble = "";
-      this.#wake();
+      this.#changed.fire();
     });
   }
 
@@ -55,52 +57,46 @@ export class Policies {
     };
     const watching = { sleep, random, failed };
     const policiesPath = "/apis/networking.k8s.io/v1/networkpolicies";
-    const part = { name: "policy", look: () => this.#tell(), pause: () => this.#news() };
-    // New pods wait for a router that was away, and it is on this host: to ask it costs little.
-    const telling = { sleep: (ms: Millis) => sleep(Math.min(ms, checkEveryMs)), random, say };
+    const part = { name: "policy", look: () => this.#tell(), pause: () => this.#news(signal) };
+    const telling = { sleep: (ms: Millis) => sleep(Math.min(ms, retryMsMax)), random, say };
+    const defined = new Trigger();
+    let isAbsent = false;
+    const note = (exists: boolean) => {
+      isAbsent = !exists;
+      if (exists) defined.fire();
+    };
+    const definition: Listener<void> = {
+      replace: (found) => note(found.length > 0),
+      set: () => note(true),
+      remove: () => note(false),
+    };
+    // A new CRD is served a moment after its event, so the lists pause only while it is known to be absent.
+    const mayAppear = async () => (isAbsent ? defined.wait(signal) : undefined);
+    const custom = { paths: clusterPolicyPaths, keep: keepClusterPolicy, mayAppear };
     await Promise.all([
+      follow(server, clusterPolicyDefinition, definition, watching, signal),
       follow(server, { path: "/api/v1/namespaces", keep: keepNamespace }, namespaces, watching, signal),
       follow(server, { path: "/api/v1/pods", keep: keepPod }, pods, watching, signal),
       follow(server, { path: policiesPath, keep: keepPolicy }, policies, watching, signal),
-      follow(server, { paths: clusterPolicyPaths, keep: keepClusterPolicy }, clusterPolicies, watching, signal),
+      follow(server, custom, clusterPolicies, watching, signal),
       repeat(part, telling, signal),
     ]);
   }
 
   async #tell(): Promise<void> {
     if (!this.#cluster.isKnown) return;
-    const { router, say } = this.#parts;
-    const revision = this.#revision;
-    // Unknown until the router answers: a request that fails may have been carried out.
-    this.#revision = undefined;
-    const changed = revision === undefined ? undefined : await this.#tellChanges(revision);
-    const answer = changed ?? (await router.call("PUT /v1/policy/kubernetes", this.#cluster.takeAll()));
-    this.#revision = answer.revision;
-    for (const { kind, name, reason } of answer.refused?.slice(0, refusalsSaidMax) ?? [])
-      say("warn", "policy-object-refused", { kind, name, reason });
+    const { router } = this.#parts;
+    const wasInStep = this.#isInStep;
+    this.#isInStep = false;
+    if (wasInStep) await router.call("PATCH /v1/policy/kubernetes", this.#cluster.takeChanges());
+    else await router.call("PUT /v1/policy/kubernetes", this.#cluster.takeAll());
+    this.#isInStep = true;
   }
 
-  /** Returns undefined if the router is not at `revision`. */
-  async #tellChanges(revision: string): Promise<PolicyRevisionView | undefined> {
-    try {
-      return await this.#parts.router.call("PATCH /v1/policy/kubernetes", { revision, ...this.#cluster.takeChanges() });
-    } catch (error) {
-      if ((error as WeaveError).code === "POLICY_OUTDATED") return undefined;
-      throw error;
-    }
-  }
-
-  /** Waits until there are changes to send, or the router's revision is due for a check. */
-  async #news(): Promise<void> {
-    const { sleep } = this.#pacing;
-    await sleep(this.#pauseMs);
-    if (this.#cluster.hasNews) {
-      this.#pauseMs = Math.min(2 * this.#pauseMs, pauseMsMax);
-      return;
-    }
-    this.#pauseMs = pauseMsFirst;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#wake = resolve;
-    await Promise.race([promise, sleep(checkEveryMs)]);
+  /** Waits until there are changes to send. */
+  async #news(signal: AbortSignal): Promise<void> {
+    await this.#pacing.sleep(this.#pauseMs);
+    this.#pauseMs = this.#cluster.hasNews ? Math.min(2 * this.#pauseMs, pauseMsMax) : pauseMsFirst;
+    while (!this.#cluster.hasNews && !signal.aborted) await this.#changed.wait(signal);
   }
 }

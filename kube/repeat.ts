@@ -1,6 +1,19 @@
-/** Runs one part of the agent in a loop, with back-off after a failure. */
+/** Runs one part of the agent after each event that concerns it, with back-off after a failure. */
 import { backoffMs, type Pacing } from "./collection.ts";
 import type { Say } from "./surroundings.ts";
+
+/** Wakes one waiter. An event that comes while it works is kept for its next wait. */
+export class Trigger {
+  #next = Promise.withResolvers<void>();
+  readonly fire = (): void => this.#next.resolve();
+
+  /** Also returns when `signal` aborts. */
+  async wait(signal: AbortSignal): Promise<void> {
+    signal.addEventListener("abort", this.fire);
+    if (!signal.aborted) await this.#next.promise;
+    this.#next = Promise.withResolvers();
+  }
+}
 
 interface Part {
   readonly name: string;

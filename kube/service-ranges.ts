@@ -8,7 +8,7 @@ import { listAll } from "./collection.ts";
 import type { ServiceCidr } from "./objects.ts";
 import type { Parts } from "./surroundings.ts";
 
-const path = "/apis/networking.k8s.io/v1/servicecidrs";
+export const serviceRangesPath = "/apis/networking.k8s.io/v1/servicecidrs";
 /** The range that kube-proxy expects in k3s and RKE2, then the usual one with kubeadm. */
 const podRanges = ["10.42.0.0/16", "10.244.0.0/16"];
 const spareRanges = ["10.48.0.0/12", "10.208.0.0/12", "172.24.0.0/14", "198.18.0.0/15"];
@@ -16,7 +16,8 @@ const spareRanges = ["10.48.0.0/12", "10.208.0.0/12", "172.24.0.0/14", "198.18.0
 /** Empty before Kubernetes 1.33, which has no ServiceCIDRs. Throws as `ApiServer`. */
 export async function serviceRanges(server: ApiServer): Promise<readonly string[]> {
   try {
-    return (await listAll(server, { path, keep: ({ spec }: ServiceCidr) => spec?.cidrs ?? [] })).items.flat();
+    const keep = ({ spec }: ServiceCidr) => spec?.cidrs ?? [];
+    return (await listAll(server, { path: serviceRangesPath, keep })).items.flat();
   } catch (error) {
     if (error instanceof WeaveError && error.facts["status"] === 404) return [];
     throw error;

@@ -1,13 +1,13 @@
 /** Dependencies of every part of the agent: API clients, the node's name, clocks and the log. */
 import type { WeaveClient } from "../api/client.ts";
-import type { Facts } from "../base/error.ts";
+import type { EventOutput } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import type { ApiServer } from "./api-server.ts";
 import type { Nodes } from "./nodes.ts";
 
 export interface Parts {
   readonly server: ApiServer;
-  readonly router: WeaveClient;
+  readonly router: Pick<WeaveClient, "call">;
   /** The name of this host's Node object. */
   readonly node: string;
   readonly nodes: Nodes;
@@ -23,4 +23,7 @@ export interface Parts {
   readonly say: Say;
 }
 
-export type Say = (level: "info" | "warn" | "error", event: string, facts?: Facts) => void;
+/** `waiting`: the part must run again, even without an event. */
+export type Progress = "settled" | "waiting";
+
+export type Say = (level: "info" | "warn" | "error", event: string, facts?: EventOutput["facts"]) => void;

@@ -54,6 +54,13 @@ export class Targets {
   /** By a node's name, key and addresses: when one of them changes, the attempt starts again. */
   #attempts: ReadonlyMap<string, Attempt> = new Map();
 
+  /** Whether time alone may still change the targets. */
+  isWaiting(now: Millis): boolean {
+    return [...this.#attempts.values()].some(
+      ({ state, since }) => state !== "connected" && now - since < longHeadStartMs,
+    );
+  }
+
   /** `own`: the addresses of the dialling router's node, which a node of another site may have too. */
   look(now: Millis, nodes: readonly Dialled[], view: MeshView, own: readonly string[] = []): readonly string[] {
     const attempts = new Map<string, Attempt>();

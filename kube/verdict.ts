@@ -1,10 +1,10 @@
 /**
  * Debounces the health of this host's network for kubelet and the scheduler. The first success counts at once. Later a
- * change must last for a while, a failure longer than a recovery, so that a router's restart moves no pods.
+ * change must last for a while, a failure longer than a recovery, so that a short outage moves no pods.
  */
 import type { Millis } from "../base/time.ts";
 
-/** A router that is restarted or upgraded is back by then. */
+/** A datapath process that is restarted or upgraded is back by then. */
 export const badAfterMs: Millis = 30_000;
 export const goodAfterMs: Millis = 4_000;
 

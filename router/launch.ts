@@ -193,6 +193,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     feed: (input) => driver.feed(input),
   });
   const servers = new Servers(parts);
+  const kube = config.kubernetes && (await import("./kubernetes.ts"));
   const tellTime = () => driver.feed({ kind: "unix-time", unixMs: Date.now() });
 
   list.all.push(
@@ -239,6 +240,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     passwords,
     disk,
     new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
+    ...(kube ? [kube.kubernetesFeature(config, driver, servers, report)] : []),
     servers,
   );
 

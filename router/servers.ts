@@ -3,9 +3,12 @@
  * router is ready. A port that another program has taken is a warning and does not stop the router.
  */
 import type { Server } from "node:http";
+import type { WeaveClient } from "../api/client.ts";
+import { apiError } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
-import { type Handlers, routes } from "../api/routes.ts";
+import { type Handlers, type Route, routes } from "../api/routes.ts";
 import { createApiServer, listenOn } from "../api/server/http.ts";
+import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterLog } from "./log.ts";
@@ -19,6 +22,9 @@ interface ServersParts {
   readonly log: RouterLog;
 }
 
+/** For handlers that wait for other hosts. */
+const callMs = 60_000;
+
 export class Servers {
   readonly name = "servers";
   readonly #parts: ServersParts;
@@ -26,6 +32,7 @@ export class Servers {
   readonly #beside: { close(): void }[] = [];
   #map: MapServer | undefined;
   #api: Server | undefined;
+  readonly #opened = Promise.withResolvers<Handlers>();
 
   constructor(parts: ServersParts) {
     this.#parts = parts;
@@ -59,7 +66,16 @@ export class Servers {
     await this.#map.resume();
     this.#api = createApiServer(handlers, onFault);
     await listenOn(this.#api, paths.socket);
+    this.#opened.resolve(handlers);
   }
+
+  /** The API for callers in this process. Waits until it is open. */
+  readonly call: WeaveClient["call"] = async (name, ...[fields]) => {
+    const handler = (await this.#opened.promise)[name] as (request: unknown, signal: AbortSignal) => never;
+    if (!this.#api?.listening) throw apiError("API_ROUTER_ENDING", "the router is ending");
+    const { request }: Route = routes[name];
+    return handler(request && readRequest(request, fields ?? {}), AbortSignal.timeout(callMs));
+  };
 
   /** Done when callers have their answers. */
   async end(): Promise<void> {

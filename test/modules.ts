@@ -165,7 +165,7 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["features/containers", "datapath/kernel"],
   },
   kube: {
-    job: "the Kubernetes agent, a process beside the router",
+    job: "the Kubernetes agent, in the router's process",
     imports: ["base", "host", "api"],
     shells: {
       "agent.ts": ["node:crypto", "node:timers/promises"],
@@ -239,6 +239,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "features/*",
       "cni",
       "cni/netavark",
+      "kube",
       "router/status",
       "router/metrics",
       "router/map",

@@ -63,7 +63,6 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   NAME_UNKNOWN: "unknown",
   POLICY_INVALID: "usage",
   POLICY_OF_KUBERNETES: "refused",
-  POLICY_OUTDATED: "refused",
   POLICY_POD_NOT_FOUND: "unknown",
   POLICY_POD_UNKNOWN: "timeout",
   POLICY_UNKNOWN: "unknown",

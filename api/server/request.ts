@@ -100,7 +100,7 @@ function parseBody(text: string): Fields {
 }
 
 /** A request's fields as the schema has them, and no others. @throws API_REQUEST_INVALID with the first field that is wrong */
-function readRequest(schema: v.GenericSchema, fields: unknown): unknown {
+export function readRequest(schema: v.GenericSchema, fields: unknown): unknown {
   const result = v.safeParse(schema, fields, { abortEarly: true, abortPipeEarly: true, message: wanted });
   if (result.success) return result.output;
   const [issue] = result.issues;

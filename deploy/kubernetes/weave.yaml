@@ -67,11 +67,12 @@ rules:
     resources: [nodes, namespaces, pods]
     verbs: [list, watch]
   - apiGroups: [networking.k8s.io]
-    resources: [networkpolicies]
+    resources: [networkpolicies, servicecidrs]
     verbs: [list, watch]
-  - apiGroups: [networking.k8s.io]
-    resources: [servicecidrs]
-    verbs: [list]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [clusternetworkpolicies.policy.networking.k8s.io]
+    verbs: [list, watch]
   - apiGroups: [policy.networking.k8s.io]
     resources: [clusternetworkpolicies]
     verbs: [list, watch]
@@ -226,8 +227,10 @@ spec:
         - name: router
           image: weave:latest
           imagePullPolicy: IfNotPresent
-          command: [weave, launch, --foreground, --log-file=-, --expect-policy, --no-dns, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, --kubernetes=primary, --no-dns, --join=$(MESH)]
           env:
+            - name: NODE_NAME
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             # Empty: the other DaemonSet starts the datapath process.
             - { name: WEAVE_DATAPATH_UNIT, value: "" }
             # Not a secret: it names the mesh and admits no host. The router starts after the controller has written it.
@@ -257,30 +260,9 @@ spec:
             - { name: config, mountPath: /etc/weave, readOnly: true }
             - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
             - { name: xtables-lock, mountPath: /run/xtables.lock }
-            - { name: cni-results, mountPath: /var/lib/cni/results, readOnly: true }
-        - name: agent
-          image: weave:latest
-          imagePullPolicy: IfNotPresent
-          command: [weave, kube-agent]
-          env:
-            - name: NODE_NAME
-              valueFrom: { fieldRef: { fieldPath: spec.nodeName }}
-          # Root, because root owns the router's socket and the runtime's folders. It needs no capabilities.
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-            # SELinux keeps ordinary containers out of the node's folders.
-            seLinuxOptions: { type: spc_t }
-          resources:
-            requests:
-              cpu: 10m
-              memory: 70Mi
-          volumeMounts:
-            - { name: run, mountPath: /run/weave }
-            - { name: state, mountPath: /var/lib/weave }
             - { name: cni-bin, mountPath: /opt/cni/bin }
             - { name: cni-conf, mountPath: /etc/cni/net.d }
+            - { name: cni-results, mountPath: /var/lib/cni/results, readOnly: true }
       volumes:
         - name: run
           hostPath: { path: /run/weave, type: DirectoryOrCreate }
@@ -426,4 +408,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 89b4563be800e17e3d7168f20f922ea32ebe0f85a61d516e8329baee47b26f67
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum bef890bff6b95dbe5c21c15ecf4b05c30fc31291980326d24714771ecb905656

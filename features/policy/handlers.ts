@@ -21,9 +21,9 @@ export function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> 
       return { done: true };
     },
     "PUT /v1/policy/kubernetes": (objects) => policy.replace(objectsOf(objects)),
-    "PATCH /v1/policy/kubernetes": ({ revision, set, removed }) => {
+    "PATCH /v1/policy/kubernetes": ({ set, removed }) => {
       const { objects, refused } = objectsOf(set);
-      return policy.change({ revision, set: objects, removed }, refused);
+      return policy.change({ set: objects, removed }, refused);
     },
   };
 }

@@ -7,7 +7,7 @@ import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
   PolicyOpeningsView,
-  PolicyRevisionView,
+  PolicyRefusalsView,
   PolicyStateView,
   PolicyStatusView,
   PolicyVerdictView,
@@ -170,14 +170,14 @@ export class HostPolicy {
   }
 
   /** In force when it returns. @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING */
-  replace(read: ObjectsRead): Promise<PolicyRevisionView> {
+  replace(read: ObjectsRead): Promise<PolicyRefusalsView> {
     return this.#took(this.#kubernetes.replace(read));
   }
 
-  /** The same. @throws POLICY_OUTDATED */
-  async change(changes: PolicyChanges, refused: ObjectsRead["refused"]): Promise<PolicyRevisionView> {
+  /** The same. */
+  async change(changes: PolicyChanges, refused: ObjectsRead["refused"]): Promise<PolicyRefusalsView> {
     const answer = this.#kubernetes.change(changes, refused);
-    // A request that only checks the revision changes nothing.
+    // An empty request changes nothing.
     return answer.refused === undefined ? answer : this.#took(answer);
   }
 
@@ -291,7 +291,7 @@ export class HostPolicy {
     this.#log?.close();
   }
 
-  async #took(answer: PolicyRevisionView): Promise<PolicyRevisionView> {
+  async #took(answer: PolicyRefusalsView): Promise<PolicyRefusalsView> {
     this.#isHandedIn = true;
     this.#arrivals.came();
     await this.#settle();

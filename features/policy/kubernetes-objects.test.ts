@@ -50,29 +50,29 @@ test("the next router has all objects and the changes since", () => {
   const found = afterRestart((router) => {
     router.replace({ objects: { ...none, pods: [pod("old")] }, refused: [] });
     const objects = { ...none, pods: [pod("a"), pod("b")], policies: [policy("deny")] };
-    const { revision } = router.replace({ objects, refused: [] });
-    router.change({ revision, set: { ...none, pods: [pod("c")] }, removed: { ...removed, pods: ["shop/a"] } }, []);
+    router.replace({ objects, refused: [] });
+    router.change({ set: { ...none, pods: [pod("c")] }, removed: { ...removed, pods: ["shop/a"] } }, []);
   });
   expect(namesIn(found)).toEqual(["b", "c", "deny"]);
 });
 
 test("a policy that cannot be read leaves the one before in force, also after a restart", () => {
   const found = afterRestart((router) => {
-    const { revision } = router.replace({ objects: { ...none, policies: [policy("deny")] }, refused: [] });
+    router.replace({ objects: { ...none, policies: [policy("deny")] }, refused: [] });
     const unreadable = policy("deny", { podSelector: 7 });
-    expect(router.change({ revision, set: { ...none, policies: [unreadable] }, removed }, []).refused).toHaveLength(1);
+    expect(router.change({ set: { ...none, policies: [unreadable] }, removed }, []).refused).toHaveLength(1);
   });
   expect(found?.policies).toEqual([policy("deny")]);
 });
 
 test("after a failed write the next one has everything", () => {
   const found = afterRestart((router) => {
-    const first = router.replace({ objects: { ...none, pods: [pod("a")] }, refused: [] });
+    router.replace({ objects: { ...none, pods: [pod("a")] }, refused: [] });
     const other = new DatabaseSync(file);
     other.exec("BEGIN IMMEDIATE");
-    const second = router.change({ revision: first.revision, set: { ...none, pods: [pod("b")] }, removed }, []);
+    router.change({ set: { ...none, pods: [pod("b")] }, removed }, []);
     other.close();
-    router.change({ revision: second.revision, set: { ...none, pods: [pod("c")] }, removed }, []);
+    router.change({ set: { ...none, pods: [pod("c")] }, removed }, []);
   });
   expect(namesIn(found)).toEqual(["a", "b", "c"]);
 });
@@ -84,9 +84,9 @@ test("the next router has ClusterNetworkPolicies and nodes, as they were in forc
   const node = (name: string) => ({ name, labels: {}, addresses: ["192.0.2.1"], meshAddresses: [] });
   const found = afterRestart((router) => {
     const objects = { ...none, clusterPolicies: [guard("a"), guard("b")], nodes: [node("m")] };
-    const { revision } = router.replace({ objects, refused: [] });
+    router.replace({ objects, refused: [] });
     const set = { ...none, clusterPolicies: [guard("b", -1), guard("c")], nodes: [node("n")] };
-    const answer = router.change({ revision, set, removed: { ...removed, clusterPolicies: ["a"], nodes: ["m"] } }, []);
+    const answer = router.change({ set, removed: { ...removed, clusterPolicies: ["a"], nodes: ["m"] } }, []);
     expect(answer.refused).toMatchObject([{ kind: "clusterPolicies", name: "b" }]);
   });
   expect(found).toEqual({ ...none, clusterPolicies: [guard("b"), guard("c")], nodes: [node("n")] });

@@ -1,11 +1,9 @@
 /**
- * Policy objects from the Kubernetes agent: all of them at first, then the changes since the revision that the router returned last.
+ * Policy objects from the Kubernetes agent: all of them at first, then the changes.
  * Each object has a row in the router's store, written before the rules change. So a router that is killed comes back with the
  * policies that were in force.
  */
-import { randomBytes } from "node:crypto";
-import { apiError } from "../../api/error.ts";
-import type { PolicyRevisionView } from "../../api/policy.ts";
+import type { PolicyRefusalsView } from "../../api/policy.ts";
 import {
   objectKinds as kinds,
   type PolicyChanges,
@@ -28,7 +26,6 @@ export class KubernetesObjects {
   readonly #objects: Objects;
   readonly #store: PolicyStore;
   readonly #tell: (event: EventOutput) => void;
-  #revision = "";
   /** After a failed write the store lacks a change, so the next write has all objects. */
   #isStoreBehind = false;
 
@@ -49,20 +46,18 @@ export class KubernetesObjects {
     return true;
   }
 
-  replace({ objects, refused }: ObjectsRead): PolicyRevisionView {
+  replace({ objects, refused }: ObjectsRead): PolicyRefusalsView {
     const unenforced = this.#objects.replace(objects);
     this.#isStoreBehind = true;
     return this.#took([...refused, ...unenforced], []);
   }
 
-  /** `refused`: changes that could not be read. @throws POLICY_OUTDATED */
-  change(changes: PolicyChanges, refused: ObjectsRead["refused"]): PolicyRevisionView {
-    const { revision, set, removed } = changes;
-    if (revision !== this.#revision || this.#revision === "")
-      throw apiError("POLICY_OUTDATED", "revision mismatch: send the complete set of objects", { revision });
+  /** `refused`: changes that could not be read. */
+  change(changes: PolicyChanges, refused: ObjectsRead["refused"]): PolicyRefusalsView {
+    const { set, removed } = changes;
     const gone = kinds.flatMap((kind) => (removed[kind] ?? []).map((name) => keyOf(kind, name)));
     const isEmpty = gone.length + refused.length === 0 && kinds.every((kind) => (set[kind] ?? []).length === 0);
-    if (isEmpty) return { revision };
+    if (isEmpty) return {};
     const unenforced = this.#objects.change(changes);
     // If an object cannot be read at all, its previous version stays in force and in the store.
     const rows = rowsOf(this.#objects.inForce(set));
@@ -76,7 +71,7 @@ export class KubernetesObjects {
     return [...gone.map(deletionOf), ...rows, { key: knownKey, value: new Uint8Array() }];
   }
 
-  #took(refused: readonly RefusedObject[], writes: readonly DurableWrite[]): PolicyRevisionView {
+  #took(refused: readonly RefusedObject[], writes: readonly DurableWrite[]): PolicyRefusalsView {
     try {
       this.#store.write(this.#isStoreBehind ? this.#everything() : writes);
       this.#isStoreBehind = false;
@@ -85,8 +80,7 @@ export class KubernetesObjects {
       this.#tell(event("warn", "policies-not-stored", { reason: (error as Error).message }));
     }
     for (const one of refused) this.#tell(refusalOf(one));
-    this.#revision = randomBytes(8).toString("hex");
-    return { revision: this.#revision, refused };
+    return { refused };
   }
 }
 

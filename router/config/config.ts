@@ -75,6 +75,8 @@ export interface RouterConfig extends ServerOptions {
   readonly logFile: string | undefined;
   /** The identity to use if the machine changed; undefined refuses to launch. */
   readonly identity: "keep" | "new" | undefined;
+  /** Undefined: the Kubernetes agent does not run. */
+  readonly kubernetes: "primary" | "secondary" | undefined;
   /** Pods wait until the Kubernetes agent has sent their policies. */
   readonly expectPolicy: boolean;
   /** The host takes an address on the mesh without a command. A Kubernetes node has its gateway address instead. */
@@ -143,6 +145,7 @@ function parseArguments(args: readonly string[]): ConfigFile {
 
 function checked(settings: Settings, targets: readonly string[], sources: ConfigSources): RouterConfig {
   const range = checkRange(settings.get("ipalloc-range"));
+  const role = settings.given("kubernetes");
   const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
   const open = flag(settings.get("open"));
   const join = checkToken(settings.given("join"));
@@ -179,9 +182,10 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
     logFile: logFile.value === "-" ? undefined : checkPath(logFile),
     identity: identity && checkIdentity(identity),
-    expectPolicy: flag(settings.get("expect-policy")),
+    kubernetes: role && choice(role, ["primary", "secondary"]),
+    expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
     mapsPort: flag(settings.get("port-mapping")),
-    hasHostAddress: !flag(settings.get("no-host-address")) && !flag(settings.get("expect-policy")),
+    hasHostAddress: !role && !flag(settings.get("no-host-address")) && !flag(settings.get("expect-policy")),
     exposeFrom: checkOrigins(settings.given("expose-from")),
     policyEstablished: choice(settings.get("policy-established"), ["keep", "cut"]),
     dns: checkDns(settings),

@@ -1,6 +1,6 @@
 /** A host whose router is handed policies by its API. Each change returns when it is in force in the kernel. */
 import type { WeaveClient } from "../../api/client.ts";
-import type { PolicyRevisionView } from "../../api/policy.ts";
+import type { PolicyRefusalsView } from "../../api/policy.ts";
 import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
 
 const nothing: PolicyObjects = { namespaces: [], pods: [], policies: [] };
@@ -10,7 +10,6 @@ export class PolicyHost {
   /** Its router's process id. */
   readonly pid: number;
   readonly client: WeaveClient;
-  #revision = "";
   #policies: readonly PolicyObject[] = [];
 
   constructor(netns: string, pid: number, client: WeaveClient) {
@@ -47,11 +46,10 @@ export class PolicyHost {
 
   async #change(set: PolicyObjects, gone: Readonly<Record<string, readonly string[]>>): Promise<void> {
     const removed = { namespaces: [], pods: [], policies: [], ...gone };
-    this.#take(await this.client.call("PATCH /v1/policy/kubernetes", { revision: this.#revision, set, removed }));
+    this.#take(await this.client.call("PATCH /v1/policy/kubernetes", { set, removed }));
   }
 
-  #take({ revision, refused = [] }: PolicyRevisionView): void {
+  #take({ refused = [] }: PolicyRefusalsView): void {
     if (refused.length > 0) throw new Error(`the router refused ${JSON.stringify(refused)}`);
-    this.#revision = revision;
   }
 }

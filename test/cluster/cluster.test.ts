@@ -57,7 +57,7 @@ test("an agent's token changes only weave's part of its own Node", { timeout: 18
     "--namespace=weave",
     "exec",
     await routerPodOf("h1"),
-    "--container=agent",
+    "--container=router",
     "--",
     "cat",
     file,

@@ -62,7 +62,7 @@ test("nodes behind NATs join through the server's ExternalIP", { timeout: 900_00
 
 test("the API server reaches kubelets after they have their addresses on the mesh", { timeout: 600_000 }, async () => {
   const logOf = async (node: string) =>
-    await kubectl("--namespace=weave", "logs", await routerPodOf(node), "--container=agent", "--request-timeout=30s");
+    await kubectl("--namespace=weave", "logs", await routerPodOf(node), "--container=router", "--request-timeout=30s");
   await expect(logOf("h2")).rejects.toThrow("192.168.1.2");
   expect(await follow(addMeshAddresses)).toBe("");
   for (const node of all) expect(await logOf(node)).toContain("node-condition-set");

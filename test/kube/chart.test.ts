@@ -64,6 +64,7 @@ test("all options of a launch can be values, but for those that the pods decide"
     "open",
     "expect-policy",
     "ipalloc-init",
+    "kubernetes",
     "log-file",
     "nickname",
     "no-host-address",

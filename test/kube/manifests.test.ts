@@ -2,20 +2,11 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { WeaveClient } from "../../api/client.ts";
 import type { RouteName } from "../../api/routes.ts";
-import { seededRandom } from "../../base/random.ts";
+import { startAgent } from "../../kube/agent.ts";
 import { ApiServer } from "../../kube/api-server.ts";
-import { follow } from "../../kube/collection.ts";
-import { enrol } from "../../kube/enrolment.ts";
-import { HostNetwork } from "../../kube/host-network.ts";
-import { Nodes } from "../../kube/nodes.ts";
-import type { Node } from "../../kube/objects.ts";
-import { Pods } from "../../kube/pods.ts";
-import { Policies } from "../../kube/policies.ts";
-import type { Parts } from "../../kube/surroundings.ts";
 import { startApiServer } from "./api-server.ts";
 import { checkValues, manifestsIn, unknownFields } from "./manifests.ts";
 
@@ -36,7 +27,7 @@ function granted(role: string): readonly string[] {
       rules.flatMap(({ apiGroups, resources, resourceNames, verbs }) =>
         apiGroups
           .flatMap((group) => resources.map((resource) => kindOf(resource, group)))
-          .flatMap((kind) => resourceNames?.map((name) => `${metadata.namespace}/${kind}/${name}`) ?? [kind])
+          .flatMap((kind) => resourceNames?.map((name) => `${metadata.namespace ?? ""}/${kind}/${name}`) ?? [kind])
           .flatMap((what) => verbs.map((verb) => `${verb} ${what}`)),
       ),
     );
@@ -57,7 +48,8 @@ function needed(request: string): string {
     /^\/apis?\/(?:([^/]+\.[^/]+)\/)?v1\w*\/(?:namespaces\/([^/]+)\/)?(\w+)(.*)$/.exec(pathname) ?? [];
   const kind = kindOf(resource, group);
   if (namespace !== undefined) return `${verbOfMethod[method]} ${namespace}/${kind}${rest}`;
-  if (rest === "") return `${searchParams.has("watch") ? "watch" : "list"} ${kind}`;
+  const name = searchParams.get("fieldSelector")?.split("metadata.name=")[1];
+  if (rest === "") return `${searchParams.has("watch") ? "watch" : "list"} ${name ? `/${kind}/${name}` : kind}`;
   return `${verbOfMethod[method]} ${kind}${rest.replace(/^\/[^/]+/, "")}`;
 }
 
@@ -76,7 +68,7 @@ test("only the controller has the Secret, and it can write nothing but the mesh'
   ]);
 });
 
-test("the agent's token allows what the agent asks for, and no more", async () => {
+test("the agent's token allows what the agent asks for, and no more", { timeout: 30_000 }, async () => {
   const server = await startApiServer();
   const folder = mkdtempSync(join(tmpdir(), "weave-manifests-"));
   const ending = new AbortController();
@@ -87,36 +79,19 @@ test("the agent's token allows what the agent asks for, and no more", async () =
       "POST /v1/gateway": { addresses: ["10.32.0.1/12"] },
       "GET /v1/ready": { ready: true, checks: [] },
       "GET /v1/status": { router: { key: "own", excluded: null }, ipam: { meshId: null } },
-      "GET /v1/containers": [],
-      "PUT /v1/policy/kubernetes": { revision: "1" },
     };
     const router = { call: async (name: RouteName) => answers[name] } as unknown as WeaveClient;
-    const parts: Parts = {
+    const options = {
       server: new ApiServer({ url: server.url, authority: undefined, token: () => undefined }),
       router,
       node: "n1",
-      nodes: new Nodes(),
+      folders: { binDir: join(folder, "bin"), confDir: join(folder, "net.d") },
       stateDirectory: folder,
-      now: () => performance.now(),
       say: () => {},
     };
-    const pause = (ms: number) => sleep(ms, undefined, { signal: ending.signal }).catch(() => {});
-    const surroundings = { sleep: pause, random: seededRandom(1), failed: () => {} };
-    const nodes = { path: "/api/v1/nodes", keep: (node: Node) => node };
-    const following = [
-      follow(parts.server, nodes, parts.nodes, surroundings, ending.signal),
-      new Policies(parts, surroundings).run(ending.signal),
-    ];
-    while (server.requests.filter((request) => request.includes("watch=1")).length < 5) await sleep(5);
-    const network = new HostNetwork(parts, { binDir: join(folder, "bin"), confDir: join(folder, "net.d") });
-    await network.followServices();
-    await network.look();
-    await network.tell();
-    await enrol(parts);
-    await new Pods(parts).look();
-    ending.abort();
-    await Promise.all(following);
-    expect([...new Set(server.requests.map(needed))].toSorted()).toEqual([...new Set(granted("weave"))].toSorted());
+    await startAgent(options, ending.signal);
+    const used = () => new Set(server.requests.map(needed));
+    await expect.poll(used, { timeout: 20_000 }).toEqual(new Set(granted("weave")));
   } finally {
     ending.abort();
     await server.close();

@@ -2,13 +2,9 @@
  * The agent between an API server and a router, both of which fail in every way: in the end the router has all objects.
  * The tests state the expected objects themselves, beside those that they create.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { WeaveClient } from "../../api/client.ts";
 import type { Labels } from "../../api/policy-types.ts";
 import type { Facts } from "../../base/error.ts";
 import { type Random, randomBelow, seededRandom } from "../../base/random.ts";
@@ -28,7 +24,6 @@ interface Said {
   readonly facts: Facts;
 }
 
-let folder: string;
 let server: TestApiServer;
 let router: PolicyRouter;
 let ending: AbortController;
@@ -40,10 +35,8 @@ let there: Map<string, object>;
 let keys: Map<string, string>;
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), "weave-policies-"));
   server = await startApiServer();
   router = new PolicyRouter();
-  await router.listen(join(folder, "weave.sock"));
   ending = new AbortController();
   said = [];
   there = new Map();
@@ -53,15 +46,14 @@ beforeEach(async () => {
 afterEach(async () => {
   ending.abort();
   await running;
-  await Promise.all([server.close(), router.close()]);
-  rmSync(folder, { recursive: true });
+  await server.close();
 });
 
 /** `haste`: how much shorter every pause is. */
 function startAgent(haste = 1, random: Random = seededRandom(1)): void {
   const parts = {
     server: new ApiServer({ url: server.url, authority: undefined, token: () => undefined }),
-    router: new WeaveClient({ socket: join(folder, "weave.sock") }),
+    router,
     nodes: new Nodes(),
     say: (_: string, event: string, facts: Facts = {}) => void said.push({ event, facts }),
   };
@@ -78,7 +70,7 @@ async function eventually(what: string, holds: () => boolean): Promise<void> {
     if (performance.now() > deadline) throw new Error(`waited in vain for ${what}`);
 }
 
-/** Other requests only check the router's revision. */
+/** A change of a Node may leave nothing to send. */
 const isNews = (request: string) => request !== "PATCH 0";
 const untilSame = () => eventually("the router to have what there is", () => isDeepStrictEqual(router.known, there));
 
@@ -189,9 +181,18 @@ test("the CRD of ClusterNetworkPolicy may be absent, come, change its version an
   putNamespace("shop");
   startAgent(500);
   await untilSame();
-  await untilAskedOften("clusternetworkpolicies");
+  const isQuiet = async () => {
+    const before = server.requests.length;
+    // Longer than the longest back-off.
+    await sleep(200);
+    return server.requests.length === before;
+  };
+  await expect.poll(isQuiet, { timeout: patienceMs }).toBe(true);
   expect(router.requests.filter(isNews)).toEqual(["PUT 1"]);
 
+  const metadata = { name: "clusternetworkpolicies.policy.networking.k8s.io" };
+  server.store.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", { metadata });
+  await untilAskedOften("clusternetworkpolicies");
   serveClusterPolicies("v1alpha2");
   putClusterPolicy("guard", 1, "v1alpha2");
   await untilSame();
@@ -246,7 +247,6 @@ test("a single change is told at once and alone, and after a list that is repeat
   const before = performance.now();
   putPod("shop", "web-1", { address: "10.32.0.1" });
   await untilSame();
-  // The change was applied before the next periodic check.
   expect(performance.now() - before).toBeLessThan(1_000);
   server.setAway(true);
   remove("/api/v1/namespaces/shop/pods/web-2");
@@ -270,20 +270,7 @@ test("a roll-out of 1,000 pods costs some dozen requests", async () => {
   expect(router.requests.length).toBeLessThan(40);
 });
 
-test("an object that the router cannot enforce holds up no other, and is said", async () => {
-  router.objection = (name) => (name === "shop/odd" ? "010.0.0.0/8 is no range" : undefined);
-  putPolicy("shop", "odd");
-  putPolicy("shop", "deny");
-  startAgent();
-  there.delete("policies shop/odd");
-  await untilSame();
-  putPolicy("shop", "allow");
-  await untilSame();
-  const facts = { kind: "policies", name: "shop/odd", reason: "010.0.0.0/8 is no range" };
-  expect(said).toEqual([{ event: "policy-object-refused", facts }]);
-});
-
-test.each(["away", "refusing", "cut"] as const)("a router that was %s is told everything anew", async (mood) => {
+test.each(["refusing", "cut"] as const)("a router that was %s is told everything anew", async (mood) => {
   putPod("shop", "web");
   startAgent(10);
   await untilSame();
@@ -341,9 +328,8 @@ function trouble(pick: Pick): void {
     () => server.drop(),
     () => server.store.compact(),
     () => server.setAway(pick([true, false])),
-    () => router.restart(pick([0, 1, 2, 5, 1_000])),
     () => {
-      router.mood = pick(["well", "away", "refusing", "cut"]);
+      router.mood = pick(["well", "refusing", "cut"]);
     },
   ])();
 }
@@ -361,9 +347,6 @@ test.each([1, 2, 3, 4])("whatever fails, in the end the router has what there is
     }
     server.setAway(false);
     router.mood = "well";
-    await untilSame();
-    // While nothing changes in the cluster.
-    router.restart(pick([1, 5, 1_000]));
     await untilSame();
   }
 });

@@ -47,9 +47,8 @@ beforeAll(async () => {
   });
   for (const host of hosts) {
     const flags = [`--nickname=${host}`, `--join=${token}`, `--fast-path=trusted=${siteNetwork}`];
-    lab.start(host, "weave", "launch", "--foreground", ...flags);
-    const folders = ["--bin-dir", join(folder, host, "bin"), "--conf-dir", join(folder, host, "net.d")];
-    lab.start(host, "weave", "kube-agent", "--server", server, "--node", host, ...folders);
+    const variables = [`WEAVE_KUBE_SERVER=${server}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${join(folder, host)}`];
+    lab.start(host, "env", ...variables, "weave", "launch", "--foreground", "--kubernetes=primary", ...flags);
   }
 });
 

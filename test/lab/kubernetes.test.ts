@@ -28,7 +28,6 @@ let apiServerPid: number;
 let token: string | undefined;
 let controller: LabProgram;
 const routers: Record<string, LabProgram> = {};
-const agents: Record<string, LabProgram> = {};
 
 async function ask<T>(method: string, path: string, body?: object): Promise<T> {
   const words = ["curl", "-sS", "--fail-with-body", "--max-time", "10", "-X", method, server + path];
@@ -36,7 +35,7 @@ async function ask<T>(method: string, path: string, body?: object): Promise<T> {
   return JSON.parse(await lab.ok("h1", ...words, ...(body ? ["-d", JSON.stringify(body)] : []))) as T;
 }
 
-const networkFileOf = (host: string) => join(folder, host, "net.d", "10-weave.conflist");
+const networkFileOf = (host: string) => join(folder, host, "etc/cni/net.d", "10-weave.conflist");
 
 async function networkUnavailable(host: string): Promise<string | undefined> {
   const { status } = await ask<Node>("GET", `/api/v1/nodes/${host}`);
@@ -66,14 +65,14 @@ function startController(host: string): LabProgram {
   return lab.start(host, "weave", "kube-controller", ...flags);
 }
 
-function startAgent(host: string, ...flags: string[]): LabProgram {
-  const folders = ["--bin-dir", join(folder, host, "bin"), "--conf-dir", join(folder, host, "net.d")];
-  return lab.start(host, "weave", "kube-agent", "--server", server, "--node", host, ...folders, ...flags);
+function launch(host: string, ...more: string[]): LabProgram {
+  const variables = [`WEAVE_KUBE_SERVER=${server}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${join(folder, host)}`];
+  const flags = ["--foreground", `--nickname=${host}`, `--join=${token}`, "--fast-path=trusted=10.99.0.0/24"];
+  return lab.start(host, "env", ...variables, "weave", "launch", ...flags, ...more);
 }
 
-async function startRouter(host: string): Promise<void> {
-  const flags = ["--foreground", `--nickname=${host}`, `--join=${token}`, "--fast-path=trusted=10.99.0.0/24"];
-  const router = lab.start(host, "weave", "launch", ...flags);
+async function startRouter(host: string, role = "primary"): Promise<void> {
+  const router = launch(host, `--kubernetes=${role}`);
   routers[host] = router;
   await soon(`the router of ${host}`, async () => / ready /.test(router.stderr()));
 }
@@ -86,7 +85,7 @@ async function statesOf(host: string): Promise<readonly string[]> {
 
 async function soon(what: string, holds: () => Promise<boolean>): Promise<void> {
   await until(holds, { what, timeoutMs: patienceMs, everyMs: 500 }).catch((cause: unknown) => {
-    const logs = [controller, ...Object.values(agents)].map((one) => one.stderr());
+    const logs = [controller, ...Object.values(routers)].map((one) => one.stderr());
     throw new Error(`waited for ${what}:\n${logs.join("\n")}`, { cause });
   });
 }
@@ -109,12 +108,7 @@ beforeAll(async () => {
     token = (await ask<ConfigMap>("GET", `${own}/weave-mesh`)).data?.["join"];
     return token !== undefined;
   });
-  await Promise.all(
-    hosts.map(async (host) => {
-      await startRouter(host);
-      agents[host] = startAgent(host);
-    }),
-  );
+  await Promise.all(hosts.map((host) => startRouter(host)));
 });
 
 afterAll(async () => {
@@ -153,8 +147,13 @@ test("hosts with a Node join the mesh, find each other, and admit pods", { timeo
 const reaches = async (host: string, address: string) =>
   (await lab.exec(host, "ping", "-c1", "-W2", address)).status === 0;
 
-test("an idle router starts no program, although its agent keeps asking it", async () => {
+test("an idle router starts no program", async () => {
   expect(await startsPrograms(lab, "h1", 6_000)).toBe(false);
+});
+
+test("a configuration that is deleted comes back", async () => {
+  await rm(networkFileOf("h1"));
+  await until(async () => existsSync(networkFileOf("h1")), { what: "the configuration" });
 });
 
 test("a node reaches pods though no runtime ever made one on it, and still does after a restart of its router", {
@@ -168,7 +167,10 @@ test("a node reaches pods though no runtime ever made one on it, and still does 
   await lab.ok("h2", "weave", "detach", podOf("h2"));
   await lab.lab("kill", "h2");
   await lab.ok("h2", "ip", "address", "flush", "dev", "weave");
+  await launch("h2", "--kubernetes=primary", "--state-dir=/dev/null/none").ended;
+  expect(await networkUnavailable("h2"), "after a launch that failed").toBe("True");
   await startRouter("h2");
+  await networkWorks("h2");
   await until(() => reaches("h2", pod), { what: "h2 to reach the pod again", timeoutMs: patienceMs, everyMs: 300 });
   await lab.ok("h2", "weave", "attach", podOf("h2"));
 });
@@ -254,12 +256,11 @@ test("the controller's host is cut off: its successor takes that host's addresse
 test("beside another pod network the agent enrols its node and installs the plugins, but no configuration", {
   timeout: patienceMs,
 }, async () => {
-  await agents["h1"]?.stop();
+  await lab.lab("kill", "h1");
   await rm(join(folder, "h1"), { recursive: true });
   await ask("PATCH", "/api/v1/nodes/h1/status", { metadata: { annotations: { "weave/router-key": "" } } });
-  const agent = startAgent("h1", "--secondary");
-  agents["h1"] = agent;
-  await soon("its key", async () => agent.stderr().includes("router-admitted"));
-  expect(existsSync(join(folder, "h1", "bin", "weave-net"))).toBe(true);
+  await startRouter("h1", "secondary");
+  await soon("its key", async () => routers["h1"]?.stderr().includes("router-admitted") === true);
+  expect(existsSync(join(folder, "h1", "opt/cni/bin", "weave-net"))).toBe(true);
   expect(existsSync(networkFileOf("h1"))).toBe(false);
 });

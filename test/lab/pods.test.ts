@@ -85,11 +85,11 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the pods of our manifest
   }
 
   test("they make a network that containers join by CNI", { timeout: 180_000 }, async () => {
-    for (const node of nodes) for (const name of ["datapath", "router", "agent"]) await startContainer(lab, node, name);
+    for (const node of nodes) for (const name of ["datapath", "router"]) await startContainer(lab, node, name);
     for (const node of nodes) {
       const configuration = join(placeOn(node, "/etc/cni/net.d"), "10-weave.conflist");
       await until(async () => existsSync(configuration), {
-        what: `${configuration}: ${(await lab.exec(node.host, "podman", "logs", "agent")).stderr}`,
+        what: `${configuration}: ${(await lab.exec(node.host, "podman", "logs", "router")).stderr}`,
         timeoutMs: 90_000,
       });
       const call = cniCaller(() => lab.name, node.host, placeOn(node, "/opt/cni/bin"));
@@ -124,10 +124,10 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the pods of our manifest
   const isReady = async (host: string) =>
     (await lab.exec(host, "curl", "-sS", "--fail", "--max-time", "5", "http://127.0.0.1:6782/ready")).status === 0;
 
-  test("a router and its agent that are replaced cost no packet", { timeout: 120_000 }, async () => {
+  test("a router that is replaced costs no packet", { timeout: 120_000 }, async () => {
     const pings = [await startPing(attached, "h1c1", "h2c1"), await startPing(attached, "h2c1", "h1c1")];
     const [node] = nodes as [Node];
-    await Promise.all([replace(node, "router"), replace(node, "agent")]);
+    await replace(node, "router");
     await until(() => isReady(node.host), { what: "the router to be ready", timeoutMs: 60_000 });
     for (const { lost } of await stopPings(pings)) expect(lost).toEqual([]);
   });

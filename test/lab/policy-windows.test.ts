@@ -54,12 +54,12 @@ test("a pod's first packet meets its policies", async () => {
 test("a pod without a Pod object waits for its labels, and is refused after a while", async () => {
   await using early = await scratchNamespace("early");
   await using unknown = await scratchNamespace("unknown");
-  const { revision } = await lab.client("h1").call("PUT /v1/policy/kubernetes", objects([]));
+  await lab.client("h1").call("PUT /v1/policy/kubernetes", objects([]));
   const [waiting, refused] = [ground.add("h1", uidOf(110), early), ground.add("h1", uidOf(111), unknown)];
   await expect(Promise.race([waiting, sleep(1_000, "waits")])).resolves.toBe("waits");
   const set = { namespaces: [], pods: [pod("early", uidOf(110), {})], policies: [] };
   const removed = { namespaces: [], pods: [], policies: [] };
-  await lab.client("h1").call("PATCH /v1/policy/kubernetes", { revision, set, removed });
+  await lab.client("h1").call("PATCH /v1/policy/kubernetes", { set, removed });
   expect((await waiting).status).toBe(0);
   expect(await refused).toMatchObject({ status: 1, output: { code: 11, msg: expect.stringMatching(/agent/) } });
   expect((await unknown.run("ip", "-br", "link")).stdout).not.toContain("eth0");

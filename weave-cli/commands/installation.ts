@@ -1,9 +1,8 @@
 /** Commands that connect weave to the host's container runtimes and shell. */
 
 import type { Command } from "commander";
-import { defaultCniFolders, defaultStateDirectory } from "../../api/defaults.ts";
+import { defaultCniFolders } from "../../api/defaults.ts";
 import type { KubeControllerOptions } from "../../kube/controller/command.ts";
-import type { KubeAgentOptions } from "../kube-agent.ts";
 import { printLines } from "../output.ts";
 import type { SetupCniOptions } from "../setup-cni.ts";
 import { command } from "./command.ts";
@@ -29,24 +28,6 @@ export function addInstallationCommands(program: Command): void {
     .option("--wait <SECONDS>", "how long to wait for the router", "60")
     .option("--remove", "remove the configuration and the plugins")
     .action(async (options: SetupCniOptions) => (await import("../setup-cni.ts")).setupCni(options));
-
-  command(program, {
-    usage: "kube-agent",
-    summary: "Run the Kubernetes agent",
-    details:
-      "The agent connects the router to the cluster's other nodes, passes network policies to it, and writes the router's public key on the Node object. The manifests in deploy/kubernetes run it in a pod beside the router.",
-    examples: [
-      ["kube-agent", ""],
-      ["kube-agent --secondary", "beside another pod network, for Multus"],
-    ],
-  })
-    .option("--server <URL>", "the API server (default: the pod's)")
-    .option("--node <NAME>", "this host's Node object (default: NODE_NAME, or the host's name)")
-    .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
-    .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
-    .option("--state-dir <DIR>", "the router's state directory", defaultStateDirectory)
-    .option("--secondary", "leave the pod network and NetworkPolicy to another plugin")
-    .action(async (options: KubeAgentOptions) => (await import("../kube-agent.ts")).kubeAgent(options));
 
   command(program, {
     usage: "kube-controller",

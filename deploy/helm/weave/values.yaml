@@ -53,8 +53,6 @@ tolerations:
 resources:
   router:
     requests: { cpu: 50m, memory: 120Mi }
-  agent:
-    requests: { cpu: 10m, memory: 70Mi }
   controller:
     requests: { cpu: 10m, memory: 120Mi }
   datapath:

@@ -38,8 +38,10 @@ spec:
         - name: router
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, launch, --foreground, --log-file=-, {{ if .Values.secondary }}--no-host-address{{ else }}--expect-policy{{ end }}, --no-dns, --join=$(MESH)]
+          command: [weave, launch, --foreground, --log-file=-, --kubernetes={{ if .Values.secondary }}secondary{{ else }}primary{{ end }}, --no-dns, --join=$(MESH)]
           env:
+            - name: NODE_NAME
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             # Empty: the other DaemonSet starts the datapath process.
             - { name: WEAVE_DATAPATH_UNIT, value: "" }
             # Not a secret: it names the mesh and admits no host. The router starts after the controller has written it.
@@ -74,31 +76,12 @@ spec:
             - { name: config, mountPath: /etc/weave, readOnly: true }
             - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
             - { name: xtables-lock, mountPath: /run/xtables.lock }
+            - { name: cni-bin, mountPath: /opt/cni/bin }
+            - { name: cni-conf, mountPath: /etc/cni/net.d }
             - { name: cni-results, mountPath: /var/lib/cni/results, readOnly: true }
             {{- if .Values.https.caFile }}
             - { name: ca, mountPath: /etc/weave-ca.pem, readOnly: true }
             {{- end }}
-        - name: agent
-          image: {{ .Values.image }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, kube-agent{{ if .Values.secondary }}, --secondary{{ end }}]
-          env:
-            - name: NODE_NAME
-              valueFrom: { fieldRef: { fieldPath: spec.nodeName }}
-          # Root, because root owns the router's socket and the runtime's folders. It needs no capabilities.
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-            # SELinux keeps ordinary containers out of the node's folders.
-            seLinuxOptions: { type: spc_t }
-          resources:
-            {{- toYaml .Values.resources.agent | nindent 12 }}
-          volumeMounts:
-            - { name: run, mountPath: /run/weave }
-            - { name: state, mountPath: /var/lib/weave }
-            - { name: cni-bin, mountPath: /opt/cni/bin }
-            - { name: cni-conf, mountPath: /etc/cni/net.d }
       volumes:
         - name: run
           hostPath: { path: /run/weave, type: DirectoryOrCreate }
