@@ -78,10 +78,10 @@ function callOf(name: RouteName, fields: object, timeoutMs: number): Call {
 }
 
 /** Calls `take` with each event. Returns when the router ends. @throws API_UNREACHABLE, API_FORBIDDEN, API_ANSWER_INVALID */
-export function followEvents(take: (event: EventView) => void, signal?: AbortSignal): Promise<void> {
+export function followEvents(take: (event: EventView) => void): Promise<void> {
   const socketPath = runPaths(process.env).socket;
   return new Promise((resolve, reject) => {
-    const options = { socketPath, path: "/v1/events", headers: { host: "weave", accept: "text/event-stream" }, signal };
+    const options = { socketPath, path: "/v1/events", headers: { host: "weave", accept: "text/event-stream" } };
     const sent = request(options, (response) => {
       if (response.statusCode !== 200) {
         response.resume();
@@ -101,10 +101,7 @@ export function followEvents(take: (event: EventView) => void, signal?: AbortSig
       response.on("error", () => resolve());
       response.on("end", () => resolve());
     });
-    sent.on("error", (cause) => {
-      if (signal?.aborted === true) resolve();
-      else reject(unreachableError(socketPath, cause));
-    });
+    sent.on("error", (cause) => reject(unreachableError(socketPath, cause)));
     sent.end();
   });
 }

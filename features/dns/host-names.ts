@@ -85,6 +85,7 @@ export class HostNames {
   readonly #fresh = new Set<string>();
   /** The addresses of each container at the last listing. */
   #here = new Map<string, ReadonlySet<string>>();
+  #isHereStale = false;
   /** Owners whose health check has not passed. */
   readonly #unhealthy = new Set<string>();
   readonly #hosts = new Map<PeerKey, HostPages>();
@@ -128,13 +129,21 @@ export class HostNames {
   }
 
   async #look({ ports, host }: KernelChanges): Promise<void> {
-    // Pods have no names, so a Kubernetes node need not list its interfaces.
-    const hasNames = () => this.#fresh.size > 0 || [...this.#own.values()].some(({ owner }) => this.#here.has(owner));
-    if (this.#toRecall.size > 0 || ((ports || host) && hasNames())) await this.#keepAttached();
+    this.#isHereStale ||= ports || host;
+    if (this.#isHereStale && this.#needsHere()) {
+      await this.#keepAttached();
+      this.#isHereStale = false;
+    }
     if (ports || host) await this.readClients();
     this.#review();
     // A router with a twin publishes nothing.
     await this.recall().catch(ignoring("ROUTER_FENCED"));
+  }
+
+  /** Pods have no names, so a Kubernetes node need not list its interfaces. */
+  #needsHere(): boolean {
+    const isNamed = [...this.#own.values()].some(({ owner }) => !owner.startsWith(hostsOwn));
+    return isNamed || this.#fresh.size > 0;
   }
 
   readonly #keepAttached = sharedTurns(() => this.keep(this.#ports.attached));
@@ -197,6 +206,7 @@ export class HostNames {
     const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
     const addresses = addressesOn(attachment);
     const { containerId: owner, network } = attachment;
+    this.#fresh.add(owner);
     this.#saw(owner, addresses);
     await this.readClients();
     await this.remove((one) => one.owner === owner && (former ?? []).some((text) => this.whole(text) === one.name));
