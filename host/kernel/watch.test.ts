@@ -17,7 +17,15 @@ const setUp = `
     return commit(transaction);
   };
 `;
-const nothing = { interfaces: false, routes: false, rules: false, policy: false, ports: false, host: false };
+const nothing = {
+  interfaces: false,
+  routes: false,
+  rules: false,
+  nftables: false,
+  policy: false,
+  ports: false,
+  host: false,
+};
 
 test("each change is reported once, by its kind", async () => {
   await using namespace = await scratchNamespace("watch");
@@ -25,20 +33,20 @@ test("each change is reported once, by its kind", async () => {
   const take = () => watcher.ask<typeof nothing>("takeFrom(watch)");
   expect(await take()).toEqual(nothing);
   await namespace.run("ip", "link", "add", "bridge0", "type", "bridge");
-  expect(await take()).toMatchObject({ interfaces: true, rules: false });
+  expect(await take()).toMatchObject({ interfaces: true, rules: false, nftables: false });
   await namespace.run("nft", "add", "table", "ip", "other");
-  expect(await take()).toEqual({ ...nothing, rules: true });
+  expect(await take()).toEqual({ ...nothing, rules: true, nftables: true });
   await namespace.run("ip", "route", "add", "blackhole", "10.9.0.0/16");
   expect(await take()).toEqual({ ...nothing, routes: true, host: true });
   await namespace.run("ip", "rule", "add", "to", "10.9.0.0/16", "table", "7");
   expect(await take()).toEqual({ ...nothing, routes: true, host: true });
   await namespace.run("ip", "link", "set", "bridge0", "mtu", "1300");
-  expect(await take()).toMatchObject({ interfaces: true, rules: false });
+  expect(await take()).toMatchObject({ interfaces: true, rules: false, nftables: false });
   expect(await take()).toEqual(nothing);
   await namespace.run("nft", "add", "table", "inet", "weave_policy");
-  expect(await take()).toEqual({ ...nothing, rules: true, policy: true });
+  expect(await take()).toEqual({ ...nothing, rules: true, nftables: true, policy: true });
   await namespace.run("nft", "flush", "ruleset");
-  expect(await take()).toEqual({ ...nothing, rules: true, policy: true });
+  expect(await take()).toEqual({ ...nothing, rules: true, nftables: true, policy: true });
   // A process is not notified of its own transaction.
   await namespace.run("nft", "add", "table", "inet", "weave_policy");
   await take();
@@ -52,7 +60,7 @@ test("each change is reported once, by its kind", async () => {
   expect(await take()).toMatchObject({ policy: false });
   await namespace.run("nft", "delete", "chain", "inet", "weave_policy", "ours1");
   await watcher.ask("addChains(40_000, 60_000)");
-  expect(await take()).toMatchObject({ rules: true, policy: true });
+  expect(await take()).toMatchObject({ rules: true, nftables: true, policy: true });
 });
 
 test("a container that comes or goes changes ports only, and each watch reports it", async () => {
@@ -74,7 +82,7 @@ test("a container that comes or goes changes ports only, and each watch reports 
   await take();
   const portsOnly = { ...nothing, interfaces: true, ports: true };
   // Anti-spoofing rules are written by this process, which is another one to the watcher.
-  const changed = async () => (await take()).map((changes) => ({ ...changes, rules: false }));
+  const changed = async () => (await take()).map((changes) => ({ ...changes, rules: false, nftables: false }));
   await attach("second");
   expect(await changed()).toEqual([portsOnly, portsOnly]);
   await detachContainer(named("second"), namespace.path);
