@@ -19,7 +19,6 @@ import type { Container } from "../../host/container.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Task } from "../../host/periodic.ts";
-import { resolvConf } from "../../host/resolv-conf.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -35,10 +34,10 @@ import {
 import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
 import { addressesMax, nameFor, nameOf, outsideName, type Registration, servicesMax } from "./registration.ts";
 import { namePages, RegistrationPages } from "./registration-pages.ts";
-import { NameService, type ServicePorts } from "./service.ts";
+import { NameService } from "./service.ts";
 import { checkedName, invalid } from "./user-input.ts";
 
-export interface NamesOptions extends Pick<ServicePorts, "startThread"> {
+export interface NamesOptions {
   /** In lower case, without a dot at the end. */
   readonly domain: string;
   readonly ttl: number;
@@ -106,15 +105,14 @@ export class HostNames {
     this.#ports = ports;
     this.#approvals = nameApprovals.on(ports);
     this.#stored = new Map([...ports.values.all()].filter(([name]) => namePages.keyOf(name)?.host === ports.self));
-    const zone = { domain: options.domain, ttl: options.ttl };
-    this.#service = new NameService(
-      { zone, resolvConf },
-      {
-        ...options,
-        used: (pages) => ports.check([...new Set(pages.flatMap((page) => namePages.keyOf(page)?.host ?? []))]),
-        failed: (reason) => ports.event(event("warn", "name-server-restarts", { reason })),
-      },
+    this.#service = new NameService(options, (pages) =>
+      ports.check([...new Set(pages.flatMap((page) => namePages.keyOf(page)?.host ?? []))]),
     );
+  }
+
+  /** The names that the DNS server answers from. */
+  get directory(): NameService["directory"] {
+    return this.#service.directory;
   }
 
   /** Starts with the attached containers, and withdraws the names of all others. */
@@ -274,7 +272,7 @@ export class HostNames {
   }
 
   /** The DNS server in the namespaces of Docker's containers. */
-  get inContainers(): Pick<NameService, "sandboxes" | "serveIn" | "setLocalNames" | "stopIn"> {
+  get inContainers(): Pick<NameService, "serveIn" | "setLocalNames" | "stopIn"> {
     return this.#service;
   }
 
@@ -450,9 +448,7 @@ export class HostNames {
   async #listen(): Promise<void> {
     const { range, ipv6Prefix } = this.#ports.ipam();
     const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
-    await this.#service
-      .listen(this.#options.listenAt, ranges)
-      .catch(({ message }: Error) => this.#ports.event(event("warn", "name-server-restarts", { reason: message })));
+    await this.#service.listen(this.#options.listenAt, ranges);
   }
 
   /** Returns the full name for `db` or `db.weave.internal`. @throws NAME_INVALID */
@@ -551,7 +547,7 @@ export class HostNames {
   }
 
   #warn(): void {
-    const { failures } = this.#service.state;
+    const { failures } = this.#service.listening;
     const told = JSON.stringify(failures);
     if (told === this.#failures) return;
     this.#failures = told;

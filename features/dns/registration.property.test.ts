@@ -35,8 +35,7 @@ test("whatever a page has, reading it gives registrations with known fields, and
       const read = readPage(page);
       for (const one of read) expect(Object.keys(one)).toEqual(["owner", "name", "network", "addresses", "services"]);
       expect(readPage(namePages.write(read))).toEqual(read);
-      // As on its way to the name server's thread.
-      new Directory(() => true).set("p", structuredClone(read), false);
+      new Directory(() => true).set("p", read, false);
     }),
     { numRuns: 1_000 },
   );
@@ -46,7 +45,7 @@ test("one registration that cannot be read costs itself alone, and surplus is no
   const nested = `{"owner":"c","name":"b.w","network":0,"addresses":[],"services":{},"more":${"[".repeat(50_000)}${"]".repeat(50_000)}}`;
   const page = Buffer.from(`[${nested},${JSON.stringify({ ...good, owner: "\u001b[2J" })},${JSON.stringify(good)}]`);
   const read = readPage(page);
-  expect(structuredClone(read)).toEqual([{ owner: "c", name: "b.w", network: 0, addresses: [], services: {} }, good]);
+  expect(read).toEqual([{ owner: "c", name: "b.w", network: 0, addresses: [], services: {} }, good]);
   const services = Object.fromEntries(Array.from({ length: servicesMax + 1 }, (_, at) => [`_s${at}._tcp`, 1]));
   const addresses = Array.from({ length: addressesMax + 1 }, () => "10.0.0.1");
   const deep = { ...good, name: `${"a.".repeat(20)}w` };

@@ -15,7 +15,7 @@ import { changePort, dnsPort, socketPort } from "./dns-address.ts";
 export interface SandboxSockets {
   /** The namespace's path. */
   readonly netns: string;
-  /** Descriptors. The thread that receives them closes them. */
+  /** Descriptors. The server closes them. */
   readonly udp: number;
   readonly tcp: number;
 }

@@ -9,7 +9,8 @@ import { ClientQuota } from "./client-quota.ts";
 import { networksOf, networksOfSandbox, noClients } from "./clients.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { dnsPort, excessPort, socketPort } from "./dns-address.ts";
-import { nameAsked } from "./question.ts";
+import { FairQueue } from "./fair-queue.ts";
+import { isPlainQuery, nameAsked } from "./question.ts";
 import { failure, type Responder } from "./responder.ts";
 import type { SandboxSockets } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
@@ -54,11 +55,14 @@ interface Asked {
   readonly isStream: boolean;
   /** Its address, or the id of its sandbox. */
   readonly client: string;
+  readonly isInSandbox?: true;
   readonly send: (answer: Uint8Array) => void;
 }
 
 /** Docker reports a container's networks only after its first process has started. Clients wait 5 seconds. */
 const localNamesMsMax = 4_000;
+/** Questions that wait for that report, of all containers. */
+const earlyQuestionsMax = 1_024;
 const idleMs = 10_000;
 /** The limit for all clients together. */
 const connectionsMax = 256;
@@ -76,7 +80,9 @@ export class DnsServer {
   readonly #isOfMesh: (address: string) => boolean;
   /** Serializes the queries of all TCP connections. */
   readonly #inTurn = oneAtATime();
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #binding = oneAtATime();
+  readonly #queue = new FairQueue();
+  readonly #early = new ClientQuota(earlyQuestionsMax);
 
   constructor(responder: Responder, upstream: Upstream, isOfMesh: (address: string) => boolean) {
     this.#isOfMesh = isOfMesh;
@@ -90,9 +96,7 @@ export class DnsServer {
 
   /** Listens on exactly these addresses. Another call retries those that failed. */
   listen(addresses: readonly string[]): Promise<Listening> {
-    const listening = this.#turn.then(() => this.#listen(addresses));
-    this.#turn = listening;
-    return listening;
+    return this.#binding(() => this.#listen(addresses));
   }
 
   async #listen(addresses: readonly string[]): Promise<Listening> {
@@ -121,7 +125,7 @@ export class DnsServer {
     const udp = createSocket("udp4", (query, { port, address }) => {
       // The container decides whether its answers can be sent, so none may wait here.
       const send = (answer: Uint8Array) => udp.getSendQueueCount() === 0 && udp.send(answer, port, address, () => {});
-      this.#take({ query, isStream: false, client: id, send });
+      this.#admit({ query, isStream: false, client: id, isInSandbox: true, send });
     });
     const connections = new Set<Socket>();
     const tcp = createServer({ allowHalfOpen: true }, (connection) => {
@@ -170,7 +174,7 @@ export class DnsServer {
   #bindUdp(address: string, ownPort: number, failed: () => void): DatagramSocket {
     const socket: DatagramSocket = new DatagramSocket(address, ownPort, {
       message: (query, { port, address: client }) =>
-        this.#take({ query, isStream: false, client, send: (answer) => socket.send(answer, port, client) }),
+        this.#admit({ query, isStream: false, client, send: (answer) => socket.send(answer, port, client) }),
       failed,
     });
     return socket;
@@ -209,22 +213,35 @@ export class DnsServer {
     return this.#sandboxes.has(client) || this.#isOfMesh(client) || this.isAt(client) ? client : "foreign";
   }
 
+  #admit(asked: Asked): void {
+    if (this.#queue.hasTime()) this.#take(asked);
+    // Other datagrams may be large.
+    else if (isPlainQuery(asked.query)) this.#queue.add(this.#quotaKey(asked.client), () => this.#take(asked));
+  }
+
   #take(asked: Asked): void {
     this.#answer(asked).catch(() => this.counts.failed++);
   }
 
-  async #answer({ query, isStream, client, send }: Asked): Promise<void> {
+  /** The name may belong to a private network of the container. If that stays unknown, the client asks again. */
+  async #awaitLocalNames(sandbox: Sandbox, asked: Asked): Promise<void> {
+    const leave = this.#early.take(asked.client);
+    if (leave === undefined) return;
+    sandbox.timer ??= setTimeout(sandbox.known.resolve, localNamesMsMax);
+    await sandbox.known.promise;
+    leave();
+    if (sandbox.localNames !== undefined) this.#admit(asked);
+  }
+
+  async #answer(asked: Asked): Promise<void> {
+    const { query, isStream, client, send } = asked;
     const sandbox = this.#sandboxes.get(client);
+    // The container has left while its question waited.
+    if (sandbox === undefined && asked.isInSandbox) return;
     const networks = sandbox ? networksOfSandbox(this.clients, client) : networksOf(this.clients, client);
-    const respond = () => this.#responder.respond(query, isStream, networks);
-    let response = respond();
+    let response = this.#responder.respond(query, isStream, networks);
     if (sandbox !== undefined && response.kind === "answer") {
-      if (sandbox.localNames === undefined) {
-        sandbox.timer ??= setTimeout(sandbox.known.resolve, localNamesMsMax);
-        response = await sandbox.known.promise.then(respond);
-      }
-      // The name may belong to a private network of the container. The client asks again.
-      if (sandbox.localNames === undefined) return;
+      if (sandbox.localNames === undefined) return this.#awaitLocalNames(sandbox, asked);
       if (sandbox.localNames.has(nameAsked(query))) response = { kind: "forward" };
     }
     if (response.kind === "ignore") return;

@@ -1,15 +1,17 @@
-/**
- * The router's handle on the name server, which receives pages of names and addresses to listen on. Its thread runs as
- * long as there is such an address, and is restarted if it ends.
- */
+/** Puts the DNS server together, and gives it pages of names, its clients, and the places to listen at. */
 
-import { Worker } from "node:worker_threads";
-import type { Prefix } from "../../base/ip.ts";
-import { programPath } from "../../host/program.ts";
-import { type Clients, noClients } from "./clients.ts";
+import { randomBytes } from "node:crypto";
+import { type Prefix, prefixContains } from "../../base/ip.ts";
+import { type Random, shuffled } from "../../base/random.ts";
+import { resolvConf } from "../../host/resolv-conf.ts";
+import type { Zone } from "./answer.ts";
+import type { Clients } from "./clients.ts";
+import { Directory } from "./directory.ts";
 import type { Registration } from "./registration.ts";
+import { Responder } from "./responder.ts";
 import { divertQuestions, listenIn } from "./sandbox.ts";
-import type { FromThread, ThreadSettings, ToThread, UsedPages } from "./thread.ts";
+import { DnsServer, type Listening } from "./server.ts";
+import { Upstream } from "./upstream.ts";
 
 export interface Page {
   readonly registrations: readonly Registration[];
@@ -17,40 +19,33 @@ export interface Page {
   readonly isAway: boolean;
 }
 
-export type NameThread = Pick<Worker, "on" | "postMessage" | "unref" | "terminate">;
+/** Answers came from these pages, which are in random order. */
+type OnUse = (pages: readonly string[]) => void;
 
-export interface ServicePorts {
-  /** For a simulator, in place of the real thread. */
-  readonly startThread?: () => NameThread;
-  /** Why the thread ended. */
-  failed(reason: string): void;
-  /** Answers came from these pages. Called at most once a second. */
-  used(pages: readonly string[]): void;
-}
-
-const nothing: FromThread = {
-  addresses: [],
-  failures: {},
-  counts: { answered: 0, unknown: 0, forwarded: 0, failed: 0 },
-  upstream: [],
-};
+const reportUseEveryMs = 1_000;
 
 export class NameService {
-  readonly #settings: ThreadSettings;
-  readonly #ports: ServicePorts;
+  readonly directory: Directory;
+  readonly #server: DnsServer;
+  readonly #upstream = new Upstream(resolvConf, (address): boolean => this.#server.isAt(address));
   readonly #pages = new Map<string, Page>();
-  /** For each container whose questions the thread answers in its namespace: the function that ends that. */
+  /** For each container whose questions are answered in its namespace: the function that ends that. */
   readonly #sandboxes = new Map<string, () => void>();
-  #clients = noClients;
-  #thread: NameThread | undefined;
-  /** Calls of `listen` that the thread has not answered yet, the oldest first. */
-  #waiting: (() => void)[] = [];
-  /** The thread's last report. */
-  state: FromThread = nothing;
+  #ranges: readonly Prefix[] = [];
+  listening: Listening = { addresses: [], failures: {} };
 
-  constructor(settings: ThreadSettings, ports: ServicePorts) {
-    this.#settings = settings;
-    this.#ports = ports;
+  constructor(zone: Zone, onUse: OnUse) {
+    const isOfMesh = (address: string) => this.#ranges.some((range) => prefixContains(range, address));
+    const random = systemOrder();
+    this.directory = new Directory(isOfMesh);
+    const responder = new Responder(this.directory, zone, random);
+    responder.onUse = useReporter(onUse, random);
+    this.#server = new DnsServer(responder, this.#upstream, isOfMesh);
+  }
+
+  get state() {
+    const upstream = this.listening.addresses.length === 0 ? [] : this.#upstream.servers;
+    return { ...this.listening, counts: { ...this.#server.counts }, upstream };
   }
 
   get pages(): ReadonlyMap<string, Page> {
@@ -58,18 +53,13 @@ export class NameService {
   }
 
   get clients(): Clients {
-    return this.#clients;
+    return this.#server.clients;
   }
 
   setClients(clients: Clients): void {
-    if (clients === this.#clients) return;
-    this.#clients = clients;
-    this.#say({ kind: "clients", clients });
-  }
-
-  /** The containers that `serveIn` serves. A thread that ends loses them. */
-  get sandboxes(): ReadonlySet<string> {
-    return new Set(this.#sandboxes.keys());
+    if (clients === this.#server.clients) return;
+    this.#server.clients = clients;
+    this.directory.nameNetworks(clients.subnets);
   }
 
   /**
@@ -78,11 +68,9 @@ export class NameService {
    */
   async serveIn(id: string, netns: string): Promise<void> {
     if (this.#sandboxes.has(id)) return;
-    const thread = this.#thread ?? this.#start();
-    this.#say({ kind: "sandbox", id, sockets: listenIn(netns) });
+    this.#server.setSandbox(id, listenIn(netns));
     try {
       this.#sandboxes.set(id, await divertQuestions(netns));
-      if (thread !== this.#thread) throw new Error("the DNS server has ended");
     } catch (error) {
       this.stopIn(id);
       throw error;
@@ -91,13 +79,13 @@ export class NameService {
 
   /** Names that Docker's resolver answers for this container, although the mesh may have them. In lower case. */
   setLocalNames(id: string, names: readonly string[]): void {
-    this.#say({ kind: "local names", id, names });
+    this.#server.setLocalNames(id, names);
   }
 
   stopIn(id: string): void {
     this.#sandboxes.get(id)?.();
     this.#sandboxes.delete(id);
-    this.#say({ kind: "sandbox", id, sockets: undefined });
+    this.#server.setSandbox(id, undefined);
   }
 
   /** Replaces a page; undefined removes it. */
@@ -106,57 +94,49 @@ export class NameService {
     if (before?.registrations === page?.registrations && before?.isAway === page?.isAway) return;
     if (page === undefined) this.#pages.delete(name);
     else this.#pages.set(name, page);
-    this.#say({ kind: "page", page: name, ...(page ?? { registrations: [], isAway: false }) });
+    this.directory.set(name, page?.registrations ?? [], page?.isAway ?? false);
   }
 
   /**
-   * Resolves when `state` has the result. Call it regularly to retry failed addresses. `ranges`: the mesh's, such as
+   * Resolves when `listening` has the result. Call it regularly to retry failed addresses. `ranges`: the mesh's, such as
    * `10.32.0.0/12`; the names of other addresses are not served.
    */
   async listen(addresses: readonly string[], ranges: readonly Prefix[]): Promise<void> {
-    if (addresses.length === 0) {
-      this.end();
-      return;
-    }
-    if (this.#thread === undefined) this.#start();
-    const answered = new Promise<void>((resolve) => this.#waiting.push(resolve));
-    this.#say({ kind: "listen", addresses, ranges });
-    await answered;
+    this.#ranges = ranges;
+    this.listening = await this.#server.listen(addresses);
   }
 
   end(): void {
     for (const id of this.#sandboxes.keys()) this.stopIn(id);
-    const thread = this.#thread;
-    this.#thread = undefined;
-    this.state = nothing;
-    for (const answered of this.#waiting.splice(0)) answered();
-    void thread?.terminate();
+    void this.listen([], []);
   }
+}
 
-  #start(): NameThread {
-    const thread =
-      this.#ports.startThread?.() ?? new Worker(programPath("features/dns/thread"), { workerData: this.#settings });
-    // The router's end is its end.
-    thread.unref();
-    this.#thread = thread;
-    thread.on("message", (message: FromThread | UsedPages) => {
-      if (this.#thread !== thread) return;
-      if ("used" in message) return this.#ports.used(message.used);
-      this.state = message;
-      this.#waiting.shift()?.();
-    });
-    thread.on("error", (error: Error) => {
-      if (this.#thread !== thread) return;
-      this.end();
-      this.#ports.failed(error.message);
-    });
-    this.#say({ kind: "clients", clients: this.#clients });
-    for (const [page, { registrations, isAway }] of this.#pages)
-      this.#say({ kind: "page", page, registrations, isAway });
-    return thread;
-  }
+/** Reports the first use at once, and further ones together. */
+function useReporter(take: OnUse, random: Random): (pages: Iterable<string>) => void {
+  const used = new Set<string>();
+  let isPausing = false;
+  const report = () => {
+    isPausing = used.size > 0;
+    if (!isPausing) return;
+    take(shuffled(random, [...used]));
+    used.clear();
+    setTimeout(report, reportUseEveryMs).unref();
+  };
+  return (pages) => {
+    for (const page of pages) used.add(page);
+    if (!isPausing) report();
+  };
+}
 
-  #say(message: ToThread): void {
-    this.#thread?.postMessage(message);
-  }
+/** Random bytes for shuffling records, drawn in advance because each draw is slow. */
+function systemOrder(): Random {
+  let drawn = Buffer.alloc(0);
+  const bytes = (length: number) => {
+    if (drawn.length < length) drawn = randomBytes(Math.max(length, 4_096));
+    const taken = drawn.subarray(0, length);
+    drawn = drawn.subarray(length);
+    return taken;
+  };
+  return { bytes, uint32: () => bytes(4).readUInt32BE() };
 }

@@ -130,9 +130,8 @@ export class HostDocker {
 
   async #look({ interfaces, ports }: KernelChanges): Promise<void> {
     if (this.#isClosed) return;
-    const lost = (await this.#resolvers?.reconcile(interfaces || ports)) ?? [];
+    await this.#resolvers?.reconcile(interfaces || ports);
     if (this.#unfollow === undefined && !(await this.#follow())) return;
-    for (const id of lost) void this.#retrying(() => this.#publish(id));
     for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#ports.subnet();
     const before = this.#network.trouble;

@@ -82,25 +82,17 @@ export class DockerResolvers {
     });
   }
 
-  /**
-   * Leaves the containers that are not on the mesh any more, because our sockets keep a namespace alive. Returns the ids of those that
-   * the DNS server has lost.
-   */
-  reconcile(haveInterfacesChanged: boolean): Promise<readonly string[]> {
+  /** Leaves the containers that are not on the mesh any more, because our sockets keep a namespace alive. */
+  reconcile(haveInterfacesChanged: boolean): Promise<void> {
     return this.#inTurn(async () => {
-      if ((haveInterfacesChanged || this.#hasNew) && this.#sandboxes.size > 0) {
-        this.#hasNew = false;
-        const present = new Set((await listAttached()).map(({ sandbox }) => sandbox));
-        for (const id of this.#sandboxes.keys()) {
-          if (present.has(id)) continue;
-          this.#sandboxes.delete(id);
-          this.#names.inContainers.stopIn(id);
-        }
+      if (!(haveInterfacesChanged || this.#hasNew) || this.#sandboxes.size === 0) return;
+      this.#hasNew = false;
+      const present = new Set((await listAttached()).map(({ sandbox }) => sandbox));
+      for (const id of this.#sandboxes.keys()) {
+        if (present.has(id)) continue;
+        this.#sandboxes.delete(id);
+        this.#names.inContainers.stopIn(id);
       }
-      const served = this.#names.inContainers.sandboxes;
-      return [...this.#sandboxes].flatMap(([id, { container, failure }]) =>
-        served.has(id) || failure !== undefined ? [] : (container?.id ?? []),
-      );
     });
   }
 

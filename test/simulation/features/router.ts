@@ -7,10 +7,7 @@ import { WeaveError } from "../../../base/error.ts";
 import type { EventOutput } from "../../../base/machine.ts";
 import type { Clock, Millis } from "../../../base/time.ts";
 import { hostAddressIn, hostOwner } from "../../../features/containers/owners.ts";
-import { Directory } from "../../../features/dns/directory.ts";
 import { namesFeature } from "../../../features/dns/feature.ts";
-import type { NameThread } from "../../../features/dns/service.ts";
-import type { FromThread, ToThread } from "../../../features/dns/thread.ts";
 import type { DatapathContext, FeatureContext } from "../../../features/feature.ts";
 import { lanFeature } from "../../../features/lan/feature.ts";
 import { networksFeature } from "../../../features/networks/feature.ts";
@@ -44,8 +41,6 @@ export class FeatureRouter {
   readonly names;
   readonly policy;
   readonly lan;
-  /** Belongs to the DNS server. */
-  readonly directory = new Directory(() => true);
   /** All features have begun, so the API answers. */
   isReady = false;
   readonly #world: World;
@@ -66,7 +61,7 @@ export class FeatureRouter {
     this.networks = networks;
     const policyConfig = { policyEstablished: "keep", expectPolicy: false } as const;
     this.policy = policyFeature(context, policyConfig, () => {}, this.#policyKernel());
-    const dns = { domain, ttl: 1, listenAt: ["169.254.67.83"], startThread: () => this.#nameThread() };
+    const dns = { domain, ttl: 1, listenAt: [] };
     this.names = namesFeature(context, dns, { networks, containers: undefined as never });
     this.lan = lanFeature(
       context,
@@ -236,20 +231,6 @@ export class FeatureRouter {
     const own = this.#host.twin;
     const twins = this.#others.flatMap(({ host, machine }) => (machine.routes?.address === text ? host.twin : []));
     return twins.some((twin) => own.send(twin.shortId) && twin.send(own.shortId));
-  }
-
-  /** The DNS server's thread without its sockets. */
-  #nameThread(): NameThread {
-    const counts = { answered: 0, unknown: 0, forwarded: 0, failed: 0 };
-    const listeners = new Map<string, (state: FromThread) => void>();
-    const postMessage = (message: ToThread) => {
-      if (message.kind === "page") this.directory.set(message.page, message.registrations, message.isAway);
-      if (message.kind !== "listen") return;
-      const state = { addresses: message.addresses, failures: {}, counts, upstream: [] };
-      void Promise.resolve(state).then(listeners.get("message"));
-    };
-    const on = (kind: string, listener: (state: FromThread) => void) => listeners.set(kind, listener);
-    return { postMessage, on, unref: () => {}, terminate: async () => 0 } as unknown as NameThread;
   }
 
   /** As `features/containers/adoption.ts`: the store may have forgotten the addresses that containers have. */

@@ -175,7 +175,7 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
   const containers = containersOf(site, all);
   for (const network of [defaultNetwork, ...networkNames.map(numberOf)])
     for (const name of containerNames) {
-      const holdings = site.router.directory.seenFrom([network]).named(`${name}.${domain}`) ?? [];
+      const holdings = site.router.names.directory.seenFrom([network]).named(`${name}.${domain}`) ?? [];
       const found = holdings.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
       const named = containers.filter((one) => one.name === name && one.attachment.network === network);
       for (const { address, isDoubtful } of named)
