@@ -175,7 +175,7 @@ build_map() {
 # A router that strips its own types keeps 20 MB for it as long as it lives, and starts four times slower. What Node keeps
 # holds for these flags only. It does without what it cannot keep.
 prepare_router() {
-  precompile "$flags $("$node" -p 'require("./host/program.ts").routerFlags.join(" ")')" router/main router/supervisor features/dns/thread
+  precompile "$flags $("$node" -p 'require("./host/program.ts").routerFlags.join(" ")')" router/main
   # This one may become the router, and then Node never saves its work.
   precompile "$flags" weave-cli/launch
 }

@@ -1,5 +1,4 @@
 /** Exit statuses of the router's process. */
-/** Exit statuses of the router's process. After those in `permanentStatuses` no service manager or supervisor starts it again. */
 export const exitStatus = {
   /** Stopped as asked. */
   done: 0,
@@ -17,6 +16,7 @@ export const exitStatus = {
   identity: 78,
 } as const;
 
+/** After these, neither weave.service nor supervisor.sh starts the router again. */
 export const permanentStatuses: readonly number[] = [
   exitStatus.usage,
   exitStatus.unavailable,

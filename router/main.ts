@@ -15,6 +15,7 @@ import { toHex } from "../base/bytes.ts";
 import { WeaveError } from "../base/error.ts";
 import { escapeLines } from "../base/printable.ts";
 import { proxyVariables } from "../base/proxy.ts";
+import { sourceStack } from "../host/source-stack.ts";
 import { type RouterConfig, readConfig } from "./config/config.ts";
 import type { RememberedInput } from "./drive.ts";
 import { exitStatus, exitStatusOf, permanentStatuses } from "./exit-status.ts";
@@ -44,8 +45,9 @@ async function main(): Promise<void> {
       process.exit(exitStatus.failed);
     }
     const folder = config.logFile === undefined ? paths.directory : dirname(config.logFile);
-    const report = writeCrashReport(folder, error, lastInputs);
-    log.logger.error({ error: error instanceof Error ? error.stack : String(error), report }, "crash");
+    const stack = sourceStack(error);
+    const report = writeCrashReport(folder, stack, lastInputs);
+    log.logger.error({ error: stack, report }, "crash");
     process.exit(exitStatus.crash);
   };
   process.on("uncaughtException", (error) => crash(error, []));
@@ -87,11 +89,10 @@ function openLogOf(config: RouterConfig): RouterLog {
 const bytesShown = 256;
 
 /** Writes the error and the last inputs to a file. Returns its path; undefined: the file could not be written. */
-function writeCrashReport(folder: string, error: unknown, lastInputs: readonly RememberedInput[]): string | undefined {
+function writeCrashReport(folder: string, error: string, lastInputs: readonly RememberedInput[]): string | undefined {
   const file = `${folder}/crash-${process.pid}.json`;
-  const description = { error: error instanceof Error ? (error.stack ?? error.message) : String(error), lastInputs };
   try {
-    writeFileSync(file, `${JSON.stringify(description, showBytes, 2)}\n`, { mode: 0o600 });
+    writeFileSync(file, `${JSON.stringify({ error, lastInputs }, showBytes, 2)}\n`, { mode: 0o600 });
     return file;
   } catch {
     return undefined;
@@ -106,8 +107,7 @@ function showBytes(_key: string, value: unknown): unknown {
 
 if (import.meta.main)
   main().catch((error: unknown) => {
-    const known =
-      error instanceof WeaveError ? error : new WeaveError("ROUTER_FAULT", (error as Error).stack ?? String(error));
+    const known = error instanceof WeaveError ? error : new WeaveError("ROUTER_FAULT", sourceStack(error));
     announceFailure(paths, known);
     process.stderr.write(`${escapeLines(`weave: ${known.message} (${known.code})`)}\n`);
     const status = error instanceof WeaveError ? exitStatusOf(known.code) : exitStatus.crash;

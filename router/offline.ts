@@ -59,4 +59,4 @@ async function main(what: string | undefined): Promise<void> {
   clearLeftOver(paths);
 }
 
-if (import.meta.main) await main(process.argv[2]);
+if (import.meta.main) void main(process.argv[2]);

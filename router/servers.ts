@@ -10,6 +10,7 @@ import { type Handlers, type Route, routes } from "../api/routes.ts";
 import { createApiServer, listenOn } from "../api/server/http.ts";
 import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
+import { sourceStack } from "../host/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterLog } from "./log.ts";
 import { MapServer } from "./map/map-server.ts";
@@ -59,7 +60,7 @@ export class Servers {
       ...(await further()),
     });
     this.#add(await serveMetrics(config.metricsAt, { ready, reading }));
-    const onFault = (error: unknown) => log.logger.error({ error: (error as Error).stack }, "api-fault");
+    const onFault = (error: unknown) => log.logger.error({ error: sourceStack(error) }, "api-fault");
     const { name: self } = (await status()).router;
     this.#map = new MapServer({ port: config.mapPort, self, keyFile: paths.mapKey }, handlers, onFault);
     this.#beside.push(this.#map);

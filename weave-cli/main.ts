@@ -98,4 +98,9 @@ for (const stream of [process.stdout, process.stderr]) {
     if (error.code !== "EPIPE") throw error;
   });
 }
-process.exitCode = await run();
+// In case the event loop runs empty before the command is done.
+const unfinished = () => process.exit(exitStatuses.fault.status);
+process.once("beforeExit", unfinished);
+void run().then((status) => {
+  process.off("beforeExit", unfinished).exitCode = status;
+});

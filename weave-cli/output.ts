@@ -5,6 +5,7 @@
 import { problemOf } from "../api/error.ts";
 import { WeaveError } from "../base/error.ts";
 import { escapeControls, escapeLines } from "../base/printable.ts";
+import { sourceStack } from "../host/source-stack.ts";
 import { exitStatuses, exitStatusOf } from "./exit-code.ts";
 
 export interface OutputOptions {
@@ -57,7 +58,7 @@ export function reportError(error: unknown, json: boolean): number {
     const shown = known ? error : new WeaveError("CLI_FAULT", String(error));
     note(JSON.stringify(problemOf(shown, 0)));
   } else if (known) note(errorText(error));
-  else note(`weave: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
+  else note(`weave: ${sourceStack(error)}`);
   return known ? exitStatusOf(error.code) : exitStatuses.fault.status;
 }
 

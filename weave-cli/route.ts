@@ -1,8 +1,11 @@
 /** `weave route ...`. */
+
+import type { RoutesView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
+import { overlayBridge } from "../host/bridge.ts";
 import { explainingWait } from "./address-wait.ts";
 import { note, print } from "./output.ts";
-import { birdText, routesText } from "./routes-text.ts";
+import { routesText } from "./routes-text.ts";
 
 interface Json {
   readonly json?: boolean;
@@ -38,4 +41,11 @@ export async function list({ json = false, bird = false }: Json & { bird?: boole
   if (bird) return print({ json }, view, birdText);
   const datapath = view.mode === "routed" ? (await client.call("GET /v1/status")).datapath : undefined;
   print({ json }, view, () => routesText(view, datapath));
+}
+
+/** A static protocol for bird 2. Its routes lead to the bridge, so bird withdraws them when the bridge is gone. */
+function birdText({ exported }: RoutesView): string {
+  const routes = exported.map((block) => `  route ${block} via "${overlayBridge}";`);
+  const hint = "  # No routes: this host owns no addresses, or has no route of weave route add --two-way.";
+  return ["protocol static weave {", "  ipv4;", ...(routes.length > 0 ? routes : [hint]), "}"].join("\n");
 }

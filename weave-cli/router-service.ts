@@ -1,4 +1,4 @@
-/** Starts and ends the router: under systemd or, without systemd, under the supervisor (`router/supervisor.ts`). */
+/** Starts and ends the router: under systemd or, without systemd, under the supervisor (`router/supervisor.sh`). */
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
@@ -8,7 +8,7 @@ import { runPaths } from "../api/paths.ts";
 import type { StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
 import { placeFile } from "../host/place-file.ts";
-import { routerProgram } from "../host/program.ts";
+import { installation, routerProgram } from "../host/program.ts";
 import { run, runInBackground } from "../host/run.ts";
 import { cliError } from "./error.ts";
 import { endSupervisor, isAlive, supervisorPid } from "./processes.ts";
@@ -73,7 +73,8 @@ export const routerEnvironment = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_
 /** Returns its process id. */
 function startSupervisor(): Promise<number> {
   mkdirSync("/var/log/weave", { recursive: true, mode: 0o750 });
-  return runInBackground(process.execPath, routerProgram("supervisor"), {
+  const supervisor = [`${installation}/router/supervisor.sh`, runPaths(process.env).supervisorPid];
+  return runInBackground("sh", [...supervisor, process.execPath, ...routerProgram("main")], {
     logFile: supervisorLog,
     workingDirectory: "/",
     // As under systemd, only the stored proxy counts.

@@ -1,8 +1,7 @@
-/** Routes as text: those that hosts announce, those between the hosts of a routed mesh, and those for bird. */
+/** Routes as text: those that hosts announce, and those between the hosts of a routed mesh. */
 import type { RoutesView, RouteView } from "../api/announced-routes.ts";
 import { hostLabels } from "../api/host-label.ts";
 import type { DatapathView } from "../api/status.ts";
-import { overlayBridge } from "../host/bridge.ts";
 import { peer, table } from "./render.ts";
 
 /** `datapath`: only of a routed mesh. */
@@ -24,13 +23,6 @@ export function routesText({ routes, exported }: RoutesView, datapath: DatapathV
 function noteOf({ twoWay, conflict }: RouteView): string {
   const conflicts = conflict === null ? [] : [`only for containers: this host has its own route to ${conflict}`];
   return [...(twoWay ? ["two-way"] : []), ...conflicts].join("; ");
-}
-
-/** A static protocol for bird 2. Its routes lead to the bridge, so bird withdraws them when the bridge is gone. */
-export function birdText({ exported }: RoutesView): string {
-  const routes = exported.map((block) => `  route ${block} via "${overlayBridge}";`);
-  const hint = "  # No routes: this host owns no addresses, or has no route of weave route add --two-way.";
-  return ["protocol static weave {", "  ipv4;", ...(routes.length > 0 ? routes : [hint]), "}"].join("\n");
 }
 
 const hostsShown = 3;

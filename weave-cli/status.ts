@@ -4,7 +4,6 @@ import { WeaveClient } from "../api/client.ts";
 import { whyNotReady } from "../api/readiness.ts";
 import type { ReadyView, StatusView } from "../api/status.ts";
 import { WeaveError } from "../base/error.ts";
-import { list as listNames } from "./dns.ts";
 import { cliError } from "./error.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { type Summary, summaryText } from "./hosts-text.ts";
@@ -36,7 +35,7 @@ export async function status(view: string | undefined, options: StatusOptions): 
   if (options.ready === true || options.wait !== undefined) return showReady(options);
   if (view === undefined) return print(output, await summaryOf(client), summaryText);
   // Weave Net's name for `weave dns ls`.
-  if (view === "dns") return listNames(options);
+  if (view === "dns") return (await import("./dns.ts")).list(options);
   if (view === "multicast") return print(output, await client.call("GET /v1/multicast"), multicastText);
   if (!isPart(view)) {
     throw new WeaveError(

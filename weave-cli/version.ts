@@ -1,20 +1,14 @@
 /** `weave version`: the versions of the command and of the running router. */
-import { readFileSync } from "node:fs";
 import { WeaveClient } from "../api/client.ts";
+import { version as command } from "../api/version.ts";
 import { WeaveError } from "../base/error.ts";
 import { print } from "./output.ts";
 
 export async function version(options: { readonly json?: boolean }): Promise<void> {
-  const command = commandVersion();
   const router = await routerVersion();
   print({ json: options.json ?? false }, { command, router }, (both) =>
     [`weave command ${both.command}`, `weave router ${both.router ?? "not running"}`].join("\n"),
   );
-}
-
-/** The version of the command. */
-export function commandVersion(): string {
-  return (JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")) as { version: string }).version;
 }
 
 async function routerVersion(): Promise<string | null> {

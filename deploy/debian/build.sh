@@ -32,6 +32,8 @@ cp "$work/node_modules/$node/LICENSE" "$place/node_modules/$node/"
 install -m 755 "$work/node_modules/$node/bin/node" "$place/node_modules/$node/bin/"
 
 sh deploy/package/build.sh "$place" "$architecture"
+# Symbols take 18 MB. The line above has installed the tools for another architecture.
+"$(echo "$architecture" | sed 's/amd64/x86_64/; s/arm64/aarch64/')-linux-gnu-strip" "$place/node_modules/$node/bin/node"
 ln -s ../libexec/weave/weave "$tree/usr/bin/weave"
 mkdir -p "$tree/usr/libexec/netavark"
 ln -s ../weave/build/weave-cni "$tree/usr/libexec/netavark/weave"

@@ -5,7 +5,7 @@
  * already in TREE. The output is reproducible in any directory.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, RUNTIME_MODULE_ID } from "rolldown";
 import { boringSslPart, linkedParts, npmPart, pageParts, writeInventory } from "./inventory.ts";
@@ -14,11 +14,9 @@ import { boringSslPart, linkedParts, npmPart, pageParts, writeInventory } from "
 const programs = [
   "weave-cli/main.ts",
   "router/main.ts",
-  "router/supervisor.ts",
   "router/offline.ts",
   "router/state-check.ts",
   "datapath/process.js",
-  "features/dns/thread.ts",
   "weave-cli/lab/map-door-program.ts",
   "weave-cli/lab/nat-probe-program.ts",
 ];
@@ -47,7 +45,24 @@ async function bundle(): Promise<ReadonlySet<string>> {
     cwd: root,
     platform: "node",
     input: Object.fromEntries(programs.map((program) => [program.replace(/\.[jt]s$/, ""), program])),
-    output: { dir: tree, entryFileNames: "[name].js", chunkFileNames: "shared/[name]-[hash].js" },
+    transform: { define: { "import.meta.main": "require.main === module" } },
+    output: {
+      dir: tree,
+      entryFileNames: "[name].js",
+      chunkFileNames: "shared/[name]-[hash].js",
+      // Node loads CommonJS faster, and fewer of its own modules with it (decision 0101).
+      format: "cjs",
+      strict: true,
+      dynamicImportInCjs: false,
+      // V8 keeps the source in memory, with two bytes a character if a single one needs them.
+      minify: true,
+      charset: "ascii",
+      comments: false,
+      // For host/source-stack.ts.
+      sourcemap: "hidden",
+      sourcemapExcludeSources: true,
+      sourcemapPathTransform: (source, map) => relative(root, resolve(dirname(map), source)),
+    },
   });
   const modules = output.flatMap((file) => (file.type === "chunk" ? file.moduleIds : []));
   return new Set(modules.flatMap((module) => packageOf(module) ?? []));
@@ -68,7 +83,7 @@ function writeManifest(): void {
     version,
     description,
     license,
-    type: "module",
+    type: "commonjs",
     bin: { weave: "weave" },
     man: readdirSync(join(tree, "man")).map((page) => `man/${page}`),
     os: ["linux"],

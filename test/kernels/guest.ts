@@ -72,4 +72,5 @@ async function bundle(testFile: string, workFolder: string, program: string): Pr
     plugins: [{ name: "runner", resolveId }],
     output: { file: program, codeSplitting: false },
   });
+  writeFileSync(join(dirname(program), "package.json"), '{"type": "module"}');
 }

@@ -117,12 +117,9 @@ interface Bill {
 /** Checks that the bill lists everything in the folder `tree`, and that `licenses` has the licence of each part. */
 export function expectInventory(tree: string, billFile: string, licensesFile: string): void {
   const { components } = JSON.parse(readFileSync(billFile, "utf8")) as Bill;
-  // The bundler writes a comment with the path before each module, except for some that are used in one place.
-  const bundled = globSync("**/*.js", { cwd: tree }).flatMap((file) =>
-    [...readFileSync(join(tree, file), "utf8").matchAll(/^\/\/ (?:.*\/)?node_modules\/((?:@[^/\n]+\/)?[^/\n]+)/gm)].map(
-      ([, name = ""]) => name,
-    ),
-  );
+  const bundled = globSync("**/*.js.map", { cwd: tree })
+    .flatMap((file) => (JSON.parse(readFileSync(join(tree, file), "utf8")) as { sources: string[] }).sources)
+    .flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? []);
   expect(bundled).toContain("commander");
   const packages = join(tree, "node_modules");
   const installed = existsSync(packages) ? readdirSync(packages) : [];

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
+import { exitStatuses } from "../../weave-cli/exit-code.ts";
 import { programOf } from "../lab/mesh-lab.ts";
 import { startPing, stopPings } from "../lab/ping-stream.ts";
 import {
@@ -53,6 +54,13 @@ describe("the Debian package", () => {
     ])
       expect(stdout).toContain(`.${path}`);
     expect(stdout).not.toMatch(/\.ts$|\.test\.|\/vitest\//m);
+  });
+
+  test("names the source files in a stack trace", async () => {
+    const fault = "process.stdout.write = () => { throw new Error('fault') }; require(process.argv[1])";
+    const words = ["--eval", fault, join(files, "usr/libexec/weave/weave-cli/main.js"), "version"];
+    const { stderr } = await run(process.execPath, words, { acceptStatus: [exitStatuses.fault.status] });
+    expect(stderr).toMatch(/\(weave-cli\/output\.ts:\d+:\d+\).*\(weave-cli\/version\.ts:/s);
   });
 
   test("lists what is inside, with all licences", () => {

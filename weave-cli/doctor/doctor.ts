@@ -18,6 +18,7 @@ import type { TraceView } from "../../api/diagnosis.ts";
 import { configFile } from "../../api/launch-options.ts";
 import type { ReportView } from "../../api/report.ts";
 import type { StatusView } from "../../api/status.ts";
+import { version } from "../../api/version.ts";
 import { type Cidr, parseCidr, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { routerProgram } from "../../host/program.ts";
@@ -25,7 +26,6 @@ import { run } from "../../host/run.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
-import { commandVersion } from "../version.ts";
 import { containerFindings } from "./container-probes.ts";
 import { entranceFindings } from "./entrance-probes.ts";
 import { causesFirst, type Finding, type FindingLevel, fail, ok, warn } from "./finding.ts";
@@ -239,7 +239,7 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     status: await client.call("GET /v1/status"),
     ready,
     router,
-    version: commandVersion(),
+    version,
     probes: probes.toSorted((a, b) => (a.to.nickname < b.to.nickname ? -1 : 1)),
     unprobed: connected.length - Math.min(connected.length, probedMax),
   };

@@ -46,8 +46,8 @@ const serverPatienceMs = 20_000;
 let nextId = 1;
 
 const [role, ...addresses] = process.argv.slice(2);
-if (role === "serve") await serve(addresses);
-else process.stdout.write(`${JSON.stringify(await ask(addresses))}\n`, () => process.exit(0));
+if (role === "serve") void serve(addresses);
+else void ask(addresses).then((found) => process.stdout.write(`${JSON.stringify(found)}\n`, () => process.exit(0)));
 
 async function serve(own: readonly string[]): Promise<void> {
   const sockets = await Promise.all(
