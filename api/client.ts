@@ -2,6 +2,7 @@
  * The client of the router's API: JSON over HTTP on its unix socket. Every call has a time limit. Every failure is a `WeaveError`,
  * with the code and the message of the router if it answered.
  */
+import { connect } from "node:net";
 import { WeaveError } from "../base/error.ts";
 import { apiError, isProblem, unreachableError } from "./error.ts";
 import type { EventView } from "./mesh-map.ts";
@@ -122,14 +123,12 @@ function exchange(socketPath: string, call: Call): Promise<{ readonly status: nu
       headers["content-type"] = "application/json";
       headers["content-length"] = Buffer.byteLength(payload);
     }
-    let settled: (() => void) | undefined = () => {};
     const settle = (then: () => void) => {
-      if (settled === undefined) return;
-      settled = undefined;
       clearTimeout(deadline);
       then();
     };
-    const sent = request({ socketPath, method, path, headers, agent: false }, (response) => {
+    // Without an agent, which takes milliseconds to find that the host's name is not an IPv6 address.
+    const sent = request({ createConnection: () => connect({ path: socketPath }), method, path, headers }, (response) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
       response.on("data", (chunk: Buffer) => {

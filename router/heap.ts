@@ -9,7 +9,8 @@ import type { Millis } from "../base/time.ts";
 export interface Heap {
   /** Bytes in use, garbage included. */
   used(): number;
-  collect(): void;
+  /** `isThorough`: also compact the heap and drop unused code, which takes several times as long. */
+  collect(isThorough: boolean): void;
 }
 
 export interface HeapKeeper {
@@ -29,7 +30,7 @@ const keeper =
   gc &&
   heapKeeper({
     used: () => process.memoryUsage().heapUsed,
-    collect: () => gc({ execution: "sync", type: "major" }),
+    collect: (isThorough) => gc({ execution: "sync", type: "major", flavor: isThorough ? "last-resort" : "regular" }),
   });
 
 /** Needs Node's `--expose-gc`; does nothing without. */
@@ -47,7 +48,8 @@ export function heapKeeper(heap: Heap): HeapKeeper {
   const collectFrom = (garbageBytes: number, usedBytesMax: number) => {
     const used = heap.used();
     if (used > usedBytesMax || used - kept < garbageBytes) return;
-    heap.collect();
+    // The launch leaves 5 MB that an ordinary collection does not return.
+    heap.collect(kept === 0 && used < smallBytesMax / 2);
     kept = heap.used();
   };
   return {

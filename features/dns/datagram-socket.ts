@@ -31,7 +31,7 @@ export class DatagramSocket {
 
   /** Drops the datagram if it cannot be sent at once. @throws for port 0 */
   send(datagram: Uint8Array, port: number, address: string): void {
-    this.#socket?.send(datagram, port, address, () => {});
+    this.#socket?.send(datagram, port, address);
     if (this.#socket === undefined || this.#socket.getSendQueueCount() === 0) return;
     this.close();
     try {
@@ -39,7 +39,7 @@ export class DatagramSocket {
     } catch {
       this.#handlers.failed();
     }
-    this.#socket?.send(datagram, port, address, () => {});
+    this.#socket?.send(datagram, port, address);
   }
 
   close(): void {

@@ -51,7 +51,7 @@ export function passedOn(query: Buffer): Buffer | undefined {
 /** The same answer with the number of another client's question. */
 export function numberedAs(query: Buffer, answer: Uint8Array): Buffer {
   const copy = Buffer.from(answer);
-  query.copy(copy, 0, 0, 2);
+  copy.writeUInt16BE(query.readUInt16BE());
   return copy;
 }
 

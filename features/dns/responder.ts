@@ -66,7 +66,7 @@ export class Responder {
     const kept = key === undefined ? undefined : this.#find(key);
     if (kept !== undefined) {
       this.onUse?.(kept.pages);
-      return { ...kept.response, bytes: numberedAs(query, kept.response.bytes) };
+      return { kind: "answer", isName: kept.response.isName, bytes: numberedAs(query, kept.response.bytes) };
     }
     const packet = read(query);
     const [question] = packet?.questions ?? [];
