@@ -123,37 +123,30 @@ function exchange(socketPath: string, call: Call): Promise<{ readonly status: nu
       headers["content-type"] = "application/json";
       headers["content-length"] = Buffer.byteLength(payload);
     }
-    const settle = (then: () => void) => {
-      clearTimeout(deadline);
-      then();
-    };
     // Without an agent, which takes milliseconds to find that the host's name is not an IPv6 address.
-    const sent = request({ createConnection: () => connect({ path: socketPath }), method, path, headers }, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on("data", (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > answerBytesMax) sent.destroy(new Error("the answer is too long"));
-        else chunks.push(chunk);
-      });
-      response.on("error", (error) => settle(() => reject(unreachableError(socketPath, error))));
-      response.on("end", () =>
-        settle(() => resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString("utf8") })),
-      );
-    });
+    const sent = request(
+      { createConnection: () => connect({ path: socketPath }), method, path, headers },
+      (response) => {
+        const chunks: Buffer[] = [];
+        let bytes = 0;
+        response.on("data", (chunk: Buffer) => {
+          bytes += chunk.length;
+          if (bytes > answerBytesMax) sent.destroy(new Error("the answer is too long"));
+          else chunks.push(chunk);
+        });
+        response.on("error", (error) => reject(unreachableError(socketPath, error)));
+        response.on("end", () =>
+          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString("utf8") }),
+        );
+      },
+    );
     const deadline = setTimeout(() => {
-      settle(() =>
-        reject(
-          apiError("API_TIMEOUT", `the router did not answer ${method} ${path} within ${timeoutMs / 1000} s`, {
-            method,
-            path,
-            timeoutMs,
-          }),
-        ),
-      );
+      const text = `the router did not answer ${method} ${path} within ${timeoutMs / 1000} s`;
+      reject(apiError("API_TIMEOUT", text, { method, path, timeoutMs }));
       sent.destroy();
     }, timeoutMs);
-    sent.on("error", (error) => settle(() => reject(unreachableError(socketPath, error))));
+    sent.on("error", (error) => reject(unreachableError(socketPath, error)));
+    sent.on("close", () => clearTimeout(deadline));
     sent.end(payload);
   });
 }

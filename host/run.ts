@@ -9,6 +9,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
+import { constants } from "node:os";
 import { hostError } from "./error.ts";
 import { installCommand } from "./packages.ts";
 
@@ -163,7 +164,9 @@ export async function runInForeground(
     child = started;
     return await new Promise<number>((resolve, reject) => {
       started.once("error", (error) => reject(missing(command, error)));
-      started.once("exit", (status, signal) => resolve(status ?? 128 + signalNumber(signal)));
+      started.once("exit", (status, signal) =>
+        resolve(status ?? 128 + (signal === null ? 0 : constants.signals[signal])),
+      );
     });
   } finally {
     for (const signal of passed) process.off(signal, pass);
@@ -230,21 +233,4 @@ function missing(program: string, error: Error): Error {
 
 function inNamespace(netns: string | undefined, command: string, args: readonly string[]): [string, ...string[]] {
   return netns === undefined ? [command, ...args] : ["nsenter", `--net=${netns}`, "--", command, ...args];
-}
-
-const signalNumbers: Readonly<Record<string, number>> = {
-  SIGHUP: 1,
-  SIGINT: 2,
-  SIGQUIT: 3,
-  SIGABRT: 6,
-  SIGKILL: 9,
-  SIGUSR1: 10,
-  SIGSEGV: 11,
-  SIGUSR2: 12,
-  SIGPIPE: 13,
-  SIGTERM: 15,
-};
-
-function signalNumber(signal: string | null): number {
-  return signal === null ? 0 : (signalNumbers[signal] ?? 0);
 }

@@ -1,3 +1,4 @@
+/** supervisor.sh, with scripts in place of the router. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";

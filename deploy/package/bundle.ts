@@ -16,7 +16,6 @@ const programs = [
   "router/main.ts",
   "router/offline.ts",
   "router/state-check.ts",
-  "datapath/process.js",
   "weave-cli/lab/map-door-program.ts",
   "weave-cli/lab/nat-probe-program.ts",
 ];

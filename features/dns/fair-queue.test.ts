@@ -1,3 +1,4 @@
+/** The limit of work in each turn, with a simulated clock. */
 import { afterEach, expect, test, vi } from "vitest";
 import { FairQueue } from "./fair-queue.ts";
 

@@ -151,7 +151,7 @@ export class HostNames {
     if ([...this.#own.values()].some(({ owner }) => owner === containerId)) this.#keepAttached().catch(() => {});
   }
 
-  /** Sends each container's networks to the name server. Without separate networks it does not ask the kernel. */
+  /** Gives each container's networks to the name server. Without separate networks it does not ask the kernel. */
   readonly readClients = sharedTurns(async () => {
     const { ipv6Prefix } = this.#ports.ipam();
     const subnets = this.#ports.networks
