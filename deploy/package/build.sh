@@ -25,6 +25,8 @@ done
 cp build/*.bpf.o "$tree/build/"
 cp -r deploy/systemd deploy/monitoring "$tree/deploy/"
 cp -r build/map "$tree/build/"
+install -D -m 644 -t "$tree/datapath" datapath/process.js datapath/process-stream.js
+echo '{"type": "module"}' >"$tree/datapath/package.json"
 cp -r README.md CHANGELOG.md LICENSE docs "$tree/"
 install -m 755 weave "$tree/"
 install -D -t "$tree/router" router/supervisor.sh
