@@ -177,7 +177,9 @@ test("NetworkPolicy decides who reaches pods, by themselves and by their Service
     const isClosed = async () => !(await reaches(stranger, pod?.status.podIP ?? ""));
     await until(isClosed, { what: "the policy", timeoutMs: 60_000, everyMs: 300 });
   }
-  expect(await reaches(others[1], `${spec.clusterIP}:${servicePort}`)).toBe(false);
+  // The Service may choose the asking pod, which always reaches itself.
+  const answer = await ask(`${spec.clusterIP}:${servicePort}`, others[1]?.metadata.name).catch(() => undefined);
+  expect([undefined, others[1]?.spec.nodeName]).toContain(answer?.node);
   expect(await reaches(undefined, `${addressOf("h1")}:${nodePorts.ownNode}`)).toBe(false);
   await askAll(`${spec.clusterIP}:${servicePort}`, friend?.metadata.name);
   await kubectl("delete", "networkpolicy", "friends");
