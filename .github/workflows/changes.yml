@@ -26,4 +26,6 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          # With tags, for the tests against the previous release.
+          fetch-depth: 0
       - run: bash .ci/run

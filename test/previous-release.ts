@@ -1,0 +1,37 @@
+/** The release with which this tree must stay compatible (docs/compatibility.md), from the repository's history. */
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+
+/** False in a shallow clone, which lacks the previous release. */
+export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false";
+
+/**
+ * The tag of the newest release before HEAD, so that a release is not compared with itself. Without one, the commit that made
+ * the formats final: the last one that changed this file.
+ */
+export function previousRelease(): string {
+  const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");
+  return (
+    tags.find((name) => /^v\d+\.\d+\.\d+$/.test(name)) ??
+    git("log", "-1", "--format=%H", "--", "test/previous-release.ts")
+  );
+}
+
+/** The paths of that release's files that match `pattern`. */
+export function releasedFiles(pattern: RegExp): readonly string[] {
+  return git("ls-tree", "-r", "--name-only", previousRelease())
+    .split("\n")
+    .filter((path) => pattern.test(path));
+}
+
+export function releasedText(path: string): string {
+  return git("show", `${previousRelease()}:${path}`);
+}
+
+function git(...words: readonly string[]): string {
+  return execFileSync("git", words, {
+    cwd: join(import.meta.dirname, ".."),
+    encoding: "utf8",
+    maxBuffer: 2 ** 26,
+  }).trim();
+}
