@@ -1,8 +1,8 @@
 # Builds the native parts into build/. `./weave` runs it when a source has changed.
 #
 #   make             the parts that ship, and build/compile_commands.json for clangd
-#   make testing     also the addons that only tests load, in build/testing
-#   make sanitized   the datapath's addons and fuzzers with AddressSanitizer and UndefinedBehaviorSanitizer, in build/sanitized
+#   make testing     also the parts that only tests use, in build/testing
+#   make sanitized   the datapath, its test hooks and fuzzers with AddressSanitizer and UndefinedBehaviorSanitizer, in build/sanitized
 #   make format      formats C and C++
 #   make lint        checks their format, and runs cppcheck
 
@@ -37,39 +37,50 @@ flags.datapath/native/aead_boringssl.cc := -isystem build/boringssl/include
 link = @echo "link $@" && mkdir -p $(@D) && \
   $(CXX) $(sanitize) -Wl,-z,relro,-z,now -Wl,--gc-sections $(filter %.o,$^) $1 -o $@.new && mv $@.new $@
 
-all: $(addprefix $(out)/,datapath.node host.node weave-attach weave-cni weave-line compile_commands.json) ; @:
+all: $(addprefix $(out)/,datapath.node host.node weave-attach weave-cni weave-datapath weave-line compile_commands.json) ; @:
 testing: all datapath ; @:
 
 $(sources:%.cc=$(out)/objects/%.o): $(out)/objects/%.o: %.cc Makefile
 	@echo "compile $<" && mkdir -p $(@D) && $(CXX) $(call flags,$<) -MMD -MP -c $< -o $@
 -include $(sources:%.cc=$(out)/objects/%.d)
 
-# The datapath encrypts with BoringSSL if `./weave --install boringssl` has built it, and otherwise with the OpenSSL inside Node.
-thread := $(call objects,datapath/native,addon.cc aead_%.cc)
+# The datapath encrypts with BoringSSL if `./weave --install boringssl` has built it, and otherwise with Debian's OpenSSL.
+thread := $(call objects,datapath/native,addon%.cc addon.cc aead_%.cc main.cc)
 openssl := $(call object,datapath/native/aead_openssl)
 cipher := $(openssl)
+linkage := -lcrypto
 ifneq ($(wildcard build/boringssl),)
 cipher := $(call object,datapath/native/aead_boringssl) build/boringssl/boringssl.o
+# Static: it takes less memory, and makes the same system calls on every distribution.
+linkage := $(if $(sanitize),,-static-pie)
 $(call object,datapath/native/aead_boringssl): build/boringssl/boringssl.o
 build/boringssl/boringssl.o: datapath/native/boringssl.sh
 	sh $< && touch $@
 else
 sources := $(filter-out %/aead_boringssl.cc,$(sources))
 endif
-# Changes when the choice changes, so that the addons link again.
+# Changes when the choice changes, so that the datapath links again.
 $(out)/objects/cipher: always
 	@mkdir -p $(@D) && { echo '$(cipher)' | cmp -s - $@ || echo '$(cipher)' >$@; }
 
-addons := $(addprefix $(out)/,datapath.node testing/datapath-openssl.node testing/hooks.node testing/hooks-openssl.node)
-datapath: $(addons) ; @:
-$(out)/datapath.node: $(call object,datapath/native/addon) $(cipher) $(out)/objects/cipher
-$(out)/testing/datapath-openssl.node: $(call object,datapath/native/addon) $(openssl)
-$(out)/testing/hooks.node: $(call objects,datapath/native/testing) $(cipher) $(out)/objects/cipher
-$(out)/testing/hooks-openssl.node: $(call objects,datapath/native/testing) $(openssl)
+main := $(call object,datapath/native/main)
+values := $(call object,datapath/native/addon_values)
+hooks := $(out)/testing/hooks.node $(out)/testing/hooks-openssl.node
+datapath: $(addprefix $(out)/,weave-datapath testing/weave-datapath-openssl testing/confine) $(hooks) ; @:
+$(out)/weave-datapath: $(main) $(thread) $(cipher) $(out)/objects/cipher
+	$(call link,-l:libsodium.a $(linkage))
+$(out)/datapath.node: $(foreach name,addon tap_handover tap_device,$(call object,datapath/native/$(name))) $(values)
+	$(call link,-shared)
+$(out)/testing/weave-datapath-openssl: $(main) $(thread) $(openssl)
+	$(call link,-l:libsodium.a -lcrypto)
+$(out)/testing/confine: $(call object,datapath/native/testing/confine) $(call object,datapath/native/sandbox)
+	$(call link)
+$(out)/testing/hooks.node: $(cipher) $(out)/objects/cipher
+$(out)/testing/hooks-openssl.node: $(openssl)
 # -Bsymbolic binds libsodium and BoringSSL inside the addon. Node has functions of the same names.
-addon_flags := -shared -Wl,-Bsymbolic -Wl,--exclude-libs,ALL -l:libsodium.a -lpthread
-$(addons): $(thread)
-	$(call link,$(addon_flags))
+hooks_flags := -shared -Wl,-Bsymbolic -Wl,--exclude-libs,ALL -l:libsodium.a
+$(hooks): $(call object,datapath/native/testing/hooks) $(values) $(thread)
+	$(call link,$(hooks_flags))
 
 $(out)/host.node: $(call objects,host/native,attach.cc bpf.cc)
 	$(call link,-shared)
@@ -93,13 +104,12 @@ $(out)/%.bpf.o: host/native/%.bpf.c Makefile
 	@echo "compile $<" && clang -target bpf -O2 -g -fdebug-prefix-map="$$PWD"=. -Wall -Wextra -Werror \
 	  -idirafter /usr/include/$(shell uname -m)-linux-gnu -c $< -o $@.new && mv $@.new $@
 
-# process.js loads ../build/datapath.node, hence the layout. The check vptr makes system calls that the sandbox refuses.
+# The check vptr makes system calls that the sandbox refuses.
 sanitized:
-	@mkdir -p build/sanitized/datapath && cp datapath/process.js datapath/process-stream.js build/sanitized/datapath/
-	@$(MAKE) datapath fuzzers out=build/sanitized/build optimize='-O1 -g -fno-omit-frame-pointer -D_GLIBCXX_ASSERTIONS' \
+	@$(MAKE) datapath fuzzers out=build/sanitized optimize='-O1 -g -fno-omit-frame-pointer -D_GLIBCXX_ASSERTIONS' \
 	  sanitize='-fsanitize=address,undefined -fno-sanitize=vptr -fno-sanitize-recover=all'
 fuzzers: $(patsubst datapath/native/%.cc,$(out)/%,$(wildcard datapath/native/fuzz/*.cc)) ; @:
-$(out)/fuzz/%: $(call object,datapath/native/fuzz/%) $(filter-out %/addon_values.o,$(thread)) $(openssl)
+$(out)/fuzz/%: $(call object,datapath/native/fuzz/%) $(thread) $(openssl)
 	$(call link,-l:libsodium.a -lcrypto -lpthread)
 
 command = {"directory": "$(CURDIR)", "file": "$1", "command": "g++ $(call flags,$1) -c $1"}

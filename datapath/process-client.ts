@@ -10,7 +10,7 @@ import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
 import { type FromProcess, readEvent, type ToProcess } from "./process-messages.ts";
-import { encodeBatch, MessageReader } from "./process-stream.js";
+import { encodeBatch, MessageReader } from "./process-stream.ts";
 
 /** A line from the process: counters of the largest mesh fit in it. */
 const lineBytesMax = 16 << 20;
@@ -34,10 +34,10 @@ export interface ProcessOptions {
   readonly underlayMtu: number;
   /** Gives it a packet socket for the kernel's own path. An attacker who took the process over could send any frame by it. */
   readonly fastPath?: boolean;
-  /** Receives the process's few log lines, and Node's message when it crashes. */
+  /** Receives the process's few log lines. */
   readonly logFile: string;
-  /** The Node that runs it; the running one by default. */
-  readonly nodePath?: string;
+  /** The path of the program; this installation's by default. */
+  readonly program?: string;
 }
 
 export interface ProcessEvents {
@@ -99,7 +99,7 @@ export function handOverTap(socket: string, tap: string, network: number): void 
   if (problem !== "") throw new Error(problem);
 }
 
-/** The process's second socket, as process.js names it. */
+/** The process's second socket, as native/options.h names it. */
 export function tapSocketOf(socket: string): string {
   return `${socket}.taps`;
 }
@@ -113,27 +113,22 @@ function lastLineOf(file: string): string {
   }
 }
 
+/** The program's arguments. */
+export function processFlags({ socket, tap, port, underlayMtu, fastPath }: ProcessOptions): readonly string[] {
+  const flags = ["--socket", socket, "--tap", tap, "--port", String(port), "--underlay-mtu", String(underlayMtu)];
+  return fastPath === true ? [...flags, "--fast-path"] : flags;
+}
+
 function spawnDetached(options: ProcessOptions): ChildProcess {
-  const entry = fileURLToPath(new URL("../datapath/process.js", import.meta.url));
+  const program = options.program ?? fileURLToPath(new URL("../build/weave-datapath", import.meta.url));
   rotate(options.logFile);
   const log = openSync(options.logFile, "a", 0o600);
-  const flags = ["--socket", options.socket, "--tap", options.tap, "--port", String(options.port)];
-  const child = spawn(
-    options.nodePath ?? process.execPath,
-    [
-      "--jitless",
-      // Its few lines of JSON need no more; the packet thread's memory is not JavaScript's.
-      "--max-old-space-size=64",
-      "--max-semi-space-size=1",
-      "--disable-warning=ExperimentalWarning",
-      entry,
-      ...flags,
-      "--underlay-mtu",
-      String(options.underlayMtu),
-      ...(options.fastPath === true ? ["--fast-path"] : []),
-    ],
-    { detached: true, stdio: ["ignore", log, log], cwd: "/", env: { PATH: process.env["PATH"] ?? "" } },
-  );
+  const child = spawn(program, processFlags(options), {
+    detached: true,
+    stdio: ["ignore", log, log],
+    cwd: "/",
+    env: {},
+  });
   closeSync(log);
   child.unref();
   return child;

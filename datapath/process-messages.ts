@@ -1,5 +1,5 @@
 /**
- * Messages between the router and the datapath process, over a unix socket (process-stream.js). The router pushes
+ * Messages between the router and the datapath process, over a unix socket (process-stream.ts). The router pushes
  * changes of tables. The process keeps the tables while no router runs, and reports them to one that connects
  * (`state`), so that the router pushes only the differences.
  *

@@ -1,7 +1,7 @@
 /** Lines and batches between router and datapath process. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { encodeBatch, MessageReader } from "./process-stream.js";
+import { encodeBatch, MessageReader } from "./process-stream.ts";
 
 const line = fc.string({ unit: "grapheme" }).map((text) => JSON.stringify(text));
 const batch = fc.record({ peer: fc.nat(), records: fc.uint8Array({ max: 11 }).map((bytes) => Buffer.from(bytes)) });

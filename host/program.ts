@@ -26,5 +26,5 @@ export function routerProgram(name: string): readonly string[] {
 
 /** Whether a word of a command line is the path of that program, of any installation and release. */
 export function isProgram(word: string, name: string): boolean {
-  return ["ts", "js", "sh"].some((ending) => word.endsWith(`/${name}.${ending}`));
+  return ["", ".ts", ".js", ".sh"].some((extension) => word.endsWith(`/${name}${extension}`));
 }

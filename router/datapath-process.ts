@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../api/paths.ts";
 import type { FastPathMode } from "../datapath/kernel/fast-path.ts";
-import { ensureProcess, ProcessClient, type ProcessOptions } from "../datapath/process-client.ts";
+import { ensureProcess, ProcessClient, type ProcessOptions, processFlags } from "../datapath/process-client.ts";
 import { run } from "../host/run.ts";
 import { overlayTap } from "../host/tap.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -38,8 +38,7 @@ async function openDatapath(
   }
   const found = await ProcessClient.connect(options.socket, events).catch(() => undefined);
   if (found !== undefined) return { connection: found, started: false };
-  const flags = `--socket ${options.socket} --tap ${options.tap} --port ${options.port} --underlay-mtu ${options.underlayMtu}${options.fastPath === true ? " --fast-path" : ""}`;
-  writeFileSync(unit.flagsFile, `WEAVE_DATAPATH_FLAGS=${flags}\n`, { mode: 0o600 });
+  writeFileSync(unit.flagsFile, `WEAVE_DATAPATH_FLAGS=${processFlags(options).join(" ")}\n`, { mode: 0o600 });
   const isElsewhere = unit.name === "";
   if (!isElsewhere) await run("systemctl", ["start", unit.name], { timeoutMs: 30_000 });
   const patienceMs = isElsewhere ? elsewherePatienceMs : unitPatienceMs;

@@ -73,7 +73,6 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "crypto"],
     shells: {
       "process-client.ts": ["node:net", "node:child_process", "node:fs", "node:module", "node:path", "node:url"],
-      "process.js": ["node:net", "node:fs", "node:module", "node:path", "node:url", "node:util", "node:v8", "node:vm"],
     },
     packages: [protobuf, "valibot"],
   },

@@ -62,7 +62,7 @@ export async function installUnits(): Promise<void> {
       "SETUP_NOT_POSSIBLE",
       `a service cannot run from ${installation}, which is temporary or has special characters. Move it to a folder such as /opt/weave`,
     );
-  const outdated = [...unitTexts(installation, process.execPath)].filter(([unit, text]) => {
+  const outdated = [...unitTexts(installation)].filter(([unit, text]) => {
     const present = textOf(unit);
     return present === undefined || (present !== text && present.startsWith(mark));
   });
@@ -88,8 +88,8 @@ function textOf(unit: string): string | undefined {
   return existsSync(file) ? readFileSync(file, "utf8") : undefined;
 }
 
-/** The units as installed: the templates with the places of the installation and of Node filled in. */
-export function unitTexts(root: string, node: string): ReadonlyMap<string, string> {
-  const filled = (text: string) => mark + text.replaceAll("@root@", root).replaceAll("@node@", node);
+/** The units as installed: the templates with the place of the installation filled in. */
+export function unitTexts(root: string): ReadonlyMap<string, string> {
+  const filled = (text: string) => mark + text.replaceAll("@root@", root);
   return new Map(units.map((unit) => [unit, filled(readFileSync(`${templateFolder}/${unit}`, "utf8"))]));
 }

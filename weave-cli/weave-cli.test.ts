@@ -124,7 +124,7 @@ test("codes have their exit status", () => {
 test("the units pass systemd's own check, and are as closed as it can be", ({ skip }) => {
   if (spawnSync("systemd-analyze", ["--version"]).status !== 0) skip();
   const folder = mkdtempSync(`${tmpdir()}/weave-units-`);
-  const texts = unitTexts(installation, process.execPath);
+  const texts = unitTexts(installation);
   for (const [unit, text] of texts) writeFileSync(`${folder}/${unit}`, text);
   /** systemd's exposure score, of 100. The router needs its rights; the datapath process drops its own at the start. */
   const exposureMax: Readonly<Record<string, number>> = { "weave.service": 55, "weave-datapath.service": 40 };

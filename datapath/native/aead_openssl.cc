@@ -1,4 +1,4 @@
-// `Aead` by the OpenSSL inside Node, which exports its functions to addons.
+// `Aead` by the host's OpenSSL.
 #include <openssl/evp.h>
 
 #include <cstring>

@@ -316,15 +316,4 @@ std::function<void(Datapath &)> parseCommand(const std::string &line) {
   return found->second(message);
 }
 
-DatapathOptions parseOptions(const std::string &text) {
-  const Json from = Json::parse(text);
-  DatapathOptions options;
-  options.tap = weave::text(from, "tap");
-  options.tapSocket = weave::text(from, "tapSocket");
-  options.port = static_cast<uint16_t>(number(from, "port", 1, 65535));
-  options.underlayMtu = number(from, "underlayMtu", underlayMtuMin, underlayMtuMax);
-  options.fastPath = truth(from, "fastPath");
-  return options;
-}
-
 }  // namespace weave

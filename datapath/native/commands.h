@@ -11,7 +11,4 @@ namespace weave {
 // std::exception with the reason if it is not a valid command.
 std::function<void(Datapath &)> parseCommand(const std::string &line);
 
-// The options with which the process starts, as a JSON object. Throws likewise.
-DatapathOptions parseOptions(const std::string &text);
-
 }  // namespace weave

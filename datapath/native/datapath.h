@@ -1,7 +1,7 @@
 // The packet thread: TAP on one side, UDP on the other, the pushed tables between them. `Datapath` owns the parts and runs the
 // loop (loop.cc) and the timers (datapath.cc). datapath/README.md describes each part.
 //
-// JavaScript calls only `start`, `stop` and `post`. Events leave by the `Emit` that it gave, and the thread never waits for it.
+// The main thread only opens, starts, stops and posts. Events leave by the `Emit` that it gave, and never wait for it.
 #pragma once
 #include <pthread.h>
 
@@ -64,7 +64,9 @@ struct PeerEntry {
 class Datapath {
  public:
   Datapath(DatapathOptions given, Events::Emit emit) : options(std::move(given)), events(counters, emit) {}
-  // Opens TAP and UDP and starts the thread. Returns an error message, or "".
+  // Opens TAP and UDP, which needs rights. Returns an error message, or "".
+  std::string open();
+  // Starts the thread. Returns likewise.
   std::string start();
   // Ends the thread and waits for it.
   void stop();

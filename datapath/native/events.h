@@ -1,5 +1,5 @@
-// Events for the router, as datapath/process-messages.ts describes them; each method is named after one. JavaScript's thread
-// turns them into text (addon.cc), so that the packet thread spends less time here.
+// Events for the router, as datapath/process-messages.ts describes them; each method is named after one. The main thread
+// turns them into text (main.cc), so that the packet thread spends less time here.
 #pragma once
 #include <map>
 #include <vector>

@@ -24,11 +24,11 @@ constexpr uint64_t burstFrames = 16;
 
 }  // namespace
 
-std::string Datapath::start() {
+std::string Datapath::open() {
   std::string problem = taps.open(options.tap);
   if (problem.empty()) problem = udp.open(options.port);
   // Open it after the port, so that a second process fails there first.
-  if (problem.empty()) problem = networks.open(options.tapSocket);
+  if (problem.empty()) problem = networks.open(options.socket + ".taps");
   if (!problem.empty()) return problem;
   if (options.fastPath) fastPaths.open();
   wakeup_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -36,8 +36,12 @@ std::string Datapath::start() {
   const bool isWatching = poller.add(wakeup_, Poller::Kind::commands) && poller.add(udp.descriptor(), Poller::Kind::udp) &&
                           (fastPaths.descriptor() < 0 || poller.add(fastPaths.descriptor(), Poller::Kind::packets));
   if (!isWatching) return std::string("watch the sockets: ") + strerror(errno);
-  // Here, because the sandbox may be closed before the new thread runs.
+  // Here, because the sandbox would refuse it.
   requestShortSlice();
+  return "";
+}
+
+std::string Datapath::start() {
   const auto enter = [](void *self) -> void * {
     static_cast<Datapath *>(self)->run();
     return nullptr;

@@ -6,10 +6,10 @@
 namespace weave {
 
 struct DatapathOptions {
-  std::string tap;
-  // Path of the socket that takes the TAP devices of separate networks.
-  std::string tapSocket;
-  uint16_t port = 0;
+  // Path of the router's socket. The socket that takes the TAP devices of separate networks has ".taps" appended.
+  std::string socket;
+  std::string tap = "weave-tap";
+  uint16_t port = 6783;
   size_t underlayMtu = 1500;
   // Whether the kernel's own path may be used, which needs a packet socket.
   bool fastPath = false;

@@ -1,14 +1,12 @@
 #include "sandbox.h"
 
-#include <fcntl.h>
 #include <grp.h>
 #include <linux/audit.h>
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <netinet/in.h>
 #include <sched.h>
-#include <signal.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -35,73 +33,27 @@ constexpr unsigned ownArchitecture = AUDIT_ARCH_AARCH64;
 #error "the system call filter knows x86_64 and aarch64"
 #endif
 
-// The system calls of a warm Node (event loop, garbage collector, worker threads) and of the packet thread.
+// clang-format off
 const unsigned allowed[] = {
-    __NR_read,
-    __NR_write,
-    __NR_readv,
-    __NR_writev,
-    __NR_close,
-    __NR_lseek,
-    __NR_fstat,
-    __NR_munmap,
-    __NR_mremap,
-    __NR_madvise,
-    __NR_brk,
-    __NR_membarrier,
-    __NR_rt_sigaction,
-    __NR_rt_sigprocmask,
-    __NR_rt_sigreturn,
-    __NR_sigaltstack,
-    __NR_restart_syscall,
-    __NR_ppoll,
-    __NR_epoll_ctl,
-    __NR_epoll_pwait,
-    __NR_eventfd2,
-    __NR_getpid,
-    __NR_gettid,
-    __NR_getppid,
-    __NR_getuid,
-    __NR_geteuid,
-    __NR_getgid,
-    __NR_getegid,
-    __NR_futex,
-    __NR_sched_yield,
-    __NR_sched_getaffinity,
-    __NR_getcpu,
-    __NR_set_robust_list,
-#ifdef __NR_rseq
-    __NR_rseq,
-#endif
-    __NR_nanosleep,
-    __NR_clock_nanosleep,
-    __NR_clock_gettime,
-    __NR_clock_getres,
-    __NR_gettimeofday,
-    __NR_getrandom,
-    __NR_getrusage,
-    __NR_sysinfo,
-    __NR_exit,
-    __NR_exit_group,
-    __NR_sendto,
-    __NR_recvfrom,
-    __NR_sendmsg,
-    __NR_recvmsg,
-    __NR_sendmmsg,
-    __NR_recvmmsg,
-    __NR_accept4,
-    __NR_accept,
-    __NR_shutdown,
-    __NR_getsockopt,
-    __NR_setsockopt,
-    __NR_getsockname,
-    __NR_getpeername,
+    // Open descriptors.
+    __NR_read, __NR_write, __NR_readv, __NR_writev, __NR_sendto, __NR_recvfrom, __NR_sendmsg, __NR_recvmsg, __NR_recvmmsg,
+    __NR_accept4, __NR_close, __NR_ppoll, __NR_epoll_ctl,
 #if defined(__x86_64__)
-    __NR_poll,
     __NR_epoll_wait,
-    __NR_time,
+#else
+    __NR_epoll_pwait,
+#endif
+    // Memory.
+    __NR_brk, __NR_munmap, __NR_madvise,
+    // Threads.
+    __NR_futex, __NR_rseq, __NR_rt_sigprocmask, __NR_sched_yield, __NR_restart_syscall, __NR_exit, __NR_exit_group,
+    // Time, random numbers, and the process id for the router.
+    __NR_clock_gettime, __NR_clock_nanosleep, __NR_getrandom, __NR_getpid,
+#ifdef __SANITIZE_ADDRESS__
+    __NR_gettid, __NR_sched_getaffinity, __NR_sigaltstack,
 #endif
 };
+// clang-format on
 
 constexpr sock_filter load(unsigned offset) { return {BPF_LD | BPF_W | BPF_ABS, 0, 0, offset}; }
 constexpr sock_filter answer(unsigned action) { return {BPF_RET | BPF_K, 0, 0, action}; }
@@ -141,27 +93,17 @@ std::vector<sock_filter> filter() {
   allowWhen(&program, __NR_clone, 0, CLONE_THREAD | CLONE_NEWUSER | CLONE_NEWNET, {CLONE_THREAD});
   program.push_back({BPF_JMP | BPF_JEQ | BPF_K, 0, 1, __NR_clone3});
   program.push_back(answer(SECCOMP_RET_ERRNO | ENOSYS));
-  // A signal to a thread of ours and to no other process.
-  allowWhen(&program, __NR_tgkill, 0, ~0U, {static_cast<unsigned>(getpid())});
-  // Not F_SETOWN, which would signal others when a descriptor is ready.
-  allowWhen(&program, __NR_fcntl, 1, ~0U, {F_GETFL, F_SETFL, F_GETFD, F_SETFD, F_DUPFD_CLOEXEC});
-  allowWhen(&program, __NR_ioctl, 1, ~0U, {FIONBIO, FIOCLEX, FIONREAD});
+  allowWhen(&program, __NR_setsockopt, 2, ~0U, {IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, IPV6_MTU});
   allowWhen(&program, __NR_prctl, 0, ~0U, {PR_SET_NAME});
   program.push_back(answer(deny));
   return program;
 }
 
-// TSYNC puts the filter, and no_new_privs with it, on all threads at once.
-std::string install(const std::vector<sock_filter> &instructions);
-
 std::string failure(const char *what) { return std::string(what) + ": " + strerror(errno); }
 
 std::string install(const std::vector<sock_filter> &instructions) {
   const sock_fprog program = {static_cast<unsigned short>(instructions.size()), const_cast<sock_filter *>(instructions.data())};
-  const long result = syscall(__NR_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program);
-  if (result > 0) return "the system call filter was refused by thread " + std::to_string(result);
-  if (result < 0) return failure("install the system call filter");
-  return "";
+  return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) < 0 ? failure("install the system call filter") : "";
 }
 
 bool hasCapabilities() {
@@ -174,7 +116,7 @@ bool hasCapabilities() {
 }  // namespace
 
 std::string enterSandbox() {
-  // libc applies these calls to every thread. The kernel then clears all capability sets but the bounding set (`prepareSandbox`).
+  // The kernel then clears the capabilities.
   if (geteuid() == 0) {
     if (setgroups(0, nullptr) < 0) return failure("leave all groups");
     if (setresgid(ownId, ownId, ownId) < 0) return failure("change the group");
@@ -185,25 +127,6 @@ std::string enterSandbox() {
   if (prctl(PR_SET_DUMPABLE, 0) < 0) return failure("forbid core dumps");
   if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return failure("refuse new privileges");
   return install(filter());
-}
-
-std::string prepareSandbox() {
-  for (int capability = 0; capability <= 63; capability++) {
-    // To attach to the TAP and steer its queues, size the socket's buffers and open the packet socket, and to change the user.
-    if (capability == CAP_NET_ADMIN || capability == CAP_BPF || capability == CAP_NET_RAW || capability == CAP_SETUID ||
-        capability == CAP_SETGID) {
-      continue;
-    }
-    // EINVAL: the kernel has no such capability. EPERM: we are not root, and have nothing to lose.
-    if (prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) < 0 && errno != EINVAL && errno != EPERM) {
-      return failure("bound the capabilities");
-    }
-  }
-  if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return failure("refuse new privileges");
-  return install({load(offsetof(seccomp_data, nr)),
-                  {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, __NR_io_uring_setup},
-                  answer(SECCOMP_RET_ERRNO | ENOSYS),
-                  answer(SECCOMP_RET_ALLOW)});
 }
 
 }  // namespace weave

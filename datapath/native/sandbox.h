@@ -6,11 +6,7 @@
 
 namespace weave {
 
-// The first step, before the process executes itself anew: keeps only a few capabilities, and makes io_uring unavailable, because
-// a ring that Node's event loop opened at its start would bypass the later filter. Returns an error message, or "".
-std::string prepareSandbox();
-
-// The second step. Irreversible; call it on the main thread when all threads run. Returns an error message, or "".
+// Irreversible. Call it before the process has a second thread. Returns an error message, or "".
 std::string enterSandbox();
 
 }  // namespace weave

@@ -7,7 +7,7 @@
 namespace weave {
 namespace {
 
-// The same as in process-stream.js and mesh/wire.ts.
+// The same as in router_socket.cc, process-stream.ts and mesh/wire.ts.
 constexpr size_t batchBytesMax = 66'000;
 // The same as in mesh/connections/records-in-flight.ts.
 constexpr size_t shortBytesMax = 512;

@@ -9,7 +9,7 @@ const isSanitized = process.env["WEAVE_TEST_SANITIZED"] === "1";
 /** Builds the addon if a source has changed, and returns its path. `hooks` has the same cipher library as the product. */
 export function buildHooks(name: "hooks" | "hooks-openssl" = "hooks"): string {
   execFileSync("make", ["-s", "-C", root, isSanitized ? "sanitized" : "testing"]);
-  return join(root, isSanitized ? "build/sanitized" : "", `build/testing/${name}.node`);
+  return join(root, isSanitized ? "build/sanitized" : "build", `testing/${name}.node`);
 }
 
 /** The caller declares the functions that it uses. */

@@ -38,10 +38,10 @@ ln -s ../libexec/weave/weave "$tree/usr/bin/weave"
 mkdir -p "$tree/usr/libexec/netavark"
 ln -s ../weave/build/weave-cni "$tree/usr/libexec/netavark/weave"
 for unit in deploy/systemd/*.service; do
-  sed -e "s|@root@|/usr/libexec/weave|g" -e "s|@node@|/usr/libexec/weave/node_modules/$node/bin/node|g" "$unit" >"$units/${unit##*/}"
+  sed -e "s|@root@|/usr/libexec/weave|g" "$unit" >"$units/${unit##*/}"
 done
-libraries=$(sed -En 's,.*"purl": "[^#]*/((node-linux|boring|libsodium)[^"#]*).*,\1,p' "$place/sbom.cdx.json" | paste -sd,)
-printf '%s\n' '# An upgrade restarts this unit only if the version of Node, BoringSSL or libsodium changes.' \
+libraries=$(sed -En 's,.*"purl": "[^#]*/((boring|libc6|libsodium)[^"#]*).*,\1,p' "$place/sbom.cdx.json" | paste -sd,)
+printf '%s\n' '# An upgrade restarts this unit only if the version of BoringSSL, glibc or libsodium changes.' \
   "Environment=WEAVE_LIBRARIES=$libraries" >>"$units/weave-datapath.service"
 ./weave completion bash >"$share/bash-completion/completions/weave"
 ./weave completion zsh >"$share/zsh/vendor-completions/_weave"

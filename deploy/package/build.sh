@@ -19,14 +19,12 @@ fi
 
 umask 022
 mkdir -p "$tree/build" "$tree/deploy" "$tree/man"
-for part in bpf.node datapath.node host.node weave-attach weave-cni weave-line; do
+for part in bpf.node datapath.node host.node weave-attach weave-cni weave-datapath weave-line; do
   install -m 755 "$native/$part" "$tree/build/"
 done
 cp build/*.bpf.o "$tree/build/"
 cp -r deploy/systemd deploy/monitoring "$tree/deploy/"
 cp -r build/map "$tree/build/"
-install -D -m 644 -t "$tree/datapath" datapath/process.js datapath/process-stream.js
-echo '{"type": "module"}' >"$tree/datapath/package.json"
 cp -r README.md CHANGELOG.md LICENSE docs "$tree/"
 install -m 755 weave "$tree/"
 install -D -t "$tree/router" router/supervisor.sh

@@ -1,8 +1,10 @@
 /** One real datapath process against a peer and strangers that are not our code: agreement on the wire, and abuse. */
 import { randomBytes, randomInt } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
+import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { stopProcess } from "../../datapath/process-client.ts";
+import { encodeBatch } from "../../datapath/process-stream.ts";
 import type { DataSuite } from "../../datapath/suite.ts";
 import {
   directPieces,
@@ -205,7 +207,7 @@ describe("the datapath process", () => {
   it("has no rights left on any thread", async () => {
     await until("the state", () => h1.messages.some(({ kind }) => kind === "state"));
     const tasks = readdirSync(`/proc/${h1.pid()}/task`);
-    expect(tasks.length).toBeGreaterThan(2);
+    expect(tasks).toHaveLength(2);
     for (const task of tasks) {
       const status = readFileSync(`/proc/${h1.pid()}/task/${task}/status`, "utf8");
       const field = (name: string) => new RegExp(`^${name}:\\s+(\\S+)`, "m").exec(status)?.[1];
@@ -226,19 +228,38 @@ describe("the datapath process", () => {
   });
 
   it("cannot start, open or connect anything", () => {
-    const folder = `${process.cwd()}/datapath`;
-    const command = `${process.execPath} --jitless --import ${folder}/testing/sandbox-probe.js ${folder}/process.js`;
-    const flags = `--socket ${testbed.folder}/self.sock --tap wt-self --port 6999`;
-    const output = h1.inHost(`timeout 20 ${command} ${flags} 2>/dev/null`);
+    const output = h1.inHost("build/testing/confine probe");
     const outcomes = Object.entries(JSON.parse(output) as Record<string, string>);
     expect(outcomes.length).toBeGreaterThan(8);
     for (const [name, outcome] of outcomes) expect([name, outcome]).toEqual([name, "EPERM"]);
   });
 
   it("leaves a socket that another process serves", () => {
-    const command = `${process.execPath} --jitless ${process.cwd()}/datapath/process.js --socket ${h1.socket} --tap wt-other`;
+    const command = `build/weave-datapath --socket ${h1.socket} --tap wt-other`;
     expect(h1.inHost(`sh -c '${command} 2>/dev/null || echo code $?'`).trim()).toBe("code 3");
     expect(sh(`stat -c %a ${h1.socket}`).trim()).toBe("600");
+  });
+
+  it("reads messages however they are cut, past silent connections, and closes a connection that sends nonsense", async () => {
+    const open = () => connect(h1.socket).on("error", () => {});
+    const silent = Array.from({ length: 20 }, open);
+    const query = Buffer.from('{"kind":"query"}\n');
+    const batch = encodeBatch({ peer: 10, records: Buffer.from("\n\0\n") });
+    for (const nonsense of ["{\n", '{"kind":"other"}\n', "\0\0\0\0\0huge", "x".repeat(65 << 20)]) {
+      let answers = "";
+      const router = open().on("data", (chunk) => (answers += chunk.toString()));
+      for (const byte of Buffer.concat([query, batch, query])) {
+        router.write(Buffer.of(byte));
+        await sleep(1);
+      }
+      router.write(Buffer.concat([batch, query, query]));
+      await until("four answers", () => answers.match(/"kind":"state"/g)?.length === 4);
+      router.write(nonsense);
+      await until("the connection to end", () => router.closed);
+    }
+    for (const socket of silent) socket.destroy();
+    await h1.connect();
+    await h1.counters();
   });
 
   it("keeps its TAP as a bridge port when it is killed, and takes it again", async () => {

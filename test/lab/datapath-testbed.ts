@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ensureProcess, ProcessClient } from "../../datapath/process-client.ts";
@@ -16,21 +16,8 @@ import { fileSender, hashReceiver } from "./transfer.ts";
 
 const prefix = "wt-datapath-";
 const root = new URL("../../", import.meta.url).pathname;
-/** Shell code that starts the process in the folder `tree`, and so with the addon of that folder. */
-const processIn = (tree: string) => `
-for word do
-  shift
-  case $word in */datapath/process.js) word=${tree}/datapath/process.js ;; esac
-  set -- "$@" "$word"
-done
-`;
-/** Has the process load the addon that `make sanitized` made: it dies at its first fault. */
-const sanitized = `${processIn(`${root}build/sanitized`)}
-LD_PRELOAD="$(g++ -print-file-name=libasan.so) $(g++ -print-file-name=libubsan.so)"
-ASAN_OPTIONS=detect_leaks=0
-export LD_PRELOAD ASAN_OPTIONS
-`;
-const sanitizedIfAsked = process.env["WEAVE_TEST_SANITIZED"] === "1" ? sanitized : "";
+/** The program of `make sanitized` dies at its first fault. */
+const program = `${root}build${process.env["WEAVE_TEST_SANITIZED"] === "1" ? "/sanitized" : ""}/weave-datapath`;
 export const sleevePort = 6783;
 
 export function sh(script: string): string {
@@ -71,7 +58,7 @@ export class Host {
   readonly overlay: string;
   client: ProcessClient | undefined;
   readonly messages: FromProcess[] = [];
-  readonly #node: string;
+  readonly #starter: string;
   readonly #log: string;
 
   constructor(name: string, number: number, folder: string) {
@@ -82,34 +69,29 @@ export class Host {
     this.underlay = `10.99.0.${number}`;
     this.overlay = `10.32.0.${number}`;
     this.#log = join(folder, `h${number}.log`);
-    this.#node = join(folder, `node-h${number}`);
-    this.#writeNode(sanitizedIfAsked);
+    this.#starter = join(folder, `start-h${number}`);
+    this.#writeStarter(program);
   }
 
   /** Call it before `start`: the process runs as on a kernel without UDP segmentation offload. */
   refuseUso(): void {
-    this.#writeNode(`${sanitizedIfAsked}set -- --import ${root}datapath/testing/without-uso.js "$@"\n`);
+    this.#writeStarter(`${root}build/testing/confine without-uso ${program}`);
   }
 
-  #writeNode(preparation: string): void {
-    const run = `exec nsenter --net=/run/netns/${this.namespace} ${process.execPath} "$@"\n`;
-    writeFileSync(this.#node, `#!/bin/sh\n${preparation}${run}`);
-    chmodSync(this.#node, 0o755);
+  #writeStarter(command: string): void {
+    writeFileSync(this.#starter, `#!/bin/sh\nexec nsenter --net=/run/netns/${this.namespace} ${command} "$@"\n`);
+    chmodSync(this.#starter, 0o755);
   }
 
   /** Call it before `start`: the process encrypts as in a clone without BoringSSL. */
   useOpenSsl(): void {
-    const tree = `${this.#node}-openssl`;
-    cpSync(`${root}build/testing/datapath-openssl.node`, `${tree}/build/datapath.node`);
-    for (const file of ["package.json", "datapath/process.js", "datapath/process-stream.js"])
-      cpSync(`${root}${file}`, `${tree}/${file}`);
-    this.#writeNode(processIn(tree));
+    this.#writeStarter(`${root}build/testing/weave-datapath-openssl`);
   }
 
   async start(underlayMtu = 1500): Promise<void> {
     const { socket } = this;
     const options = { socket, tap: "weave-tap", port: sleevePort, underlayMtu, logFile: this.#log };
-    await ensureProcess({ ...options, nodePath: this.#node });
+    await ensureProcess({ ...options, program: this.#starter });
     await this.connect();
   }
 

@@ -96,10 +96,10 @@ export async function expectBoringSsl(
   node = [process.execPath],
   builtIn = clone,
 ) {
-  const addon = join(tree, "build/datapath.node");
+  const datapath = join(tree, "build/weave-datapath");
   const fastCode = architecture === "arm64" ? "aes_gcm_enc_kernel" : "aes_gcm_enc_update_vaes_avx2";
-  expect(readFileSync(addon).includes(fastCode), `${addon} contains ${fastCode}`).toBe(true);
-  // The shipped addon does not export its ciphers. The test hooks are linked from the same objects.
+  expect(readFileSync(datapath).includes(fastCode), `${datapath} contains ${fastCode}`).toBe(true);
+  // The program does not export its ciphers. The test hooks are linked from the same objects.
   const isCrossCompiled = architecture === "arm64" && process.arch !== "arm64";
   const hooks = join(isCrossCompiled ? join(builtIn, "build/arm64") : clone, "build/testing/hooks.node");
   const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), hooks];

@@ -70,7 +70,7 @@ describe("the Debian package", () => {
 
   test("names the versions of the libraries whose change restarts the datapath process", () => {
     const unit = readFileSync(join(files, "usr/lib/systemd/system/weave-datapath.service"), "utf8");
-    expect(unit).toMatch(/^Environment=WEAVE_LIBRARIES=boring\S+@\d\S+,libsodium\S+@\d\S+,node\S+@\d\S+$/m);
+    expect(unit).toMatch(/^Environment=WEAVE_LIBRARIES=boring\S+@\d\S+,libc6\S+@\d\S+,libsodium\S+@\d\S+$/m);
   });
 
   test("encrypts with BoringSSL", () => expectBoringSsl(join(files, "usr/libexec/weave")));

@@ -105,7 +105,7 @@ async function readListeners(): Promise<readonly Listener[]> {
   return listenersIn((await printed("ss", ["-H", "-l", "-n", "-t", "-u", "-p"])) ?? "");
 }
 
-const datapathProgram = "datapath/process";
+const datapathProgram = "build/weave-datapath";
 
 /** The process ids of weave's listening programs, whether or not the router answers. */
 function weavesAmong(listeners: readonly Listener[]): ReadonlyMap<string, number> {

@@ -157,7 +157,7 @@ const launchedOf = new Map<string, ProcessRecord>();
 function isKind(words: readonly string[], kind: "router" | "datapath"): boolean {
   const first = words.slice(0, 8);
   const runs = (program: string) => first.some((word) => isProgram(word, program));
-  if (kind === "datapath") return runs("datapath/process");
+  if (kind === "datapath") return runs("build/weave-datapath");
   // A router that a user launched inside without --foreground has a supervisor, which would start it again.
   if (runs("router/main") || runs("router/supervisor")) return true;
   return (runs("weave-cli/main") || first.some((word) => word.endsWith("/weave"))) && words.includes("launch");

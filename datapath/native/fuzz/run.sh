@@ -5,4 +5,4 @@ cd "$(dirname "$0")/../../.."
 program=$1
 shift
 make -s sanitized >&2
-exec "build/sanitized/build/fuzz/$program" "$@"
+exec "build/sanitized/fuzz/$program" "$@"

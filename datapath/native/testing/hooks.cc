@@ -15,7 +15,6 @@
 #include "../relay_rate_limit.h"
 #include "../seal.h"
 #include "../window.h"
-#include "process.h"
 
 namespace weave {
 namespace {
@@ -346,7 +345,5 @@ NAPI_MODULE_INIT() {
   define<relayAnswered, 4>(env, exports, "relayAnswered");
   define<chooseRelay, 0>(env, exports, "chooseRelay");
   define<limitRelayed, 2>(env, exports, "limitRelayed");
-  define<probeSandbox, 0>(env, exports, "probeSandbox");
-  define<refuseUso, 0>(env, exports, "refuseUso");
   return exports;
 }

@@ -1,5 +1,5 @@
-// Test hooks for a running datapath process, which loads them with `node --import`.
-#pragma once
+// `confine probe` enters the datapath's sandbox and prints what it can still do.
+// `confine without-uso PROGRAM...` runs a program as on a kernel without UDP segmentation offload.
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/if_tun.h>
@@ -14,19 +14,20 @@
 
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <iterator>
 
-#include "../addon_values.h"
+#include "../sandbox.h"
 
-namespace weave {
+namespace {
 
-inline const char *outcome(long result) {
+const char *outcome(long result) {
   if (result >= 0) return "allowed";
   return errno == EPERM ? "EPERM" : errno == EACCES ? "EACCES" : "other error";
 }
 
 // Tries what the sandbox must refuse, and returns each outcome as JSON: {"execve":"EPERM", ...}.
-inline napi_value probeSandbox(napi_env env, const Values &) {
+std::string probeSandbox() {
   char *const arguments[] = {const_cast<char *>("/bin/true"), nullptr};
   std::string json = "{";
   const auto tell = [&json](const char *name, long result) {
@@ -46,11 +47,13 @@ inline napi_value probeSandbox(napi_env env, const Values &) {
   tell("signalOwner", syscall(__NR_fcntl, 0, F_SETOWN, getppid()));
   tell("setuid", syscall(__NR_setuid, 0));
   tell("executableMemory", syscall(__NR_mmap, nullptr, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
-  return toText(env, json + "}");
+  tell("ioctl", syscall(__NR_ioctl, 0, TUNSETPERSIST, 0));
+  tell("socketFilter", syscall(__NR_setsockopt, 0, SOL_SOCKET, SO_ATTACH_FILTER, nullptr, 0));
+  return json + "}";
 }
 
 // Makes TUNSETOFFLOAD fail for UDP segmentation offload, as kernels before 6.2 do.
-inline napi_value refuseUso(napi_env, const Values &) {
+bool refuseUso() {
   constexpr uint32_t uso4 = 0x20;
   sock_filter filter[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
@@ -63,10 +66,14 @@ inline napi_value refuseUso(napi_env, const Values &) {
       BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
   };
   const sock_fprog program = {std::size(filter), filter};
-  if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) != 0) {
-    throw std::runtime_error("cannot install the system call filter");
-  }
-  return nullptr;
+  return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 }
 
-}  // namespace weave
+}  // namespace
+
+int main(int count, char **words) {
+  const std::string what = count > 1 ? words[1] : "";
+  if (what == "probe" && weave::enterSandbox().empty()) return puts(probeSandbox().c_str()) < 0;
+  if (what == "without-uso" && count > 2 && refuseUso()) execv(words[2], words + 2);
+  return 1;
+}

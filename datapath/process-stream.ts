@@ -1,18 +1,20 @@
 /**
  * The byte stream between router and datapath process, in both directions. A message is a line of JSON, or a batch of the TCP
  * fallback: a zero byte, the peer's short id and the batch's length (4 bytes each, big-endian), then the batch.
- * Plain JavaScript, because process.js imports it.
+ * native/router_socket.cc is the process's side.
  */
 
-/** @typedef {{ readonly peer: number, readonly records: Uint8Array }} Batch */
+export interface Batch {
+  readonly peer: number;
+  readonly records: Uint8Array;
+}
 
 const batchMark = 0;
 const headerBytes = 9;
 const batchBytesMax = 66_000;
 const newline = 10;
 
-/** @param {Batch} batch @returns {Uint8Array} */
-export function encodeBatch({ peer, records }) {
+export function encodeBatch({ peer, records }: Batch): Uint8Array {
   const bytes = Buffer.allocUnsafe(headerBytes + records.length);
   bytes[0] = batchMark;
   bytes.writeUInt32BE(peer, 1);
@@ -22,28 +24,26 @@ export function encodeBatch({ peer, records }) {
 }
 
 export class MessageReader {
-  #lineBytesMax;
-  /** The parts of an unfinished line. @type {Buffer[]} */
-  #line = [];
+  readonly #lineBytesMax: number;
+  /** The parts of an unfinished line. */
+  #line: Buffer[] = [];
   #lineBytes = 0;
-  /** Bytes that are not read yet. @type {Buffer} */
-  #rest = Buffer.alloc(0);
+  /** Bytes that are not read yet. */
+  #rest: Buffer = Buffer.alloc(0);
 
-  /** @param {number} lineBytesMax */
-  constructor(lineBytesMax) {
+  constructor(lineBytesMax: number) {
     this.#lineBytesMax = lineBytesMax;
   }
 
-  /** @param {Buffer} chunk */
-  push(chunk) {
+  push(chunk: Buffer): void {
     this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
   }
 
   /**
-   * @returns {string | Batch | undefined} undefined until a message is complete
+   * @returns undefined until a message is complete
    * @throws RangeError for a message that is too long
    */
-  next() {
+  next(): string | Batch | undefined {
     if (this.#rest.length === 0) return undefined;
     return this.#lineBytes === 0 && this.#rest[0] === batchMark ? this.#nextBatch() : this.#nextLine();
   }
@@ -69,8 +69,7 @@ export class MessageReader {
     return line;
   }
 
-  /** @param {number} length */
-  #take(length) {
+  #take(length: number) {
     const taken = this.#rest.subarray(0, length);
     this.#rest = this.#rest.subarray(length);
     return taken;

@@ -1,0 +1,166 @@
+#include "router_socket.h"
+
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "log.h"
+
+namespace weave {
+namespace {
+
+// The longest command is `ownership`: about 30 bytes for each record of a full ring.
+constexpr size_t lineBytesMax = 64 << 20;
+constexpr uint8_t batchMark = 0;
+constexpr size_t batchHeaderBytes = 9;
+constexpr size_t batchBytesMax = 66'000;
+constexpr size_t unsentBytesMax = 8 << 20;
+constexpr size_t unsentBytesOfBatchesMax = 256 << 10;
+constexpr size_t connectionsMax = 8;
+
+int newSocket() { return socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
+
+sockaddr_un addressOf(const std::string &path) {
+  sockaddr_un address = {AF_UNIX, ""};
+  if (path.size() >= sizeof address.sun_path) throw std::length_error("the path " + path + " is too long for a socket");
+  path.copy(address.sun_path, path.size());
+  return address;
+}
+
+// Also frees the memory of a long message.
+void removeFront(std::string &buffer, size_t bytes) {
+  buffer.erase(0, bytes);
+  if (buffer.empty() && buffer.capacity() > unsentBytesOfBatchesMax) buffer.shrink_to_fit();
+}
+
+}  // namespace
+
+bool RouterSocket::isServed(const std::string &path) {
+  const sockaddr_un address = addressOf(path);
+  const int fd = newSocket();
+  const bool isListening = connect(fd, reinterpret_cast<const sockaddr *>(&address), sizeof address) == 0 || errno == EAGAIN;
+  close(fd);
+  return isListening;
+}
+
+RouterSocket::RouterSocket(const std::string &path, Handlers handlers) : handlers_(std::move(handlers)), listener_(newSocket()) {
+  const sockaddr_un address = addressOf(path);
+  unlink(path.c_str());
+  if (bind(listener_, reinterpret_cast<const sockaddr *>(&address), sizeof address) < 0 || chmod(path.c_str(), 0600) < 0 ||
+      listen(listener_, SOMAXCONN) < 0) {
+    throw std::system_error(errno, std::generic_category(), "listen on " + path);
+  }
+}
+
+void RouterSocket::sendLine(const std::string &line) {
+  if (router_ == nullptr) return;
+  if (router_->unsent.size() > unsentBytesMax) {
+    logLine("the router does not read; closed its connection");
+    return disconnect(*router_);
+  }
+  router_->unsent.append(line).push_back('\n');
+  flush(*router_);
+}
+
+void RouterSocket::sendBatch(uint32_t peer, const std::vector<uint8_t> &records) {
+  if (router_ == nullptr || router_->unsent.size() > unsentBytesOfBatchesMax) return;
+  uint8_t header[batchHeaderBytes] = {batchMark};
+  store32(header + 1, peer);
+  store32(header + 5, static_cast<uint32_t>(records.size()));
+  router_->unsent.append(std::begin(header), std::end(header)).append(records.begin(), records.end());
+  flush(*router_);
+}
+
+void RouterSocket::watch(std::vector<pollfd> *watched) const {
+  for (const Connection &one : connections_) {
+    watched->push_back({one.fd, static_cast<short>(one.unsent.empty() ? POLLIN : POLLIN | POLLOUT), 0});
+  }
+  watched->push_back({listener_, POLLIN, 0});
+}
+
+void RouterSocket::serve(const pollfd *ready) {
+  for (Connection &one : connections_) {
+    const short events = (ready++)->revents;
+    if (one.fd < 0) continue;
+    if ((events & POLLOUT) != 0) flush(one);
+    if ((events & ~POLLOUT) != 0) receive(one);
+  }
+  connections_.remove_if([](const Connection &one) { return one.fd < 0; });
+  if (ready->revents != 0) accept();
+}
+
+// The oldest silent connection makes room, so such connections cannot lock a router out.
+void RouterSocket::accept() {
+  const int fd = accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  if (fd < 0) return;
+  if (connections_.size() >= connectionsMax) {
+    const auto oldest = connections_.begin();
+    disconnect(&*oldest == router_ ? *std::next(oldest) : *oldest);
+  }
+  connections_.emplace_back().fd = fd;
+}
+
+void RouterSocket::receive(Connection &from) {
+  char chunk[64 << 10];
+  const ssize_t length = read(from.fd, chunk, sizeof chunk);
+  if (length < 0 && errno == EAGAIN) return;
+  if (length <= 0) return disconnect(from);
+  from.received.append(chunk, static_cast<size_t>(length));
+  try {
+    size_t at = 0;
+    while (const size_t bytes = handleMessage(from, at)) at += bytes;
+    removeFront(from.received, at);
+  } catch (const std::exception &error) {
+    logLine(std::string("refused a command and closed the router's connection: ") + error.what());
+    disconnect(from);
+  }
+}
+
+size_t RouterSocket::handleMessage(Connection &from, size_t at) {
+  const std::string_view rest = std::string_view(from.received).substr(at);
+  if (rest.empty()) return 0;
+  const auto *bytes = reinterpret_cast<const uint8_t *>(rest.data());
+  if (bytes[0] == batchMark) {
+    if (rest.size() < batchHeaderBytes) return 0;
+    const size_t length = batchHeaderBytes + load32(bytes + 5);
+    if (length > batchHeaderBytes + batchBytesMax) throw std::length_error("a batch of records is too long");
+    if (rest.size() < length) return 0;
+    makeRouter(from);
+    handlers_.batch(load32(bytes + 1), {bytes + batchHeaderBytes, bytes + length});
+    return length;
+  }
+  const size_t end = rest.find('\n', std::exchange(from.searched, rest.size()));
+  if (std::min(end, rest.size()) > lineBytesMax) throw std::length_error("a line is too long");
+  if (end == std::string_view::npos) return 0;
+  from.searched = 0;
+  makeRouter(from);
+  handlers_.line(std::string(rest.substr(0, end)));
+  return end + 1;
+}
+
+void RouterSocket::makeRouter(Connection &connection) {
+  if (router_ == &connection) return;
+  if (Connection *before = std::exchange(router_, &connection)) disconnect(*before);
+  logLine("a router connected");
+}
+
+// After an error the connection stays until its last commands are read.
+void RouterSocket::flush(Connection &to) {
+  const ssize_t sent = write(to.fd, to.unsent.data(), to.unsent.size());
+  if (sent < 0 && errno == EAGAIN) return;
+  removeFront(to.unsent, sent < 0 ? to.unsent.size() : static_cast<size_t>(sent));
+}
+
+void RouterSocket::disconnect(Connection &connection) {
+  close(std::exchange(connection.fd, -1));
+  if (router_ != &connection) return;
+  router_ = nullptr;
+  logLine("the router disconnected; forwarding continues");
+}
+
+}  // namespace weave
