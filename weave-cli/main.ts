@@ -3,17 +3,8 @@
  * it is called, so that the command starts fast.
  */
 import { Command, CommanderError, Help, Option } from "commander";
-import { addContainerCommands } from "./commands/containers.ts";
-import { addDiagnosisCommands } from "./commands/diagnosis.ts";
-import { addDnsCommands } from "./commands/dns.ts";
-import { addHostCommands } from "./commands/hosts.ts";
-import { addInstallationCommands } from "./commands/installation.ts";
-import { addLanCommands } from "./commands/lan.ts";
-import { addMeshCommands } from "./commands/mesh.ts";
-import { everydayCommands, guessedCommands, weaveNetCommands } from "./commands/names.ts";
-import { addNetworkCommands } from "./commands/networks.ts";
-import { addPolicyCommands } from "./commands/policy.ts";
-import { addRouteCommands } from "./commands/routes.ts";
+import { guessedCommands, weaveNetCommands } from "./commands/names.ts";
+import { addCommandsFor, everydayCommands } from "./commands/tables.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
 import { reportError } from "./output.ts";
 
@@ -40,17 +31,6 @@ const program = new Command("weave")
     `\nweave COMMAND --help has details and examples. weave --help-all lists more commands.\n${exitStatusText()}`,
   );
 
-addMeshCommands(program);
-addHostCommands(program);
-addContainerCommands(program);
-addNetworkCommands(program);
-addRouteCommands(program);
-addLanCommands(program);
-addDnsCommands(program);
-addPolicyCommands(program);
-addDiagnosisCommands(program);
-addInstallationCommands(program);
-
 /** The code of the lab is loaded only for these. */
 const needLab = ["lab", "man", "complete-words"];
 
@@ -65,16 +45,17 @@ function listOnlyEverydayCommands(): void {
 async function run(): Promise<number> {
   const given = process.argv.slice(2);
   const words = given[0] === "help" ? [...given.slice(1), "--help"] : given;
-  program.commandsGroup("Try weave:");
-  if (needLab.includes(words[0] ?? "")) {
-    const { addLab } = await import("./lab.ts");
-    addLab(program);
-  } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
-  program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
   if (words[0] === "--version" || words[0] === "-V") words[0] = "version";
   const [first = ""] = words;
   const renamed = weaveNetCommands.get(first);
   if (renamed !== undefined) words.splice(0, 1, ...renamed);
+  await addCommandsFor(first, program);
+  program.commandsGroup("Try weave:");
+  if (needLab.includes(first)) {
+    const { addLab } = await import("./lab.ts");
+    addLab(program);
+  } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
+  program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
   if (["", "-h", "--help"].includes(first)) listOnlyEverydayCommands();
   try {
     if (first === "--help-all") program.help();

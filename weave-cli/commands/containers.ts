@@ -10,7 +10,7 @@ interface Json {
 const addressHelp =
   "ADDRESS is 10.2.1.3/24 (exactly this address), net:10.2.1.0/24 (a free address in this subnet) or net:default (a free address in the network's subnet). Without ADDRESS it is net:default.";
 
-export function addContainerCommands(program: Command): void {
+export function addCommands(program: Command): void {
   program.commandsGroup("Containers:");
   command(program, {
     usage: "attach <words...>",

@@ -14,7 +14,7 @@ interface Json {
   readonly json?: boolean;
 }
 
-export function addDiagnosisCommands(program: Command): void {
+export function addCommands(program: Command): void {
   program.commandsGroup("Status and diagnosis:");
   command(program, {
     usage: "status [view]",

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { LookupOptions, NameOptions } from "../dns.ts";
 import { command, repeated } from "./command.ts";
 
-export function addDnsCommands(program: Command): void {
+export function addCommands(program: Command): void {
   const dns = command(program, {
     usage: "dns",
     summary: "Manage the names of the mesh",

@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import type { RemoveOptions } from "../host.ts";
 import { command } from "./command.ts";
 
-export function addHostCommands(program: Command): void {
+export function addCommands(program: Command): void {
   const host = command(program, {
     usage: "host",
     summary: "List and remove the hosts of the mesh",

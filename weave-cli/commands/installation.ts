@@ -11,7 +11,7 @@ interface Json {
   readonly json?: boolean;
 }
 
-export function addInstallationCommands(program: Command): void {
+export function addCommands(program: Command): void {
   program.commandsGroup("Installation:");
   command(program, {
     usage: "setup-cni",

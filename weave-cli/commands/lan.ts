@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { LanOptions } from "../lan.ts";
 import { command } from "./command.ts";
 
-export function addLanCommands(program: Command): void {
+export function addCommands(program: Command): void {
   const lan = command(program, {
     usage: "lan",
     summary: "Join the Ethernets of several sites",

@@ -11,7 +11,7 @@ interface Json {
   readonly json?: boolean;
 }
 
-export function addMeshCommands(program: Command): void {
+export function addCommands(program: Command): void {
   program.commandsGroup("Mesh:");
   const launch = command(program, {
     usage: "launch [peers...]",

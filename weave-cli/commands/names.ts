@@ -1,33 +1,4 @@
-/** Which commands `weave --help` lists, and other names that users type. */
-
-/** All others are listed by `weave --help-all`. */
-export const everydayCommands: ReadonlySet<string> = new Set([
-  "launch",
-  "join",
-  "invite",
-  "connect",
-  "set",
-  "stop",
-  "reset",
-  "recover",
-  "host",
-  "ps",
-  "attach",
-  "detach",
-  "expose",
-  "hide",
-  "network",
-  "route",
-  "lan",
-  "dns",
-  "policy",
-  "status",
-  "doctor",
-  "trace",
-  "map",
-  "logs",
-  "lab",
-]);
+/** Other names that users type for commands. */
 
 /** Scripts that were written for Weave Net keep working. */
 export const weaveNetCommands: ReadonlyMap<string, readonly string[]> = new Map([

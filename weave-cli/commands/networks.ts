@@ -6,7 +6,7 @@ interface Json {
   readonly json?: boolean;
 }
 
-export function addNetworkCommands(program: Command): void {
+export function addCommands(program: Command): void {
   program.commandsGroup("Networks, names and rules:");
   const network = command(program, {
     usage: "network",

@@ -6,7 +6,7 @@ interface Json {
   readonly json?: boolean;
 }
 
-export function addPolicyCommands(program: Command): void {
+export function addCommands(program: Command): void {
   const policy = command(program, {
     usage: "policy",
     summary: "Restrict which containers may connect",

@@ -6,7 +6,7 @@ interface Json {
   readonly json?: boolean;
 }
 
-export function addRouteCommands(program: Command): void {
+export function addCommands(program: Command): void {
   const route = command(program, {
     usage: "route",
     summary: "Reach networks behind other hosts",
