@@ -21,13 +21,18 @@ void logLine(const std::string &text) {
   const time_t now = time(nullptr);
   if (std::exchange(minute, now / 60) != now / 60) lines = 0;
   if (++lines > linesPerMinuteMax || bytes > bytesMax) return;
+  logAlways(text);
+  if (bytes > bytesMax) logAlways("the log is full");
+}
+
+void logAlways(const std::string &text) {
+  const time_t now = time(nullptr);
   tm parts;
   char stamp[32];
   strftime(stamp, sizeof stamp, "%FT%TZ", gmtime_r(&now, &parts));
   const std::string line = std::string(stamp) + " datapath: " + text.substr(0, 500) + "\n";
   bytes += line.size();
   fputs(line.c_str(), stderr);
-  if (bytes > bytesMax) fputs("(the log is full; nothing more is written)\n", stderr);
 }
 
 }  // namespace weave

@@ -19,6 +19,7 @@
 namespace weave {
 namespace {
 
+// The exit statuses. `tapGone`: someone deleted the TAP device.
 enum class Exit { stopped = 0, failed = 1, alreadyRunning = 3, tapGone = 4 };
 
 EventQueue events;
@@ -26,7 +27,7 @@ Datapath *datapath = nullptr;
 
 [[noreturn]] void end(Exit code, const std::string &reason) {
   if (datapath != nullptr) datapath->stop();
-  logLine(reason);
+  logAlways(reason);
   _exit(static_cast<int>(code));
 }
 
@@ -66,7 +67,7 @@ DatapathOptions readOptions(const std::vector<std::string> &words) {
 
 // OpenSSL loads a cipher at its first use, which the sandbox would not allow.
 void loadCiphers() {
-  if (sodium_init() < 0) throw std::runtime_error("libsodium does not initialize");
+  if (sodium_init() < 0) throw std::runtime_error("cannot initialize libsodium");
   const uint8_t zeros[keyBytes] = {};
   for (Suite suite : {Suite::aes256Gcm, Suite::chacha20Poly1305}) {
     uint8_t record[headerBytes + tagBytes] = {};
@@ -75,7 +76,7 @@ void loadCiphers() {
       throw std::runtime_error(std::string(Aead::library()) + " lacks a cipher");
     }
     sealing.seal(record, 0);
-    if (!opening.open(record, 0)) throw std::runtime_error(std::string(Aead::library()) + " does not open what it sealed");
+    if (!opening.open(record, 0)) throw std::runtime_error(std::string(Aead::library()) + " failed its self-test");
   }
 }
 
@@ -125,6 +126,7 @@ void passEvents(RouterSocket &router) {
   raiseDescriptorLimit();
   loadCiphers();
   const int signals = watchSignals();
+  if (signals < 0 || events.descriptor() < 0) throw std::runtime_error("no file descriptor is free");
   datapath = new Datapath(options, [](nlohmann::json &&event) { return events.push(std::move(event)); });
   // Of two processes that start at the same time, one does not get the port and ends here.
   check(datapath->open());
@@ -132,7 +134,7 @@ void passEvents(RouterSocket &router) {
   check(enterSandbox());
   check(datapath->start());
   logLine("serves " + options.socket + ", TAP " + options.tap + ", UDP port " + std::to_string(options.port) +
-          "; all rights are given up");
+          "; dropped all privileges");
   for (;;) {
     std::vector<pollfd> watched = {{signals, POLLIN, 0}, {events.descriptor(), POLLIN, 0}};
     router.watch(&watched);

@@ -97,7 +97,11 @@ void RouterSocket::serve(const pollfd *ready) {
 // The oldest silent connection makes room, so such connections cannot lock a router out.
 void RouterSocket::accept() {
   const int fd = accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd < 0) return;
+  if (fd < 0) {
+    // Without free descriptors the listener stays readable, and this thread would spin.
+    if (errno != EAGAIN) usleep(10'000);
+    return;
+  }
   if (connections_.size() >= connectionsMax) {
     const auto oldest = connections_.begin();
     disconnect(&*oldest == router_ ? *std::next(oldest) : *oldest);

@@ -47,10 +47,10 @@ const unsigned allowed[] = {
     __NR_brk, __NR_munmap, __NR_madvise,
     // Threads.
     __NR_futex, __NR_rseq, __NR_rt_sigprocmask, __NR_sched_yield, __NR_restart_syscall, __NR_exit, __NR_exit_group,
-    // Time, random numbers, and the process id for the router.
-    __NR_clock_gettime, __NR_clock_nanosleep, __NR_getrandom, __NR_getpid,
+    // Time, random numbers, and its own ids.
+    __NR_clock_gettime, __NR_clock_nanosleep, __NR_getrandom, __NR_getpid, __NR_gettid,
 #ifdef __SANITIZE_ADDRESS__
-    __NR_gettid, __NR_sched_getaffinity, __NR_sigaltstack,
+    __NR_sched_getaffinity, __NR_sigaltstack,
 #endif
 };
 // clang-format on
@@ -94,6 +94,8 @@ std::vector<sock_filter> filter() {
   program.push_back({BPF_JMP | BPF_JEQ | BPF_K, 0, 1, __NR_clone3});
   program.push_back(answer(SECCOMP_RET_ERRNO | ENOSYS));
   allowWhen(&program, __NR_setsockopt, 2, ~0U, {IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, IPV6_MTU});
+  // For abort().
+  allowWhen(&program, __NR_tgkill, 0, ~0U, {static_cast<unsigned>(getpid())});
   allowWhen(&program, __NR_prctl, 0, ~0U, {PR_SET_NAME});
   program.push_back(answer(deny));
   return program;

@@ -18,7 +18,7 @@ constexpr int udpGro = 104;
 // Holds the datagrams that wait for ARP of several dead neighbours (208 KB each), and leaves room for the live ones.
 constexpr int socketBufferBytes = 2 << 20;
 // How long a full socket may hold up the thread before a datagram is dropped.
-constexpr int sendPatienceMs = 2;
+constexpr timespec sendPatience = {0, 2'000'000};
 
 void growBuffer(int fd, int force, int polite) {
   if (setsockopt(fd, SOL_SOCKET, force, &socketBufferBytes, sizeof socketBufferBytes) < 0) {
@@ -145,7 +145,7 @@ bool Udp::sendOnce(const Address &to, bool setsSource, const uint8_t *bytes, siz
   ssize_t sent = sendmsg(fd_, &message, 0);
   if (sent < 0 && (errno == EAGAIN || errno == ENOBUFS)) {
     pollfd ready = {fd_, POLLOUT, 0};
-    poll(&ready, 1, sendPatienceMs);
+    ppoll(&ready, 1, &sendPatience, nullptr);  // The sandbox refuses poll().
     sent = sendmsg(fd_, &message, 0);
   }
   return sent >= 0;

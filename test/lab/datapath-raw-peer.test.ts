@@ -229,7 +229,9 @@ describe("the datapath process", () => {
 
   it("cannot start, open or connect anything", () => {
     const output = h1.inHost("build/testing/confine probe");
-    const outcomes = Object.entries(JSON.parse(output) as Record<string, string>);
+    const { signalItself, ...others } = JSON.parse(output) as Record<string, string>;
+    expect(signalItself, "abort() needs it").toBe("allowed");
+    const outcomes = Object.entries(others);
     expect(outcomes.length).toBeGreaterThan(8);
     for (const [name, outcome] of outcomes) expect([name, outcome]).toEqual([name, "EPERM"]);
   });

@@ -44,6 +44,7 @@ std::string probeSandbox() {
   tell("fork", syscall(__NR_clone, SIGCHLD, nullptr, nullptr, nullptr, 0));
   // Signals a process that does not exist, so that EPERM can only come from the filter.
   tell("signalOthers", syscall(__NR_tgkill, 0x3fffffff, 0x3fffffff, 0));
+  tell("signalItself", raise(0));
   tell("signalOwner", syscall(__NR_fcntl, 0, F_SETOWN, getppid()));
   tell("setuid", syscall(__NR_setuid, 0));
   tell("executableMemory", syscall(__NR_mmap, nullptr, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
