@@ -4,8 +4,10 @@
  * (DOCKER-USER) and to ufw's chains behind the user's rules, put the bridge into firewalld's zone `trusted`, and change nothing else.
  * `weave doctor` finds other rules that drop the traffic. Repeat this after their changes: all three lose or reorder rules when they restart.
  */
+
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { WeaveError } from "../base/error.ts";
 import { linkLocalAddress, overlayBridge } from "./bridge.ts";
 import { ipv4Addresses } from "./netlink/address.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
@@ -186,11 +188,15 @@ async function withdraw(chain: Chain, rules: Rules): Promise<void> {
 async function rulesIn(chain: Chain): Promise<readonly string[] | undefined> {
   try {
     if (chain.netns === undefined && !(await mayExist(chain))) return undefined;
+    // 1: no such chain. 3: no such table.
+    const { status, stdout } = await iptables(chain, ["-S", chain.name], [0, 1, 3]);
+    if (status !== 0) return undefined;
     const prefix = `-A ${chain.name} `;
-    const lines = (await iptables(chain, ["-S", chain.name])).stdout.split("\n");
+    const lines = stdout.split("\n");
     return lines.filter((line) => line.startsWith(prefix)).map((line) => line.slice(prefix.length));
-  } catch {
-    return undefined;
+  } catch (error) {
+    if (error instanceof WeaveError && error.code === "HOST_COMMAND_MISSING") return undefined;
+    throw error;
   }
 }
 
