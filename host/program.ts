@@ -14,10 +14,11 @@ export function programPath(name: string): string {
 }
 
 /**
- * The heap doubles at most before V8 collects old objects, and the router may collect them itself (router/heap.ts). With such flags
- * Node discards the compiled code of its own modules, which would cost each command a quarter of its time.
+ * The heap doubles at most before V8 collects old objects, and the router may collect them itself (router/heap.ts). The baseline
+ * compiler would take 3 MB (decision 0101). With such flags Node discards the compiled code of its own modules, which would
+ * cost each command a quarter of its time.
  */
-export const routerFlags = ["--heap-growing-percent=100", "--expose-gc"] as const;
+export const routerFlags = ["--heap-growing-percent=100", "--expose-gc", "--no-sparkplug"] as const;
 
 /** Node's arguments for a program in the folder `router`. All have the same flags, so they share one compile cache. */
 export function routerProgram(name: string): readonly string[] {
