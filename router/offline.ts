@@ -19,6 +19,7 @@ import { WeaveError } from "../base/error.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../datapath/process-client.ts";
 import { leaveDockerOffline } from "../features/docker/offline-driver.ts";
+import { sourceStack } from "../host/source-stack.ts";
 import { readConfig } from "./config/config.ts";
 import { readIfAny } from "./config/settings.ts";
 import { takeDownNetwork } from "./network.ts";
@@ -59,4 +60,13 @@ async function main(what: string | undefined): Promise<void> {
   clearLeftOver(paths);
 }
 
-if (import.meta.main) void main(process.argv[2]);
+if (import.meta.main) {
+  // Also if the event loop runs empty before the work is done.
+  process.exitCode = 1;
+  main(process.argv[2]).then(
+    () => {
+      process.exitCode = 0;
+    },
+    (error: unknown) => process.stderr.write(`${error instanceof WeaveError ? error.message : sourceStack(error)}\n`),
+  );
+}

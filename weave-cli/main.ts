@@ -6,7 +6,7 @@ import { Command, CommanderError, Help, Option } from "commander";
 import { guessedCommands, weaveNetCommands } from "./commands/names.ts";
 import { addCommandsFor, everydayCommands } from "./commands/tables.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
-import { reportError } from "./output.ts";
+import { note, reportError } from "./output.ts";
 
 /** The same lines as in README.md. */
 const firstSteps = `Connect two containers, encrypted and by name:
@@ -80,7 +80,10 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 // In case the event loop runs empty before the command is done.
-const unfinished = () => process.exit(exitStatuses.fault.status);
+const unfinished = () => {
+  note("weave: the command ended before its work was done. Please report this as a bug");
+  process.exit(exitStatuses.fault.status);
+};
 process.once("beforeExit", unfinished);
 void run().then((status) => {
   process.off("beforeExit", unfinished).exitCode = status;

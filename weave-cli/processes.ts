@@ -15,7 +15,8 @@ export function supervisorPid(paths: RunPaths): number | undefined {
 
 /** Undefined unless it runs. */
 export function routerPid(paths: RunPaths): number | undefined {
-  return pidIn(paths.routerPid, "router/main");
+  // The supervisor has the router's command as its arguments.
+  return pidIn(paths.routerPid, "router/supervisor") === undefined ? pidIn(paths.routerPid, "router/main") : undefined;
 }
 
 /** Asks it to end, with the router under it, and waits. @throws ROUTER_DOES_NOT_END */

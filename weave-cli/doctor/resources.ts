@@ -17,7 +17,7 @@ export interface ResourceFacts {
 }
 
 const mebibyte = 1 << 20;
-const memoryLow = 256 * mebibyte;
+const memoryLow = 160 * mebibyte;
 const memoryOut = 64 * mebibyte;
 const openFilesLow = 4_096;
 /** An earlier year cannot be right, because this program did not exist. */
@@ -31,7 +31,7 @@ export function resourceFindings(facts: ResourceFacts): readonly Finding[] {
 
 function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
   const what = `${Math.round(memoryAvailableBytes / mebibyte)} MB of memory are available`;
-  const matters = "router and datapath process take 150 MB; when memory ends the kernel kills one of them";
+  const matters = "weave needs about 100 MB; without free memory the kernel may kill the router";
   if (memoryAvailableBytes < memoryOut) return fail("memory", what, matters, "free some, or use a larger host");
   if (memoryAvailableBytes < memoryLow && !running)
     return warn("memory", what, matters, "free some, or use a larger host");
