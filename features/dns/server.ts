@@ -215,7 +215,7 @@ export class DnsServer {
 
   #admit(asked: Asked): void {
     if (this.#queue.hasTime()) this.#take(asked);
-    // Other datagrams may be large.
+    // Only plain queries may wait, because other datagrams may be large.
     else if (isPlainQuery(asked.query)) this.#queue.add(this.#quotaKey(asked.client), () => this.#take(asked));
   }
 

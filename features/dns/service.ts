@@ -119,9 +119,9 @@ function useReporter(take: OnUse, random: Random): (pages: Iterable<string>) => 
   const report = () => {
     isPausing = used.size > 0;
     if (!isPausing) return;
+    setTimeout(report, reportUseEveryMs).unref();
     take(shuffled(random, [...used]));
     used.clear();
-    setTimeout(report, reportUseEveryMs).unref();
   };
   return (pages) => {
     for (const page of pages) used.add(page);
