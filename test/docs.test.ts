@@ -27,8 +27,7 @@ describe("links", () => {
 });
 
 describe("paths", () => {
-  // The changelog names files as they were.
-  test.for(files.filter((file) => file !== "CHANGELOG.md"))("in %s exist", (file) => {
+  test.for(files)("in %s exist", (file) => {
     const exists = (path: string) => existsSync(path) || existsSync(join(dirname(file), path));
     expect(pathsIn(textOf(file)).filter((path) => !exists(path))).toEqual([]);
   });

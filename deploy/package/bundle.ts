@@ -43,7 +43,7 @@ async function bundle(): Promise<ReadonlySet<string>> {
   const { output } = await build({
     cwd: root,
     platform: "node",
-    input: Object.fromEntries(programs.map((program) => [program.replace(/\.[jt]s$/, ""), program])),
+    input: Object.fromEntries(programs.map((program) => [program.replace(/\.ts$/, ""), program])),
     transform: { define: { "import.meta.main": "require.main === module" } },
     output: {
       dir: tree,

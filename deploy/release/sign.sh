@@ -43,7 +43,7 @@ To verify downloads by hand:
     cosign verify-blob --new-bundle-format --bundle SHA256SUMS.sigstore.json --certificate-identity $identity --certificate-oidc-issuer $issuer SHA256SUMS
     sha256sum --check --ignore-missing SHA256SUMS
 END
-  awk '/^## / { section++; next } section == 1' CHANGELOG.md
+  awk '/^## / { section++; next } section == 1' CHANGELOG.md | sed "s|](docs/|]($repository/blob/$tag/docs/|g"
 }
 
 sh deploy/release/repositories.sh "$out" "$repository" "$version"

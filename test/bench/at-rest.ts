@@ -1,4 +1,4 @@
-/** What a row's first host costs while no container sends. */
+/** Measures the usage of a row's first host while no container sends. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "../../host/run.ts";
 import { type Ground, thirdLink, underlayLink } from "./ground.ts";

@@ -13,7 +13,7 @@ export interface Resource {
 
 export const resources: readonly Resource[] = [
   { title: "router memory, MB", of: ({ routerKb }) => routerKb / 1_024, limit: 250, rise: 8 },
-  { title: "datapath memory, MB", of: ({ datapathKb }) => datapathKb / 1_024, limit: 200, rise: 4 },
+  { title: "datapath memory, MB", of: ({ datapathKb }) => datapathKb / 1_024, limit: 32, rise: 4 },
   { title: "state on disk, MB", of: ({ stateKb }) => stateKb / 1_024, limit: 16, rise: 0.5 },
   // Grows to 1,000 pages of 4 KB; then SQLite reuses it.
   { title: "write-ahead log on disk, MB", of: ({ writeAheadKb }) => writeAheadKb / 1_024, limit: 5, rise: 5 },

@@ -1,5 +1,5 @@
 /** The npm package: `npm install -g FILE` into an empty prefix, then the command from there. */
-import { chmodSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -16,8 +16,6 @@ const minute = 60_000;
 
 describe("the npm package", () => {
   const folder = mkdtempSync(join(tmpdir(), "weave-npm-"));
-  // The datapath process gives up root, and reads on.
-  chmodSync(folder, 0o755);
   const prefix = join(folder, "prefix");
   const installed = join(prefix, "lib/node_modules/weave");
   const weave = join(prefix, "bin/weave");

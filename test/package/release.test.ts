@@ -198,7 +198,8 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
       const place = `${architecture === "arm64" ? root : ""}/usr/libexec/weave`;
       expect(await inside(`${node} ${place}/weave-cli/main.js --help`)).toContain("weave launch");
       const load = `for (const part of ["host", "datapath"]) console.log(typeof require("${place}/build/" + part + ".node"))`;
-      expect(await inside(`${node} --jitless -e '${load}'`)).toBe("object\nobject\n");
+      expect(await inside(`${node} -e '${load}'`)).toBe("object\nobject\n");
+      expect(await inside("usr/libexec/weave/build/weave-datapath 2>&1 || true")).toContain("--socket PATH is missing");
       expect(await inside("usr/bin/ip -Version")).toContain("iproute2");
       const emulator = architecture === "arm64" ? ["qemu-aarch64", "-L", root] : [];
       await expectBoringSsl(

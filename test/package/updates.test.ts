@@ -12,7 +12,7 @@ import type { Machine } from "./machine.ts";
 const minute = 60_000;
 const next = `${version}.1`;
 const install = `sh /packages/releases/download/v${version}/install.sh`;
-const newLibraries = "sed -i 's/WEAVE_LIBRARIES=.*node-linux.*/&.1/' usr/lib/systemd/system/weave-datapath.service";
+const newLibraries = "sed -i 's/WEAVE_LIBRARIES=.*/&.1/' usr/lib/systemd/system/weave-datapath.service";
 
 const managers = {
   apt: {
@@ -109,7 +109,7 @@ exit(script.wait())`;
     expect(await shell(query)).toBe(version);
   });
 
-  test("a release with a new Node arrives unattended, and replaces both processes", async () => {
+  test("a release with a new library arrives unattended, and replaces both processes", async () => {
     await publish(next, newer, key);
     const before = await processes();
     expect(await attempt(update)).toMatchObject({ status: 0, stdout: expect.not.stringMatching(/^[WE]: /m) });
