@@ -3,23 +3,18 @@
  * literals of the product's sources, so it also finds messages that no other test causes.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
 import { Command, CommanderError } from "commander";
 import { expect, test } from "vitest";
 import { parseAst } from "vitest/node";
 import { textOf } from "../weave-cli/commands/command.ts";
+import { addCommandsFor, everydayCommands } from "../weave-cli/commands/tables.ts";
 import { addLab } from "../weave-cli/lab.ts";
-
-const adders: ((program: Command) => void)[] = [addLab];
-for (const file of readdirSync("weave-cli/commands")) {
-  const exported: Record<string, (program: Command) => void> = await import(resolve("weave-cli/commands", file));
-  adders.push(...Object.entries(exported).flatMap(([name, add]) => (/^add\w+Commands$/.test(name) ? [add] : [])));
-}
 
 /** The real commands, which do nothing. */
 const program = new Command("weave").enablePositionalOptions().exitOverride();
-for (const add of adders) add(program);
+await addCommandsFor("--help", program);
+addLab(program);
 const commands = (function below(parent: Command): readonly Command[] {
   return parent.commands.flatMap((one) => [one, ...below(one)]);
 })(program);
@@ -36,6 +31,14 @@ const value = "VALUE";
 const prose = new Set(
   "and closed command cuts give is itself mesh on or router runs says shows speaks then there was".split(" "),
 );
+
+test.for([...everydayCommands].filter((name) => name !== "lab"))("weave %s loads its own table only", async (name) => {
+  const alone = new Command("weave");
+  await addCommandsFor(name, alone);
+  const loaded = alone.commands.map((one) => one.name());
+  expect(loaded).toContain(name);
+  expect(loaded).not.toContain("version");
+});
 
 test("messages name only commands, flags and values that exist", () => {
   const listed = ["ls-files", "--cached", "--others", "--exclude-standard", "*.ts", ":!test", ":!bench", ":!*.test.ts"];

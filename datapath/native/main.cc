@@ -128,7 +128,7 @@ void passEvents(RouterSocket &router) {
   const int signals = watchSignals();
   if (signals < 0 || events.descriptor() < 0) throw std::runtime_error("no file descriptor is free");
   datapath = new Datapath(options, [](nlohmann::json &&event) { return events.push(std::move(event)); });
-  // Of two processes that start at the same time, one does not get the port and ends here.
+  // If two processes start at the same time, one does not get the port and ends here.
   check(datapath->open());
   RouterSocket router(options.socket, {obey, receiveRecords});
   check(enterSandbox());
