@@ -9,16 +9,15 @@ export function framed(message: Uint8Array): Buffer {
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  /** Messages that are whole now. At most 64 KiB are kept. */
-  take(data: Buffer): readonly Buffer[] {
+  /** Yields the messages that are whole now. One at a time, because a list of tiny ones would take 50 times their bytes. */
+  *take(data: Buffer): Generator<Buffer> {
     this.#rest = Buffer.concat([this.#rest, data]);
-    const messages: Buffer[] = [];
     while (this.#rest.length >= 2) {
       const end = 2 + this.#rest.readUInt16BE();
       if (this.#rest.length < end) break;
-      messages.push(this.#rest.subarray(2, end));
+      const message = this.#rest.subarray(2, end);
       this.#rest = this.#rest.subarray(end);
+      yield message;
     }
-    return messages;
   }
 }

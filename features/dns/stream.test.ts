@@ -1,0 +1,10 @@
+import { expect, test } from "vitest";
+import { FrameReader } from "./stream.ts";
+
+test("connections full of empty messages take little memory while they wait for their turn", () => {
+  const before = process.memoryUsage().heapUsed;
+  const waiting = Array.from({ length: 128 }, () => new FrameReader().take(Buffer.alloc(65_536))[Symbol.iterator]());
+  for (const messages of waiting) expect(messages.next().value).toHaveLength(0);
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(20e6);
+  expect([...(waiting[0] ?? [])]).toHaveLength(32_767);
+});
