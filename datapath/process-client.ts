@@ -74,16 +74,29 @@ export async function ensureProcess(options: ProcessOptions): Promise<{ readonly
   return { started: true };
 }
 
-/** Stops the process that serves `socket`, if there is one. Waits until it is gone, for 5 s at most. */
+/** Stops the process that serves `socket`, if there is one. Kills it if it still runs after 5 s. */
 export async function stopProcess(socket: string): Promise<void> {
   const gone = Promise.withResolvers<unknown>();
   const client = await ProcessClient.connect(socket, { message() {}, closed: gone.resolve }).catch(() => undefined);
   if (client === undefined) return;
   client.send({ kind: "stop" });
-  const timer = setTimeout(gone.resolve, stopWithinMs);
+  const timers = [setTimeout(killProcess, stopWithinMs, socket), setTimeout(gone.resolve, 2 * stopWithinMs)];
   await gone.promise;
-  clearTimeout(timer);
+  for (const timer of timers) clearTimeout(timer);
   client.close();
+}
+
+/** Sends SIGKILL to the process that serves `socket`. False if that is not possible. */
+export function killProcess(socket: string): boolean {
+  return addon().killListener(socket) === "";
+}
+
+/** native/addon.cc. Each function returns an error message, or "". */
+function addon() {
+  return createRequire(import.meta.url)(fileURLToPath(new URL("../build/datapath.node", import.meta.url))) as {
+    handOverTap(socket: string, tap: string, network: number): string;
+    killListener(socket: string): string;
+  };
 }
 
 /**
@@ -92,10 +105,7 @@ export async function stopProcess(socket: string): Promise<void> {
  * @throws an Error that names the step that failed
  */
 export function handOverTap(socket: string, tap: string, network: number): void {
-  const addon = createRequire(import.meta.url)(fileURLToPath(new URL("../build/datapath.node", import.meta.url))) as {
-    handOverTap(socket: string, tap: string, network: number): string;
-  };
-  const problem = addon.handOverTap(tapSocketOf(socket), tap, network);
+  const problem = addon().handOverTap(tapSocketOf(socket), tap, network);
   if (problem !== "") throw new Error(problem);
 }
 

@@ -8,7 +8,13 @@ import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunPaths } from "../api/paths.ts";
 import type { FastPathMode } from "../datapath/kernel/fast-path.ts";
-import { ensureProcess, ProcessClient, type ProcessOptions, processFlags } from "../datapath/process-client.ts";
+import {
+  ensureProcess,
+  killProcess,
+  ProcessClient,
+  type ProcessOptions,
+  processFlags,
+} from "../datapath/process-client.ts";
 import { run } from "../host/run.ts";
 import { overlayTap } from "../host/tap.ts";
 import type { RouterConfig } from "./config/config.ts";
@@ -79,6 +85,7 @@ export function superviseProcess(
     wanted: { port: options.port, underlayMtu, fastPath: options.fastPath },
     open: (events) =>
       openDatapath(options, events, unit === undefined ? undefined : { name: unit, flagsFile: paths.datapathFlags }),
+    kill: () => killProcess(options.socket),
     feed,
     event: (event) => log.event(performance.now(), event),
   });

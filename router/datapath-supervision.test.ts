@@ -1,5 +1,5 @@
 /** The supervision of the datapath process, with a process of the test's own. */
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { RouterInput } from "./core-types.ts";
 import { type ProcessEvents, superviseDatapath } from "./datapath-supervision.ts";
@@ -33,6 +33,7 @@ async function supervised(first: FromProcess) {
       opened.push(events);
       return { connection: { send: ({ kind }) => void sent.push(kind), close: () => {} }, started: opened.length > 1 };
     },
+    kill: () => true,
     feed: ({ kind }) => void fed.push(kind),
     event: ({ name }) => void named.push(name),
   });
@@ -58,6 +59,19 @@ test("a process that runs as wanted is kept, and told the underlay's MTU", async
   expect({ sent, last: named.at(-1) }).toEqual({ sent: ["underlay", "underlay"], last: "underlay-mtu" });
   supervision.setUnderlay(9000, ["192.0.2.2"]);
   expect(sent).toEqual(["underlay", "underlay", "underlay"]);
+});
+
+test("a process is killed after 40 s of silence, and not while it reports", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { named, opened } = await supervised(state(6783));
+  for (let round = 0; round < 5; round++) {
+    vi.advanceTimersByTime(29_000);
+    opened[0]?.message(state(6783));
+  }
+  expect(named).not.toContain("datapath-hangs");
+  vi.advanceTimersByTime(40_000);
+  expect(named).toContain("datapath-hangs");
 });
 
 test("a process with another port is ended and another started, and an event says so", async () => {

@@ -1,6 +1,7 @@
 /**
  * Keeps a datapath process running: connects to the one of an earlier router, or starts one, and replaces it within a
- * second when it dies. The state machines see only `process-up`, messages and `process-down`. If processes die
+ * second when it dies. One that hangs is killed.
+ * The state machines see only `process-up`, messages and `process-down`. If processes die
  * repeatedly right after their start, the next one is started after at most `retryMsMax`.
  */
 import type { EventOutput } from "../base/machine.ts";
@@ -32,6 +33,8 @@ export interface SupervisionPorts {
   };
   /** Makes sure that a process runs, and connects to it. `started` is true if it had to be started. */
   open(events: ProcessEvents): Promise<{ readonly connection: ProcessConnection; readonly started: boolean }>;
+  /** False if the process cannot be killed. */
+  kill(): boolean;
   feed(input: RouterInput): void;
   event(event: EventOutput): void;
 }
@@ -60,6 +63,9 @@ const retryMsMax = 2_000;
 const addressesMax = 16;
 /** A process that ran for this time counts as started successfully. */
 const settledMs = 10_000;
+/** The packet thread reports each second. Checks are counted instead of time, because the router itself may have been suspended. */
+const checkEveryMs = 10_000;
+const silentChecksMax = 4;
 
 export function superviseDatapath(ports: SupervisionPorts): DatapathSupervision {
   return new Supervision(ports);
@@ -74,6 +80,8 @@ class Supervision implements DatapathSupervision {
   #ended = false;
   #retryMs = retryMsFirst;
   #timer: NodeJS.Timeout | undefined;
+  #watchdog: NodeJS.Timeout | undefined;
+  #silentChecks = 0;
 
   constructor(ports: SupervisionPorts) {
     this.#ports = ports;
@@ -82,6 +90,12 @@ class Supervision implements DatapathSupervision {
 
   async start(): Promise<void> {
     await this.#open();
+    this.#watchdog = setInterval(() => this.#killIfSilent(), checkEveryMs).unref();
+  }
+
+  #killIfSilent(): void {
+    if (this.#connection === undefined || ++this.#silentChecks !== silentChecksMax) return;
+    this.#ports.event(event("error", "datapath-hangs", { killed: this.#ports.kill() }));
   }
 
   send(message: ToProcess): void {
@@ -107,6 +121,7 @@ class Supervision implements DatapathSupervision {
   end(): void {
     this.#ended = true;
     clearTimeout(this.#timer);
+    clearInterval(this.#watchdog);
     this.#connection?.close();
     this.#connection = undefined;
   }
@@ -117,6 +132,7 @@ class Supervision implements DatapathSupervision {
     const { connection, started } = await this.#ports.open({
       message: (message) => {
         if (isDown || this.#ended) return;
+        this.#silentChecks = 0;
         if (message.kind === "state") {
           if (!this.#isAsWanted(message)) return this.#replace(message);
           this.#tellUnderlay();
@@ -133,6 +149,7 @@ class Supervision implements DatapathSupervision {
     if (isDown) return; // it died while we connected, and the next attempt is under way
     if (this.#ended) return connection.close();
     this.#connection = connection;
+    this.#silentChecks = 0;
     this.#ports.event(event("info", started ? "datapath-started" : "datapath-found"));
     this.#ports.feed({ kind: "process-up" });
   }

@@ -1,4 +1,10 @@
-// The router's addon for the datapath process. Node itself cannot open a TAP device or send descriptors.
+// The router's addon for the datapath process. Node itself cannot open a TAP device, send descriptors, or name a socket's peer.
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <csignal>
+
 #include "addon_values.h"
 #include "tap_handover.h"
 
@@ -11,10 +17,27 @@ napi_value handOver(napi_env env, const Values &values) {
   return toText(env, handOverTap(textOf(env, values.at(0)), textOf(env, values.at(1)), network));
 }
 
+// killListener(socket): returns an error message, or "". The kernel names the process, which might lie about its id.
+napi_value killListener(napi_env env, const Values &values) {
+  sockaddr_un address = {AF_UNIX, {}};
+  textOf(env, values.at(0)).copy(address.sun_path, sizeof address.sun_path - 1);
+  ucred listener = {};
+  socklen_t length = sizeof listener;
+  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) return toText(env, "cannot open a socket");
+  if (connect(fd, reinterpret_cast<sockaddr *>(&address), sizeof address) == 0) {
+    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &length);
+  }
+  close(fd);
+  // The id is 0 for a process outside our PID namespace.
+  return toText(env, listener.pid > 0 && kill(listener.pid, SIGKILL) == 0 ? "" : "cannot kill it from here");
+}
+
 }  // namespace
 }  // namespace weave
 
 NAPI_MODULE_INIT() {
   weave::define<weave::handOver, 3>(env, exports, "handOverTap");
+  weave::define<weave::killListener, 1>(env, exports, "killListener");
   return exports;
 }

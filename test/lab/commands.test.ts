@@ -18,6 +18,7 @@ import { exitStatuses } from "../../weave-cli/exit-code.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
 import { recordOf } from "../../weave-cli/lab/process.ts";
 import { hostNamed, type LabHost, readLab } from "../../weave-cli/lab/state.ts";
+import { isAlive } from "../../weave-cli/processes.ts";
 import { othersRemembered } from "../package/remembered.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
@@ -155,6 +156,15 @@ describe("launch", () => {
     expect((await json<StatusView>("status")).router.warnings).toHaveLength(1);
     await done("stop");
     await inside("h1", "rm", "/etc/weave/password");
+  });
+
+  test("a stop also ends a datapath process that hangs", async () => {
+    await done("launch", "--open", "h2");
+    await done("status", "--wait=30");
+    const pid = (await json<StatusView>("status")).datapath.pid ?? expect.fail("no datapath process");
+    process.kill(pid, "SIGSTOP");
+    await done("stop");
+    await until(async () => !isAlive(pid), { what: "its end" });
   });
 
   test("returns when the router is ready, and its supervisor starts it again", async () => {
