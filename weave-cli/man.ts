@@ -1,11 +1,12 @@
 /** `weave man [DIR]`: a manual page for each command, from the texts that `--help` shows. */
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { textOf } from "./commands/command.ts";
 import { exitStatuses } from "./exit-code.ts";
 
 export function writeManual(program: Command, folder: string): void {
+  mkdirSync(folder, { recursive: true });
   for (const { name, text } of pagesOf(program)) writeFileSync(join(folder, `${name}.1`), text);
 }
 

@@ -16,7 +16,7 @@ import { WeaveClient } from "../api/client.ts";
 import type { ReportView } from "../api/report.ts";
 import { listChains, listRules } from "../host/nftables/listing.ts";
 import { run } from "../host/run.ts";
-import { assertRoot } from "./error.ts";
+import { assertRoot, cliError } from "./error.ts";
 import { logFile } from "./logs.ts";
 import { print, printLines } from "./output.ts";
 
@@ -57,7 +57,11 @@ export async function report(file: string | undefined, { json = false }: { reado
     if (log !== undefined) put("datapath.log", endOf(join(dirname(log), "datapath.log")));
     const packed = join(folder, "archive");
     await run("tar", ["-czf", packed, "-C", folder, name], { timeoutMs });
-    writePrivately(archive, readFileSync(packed));
+    try {
+      writePrivately(archive, readFileSync(packed));
+    } catch (cause) {
+      throw cliError("SETUP_NOT_POSSIBLE", `cannot write the report: ${(cause as Error).message}. Name another file`);
+    }
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

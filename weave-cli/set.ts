@@ -82,7 +82,7 @@ async function assertRestartable(): Promise<void> {
   if (supervisorPid(runPaths(process.env)) !== undefined || (await isRouterUnit("active"))) return;
   throw cliError(
     "SETUP_NOT_POSSIBLE",
-    "cannot restart a router that was launched with --foreground, as in a lab or in Kubernetes. Change its flags where it is launched",
+    "cannot restart a router without a supervisor. If it runs with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave stop first",
   );
 }
 

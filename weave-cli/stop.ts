@@ -8,7 +8,7 @@ import type { WeaveError } from "../base/error.ts";
 import { containersOn, listDockerNetworks } from "../host/docker-network.ts";
 import { routerProgram } from "../host/program.ts";
 import { run } from "../host/run.ts";
-import { assertRoot } from "./error.ts";
+import { assertRoot, cliError } from "./error.ts";
 import { note, print } from "./output.ts";
 import { awaitEnd, endSupervisor, routerPid, supervisorPid } from "./processes.ts";
 import { isRouterUnit, isSystemd, stopUnits } from "./systemd.ts";
@@ -55,7 +55,9 @@ export async function endRunning(ask: (client: WeaveClient) => Promise<unknown>)
     () => true,
     (error: WeaveError) => {
       if (error.code === "API_UNREACHABLE") return false;
-      throw error;
+      const [pid] = pids;
+      if (error.code !== "API_TIMEOUT" || pid === undefined) throw error;
+      throw cliError("ROUTER_DOES_NOT_END", `${error.message}. Run kill -9 ${pid}, then try again`, { pid });
     },
   );
   if (answered) for (const pid of pids) await awaitEnd(pid);
