@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatCidr, parseAddressWithPrefix } from "../base/address.ts";
 import { linkLocalOfMac } from "../base/ipv6.ts";
-import { type AttachRequest, attachContainer, detachContainer, reconcileAttachments } from "./attach.ts";
+import { type AttachRequest, attachContainer, detachContainers, reconcileAttachments } from "./attach.ts";
 import {
   assertRoomForAddresses,
   decodeAlias,
@@ -161,16 +161,16 @@ test("detaching removes the pair, and may be repeated, also after the container'
   // Twice, because the second time the table's contents come from the cache.
   for (let time = 0; time < 2; time++) {
     const attached = await attachContainer(requestFor(a, 1), host.path);
-    expect(await detachContainer(who, host.path)).toBe(true);
+    expect(await detachContainers([who], host.path)).toBe(1);
     expect(await getLink("ethwe", a.path)).toBeUndefined();
     // The count of its broadcasts ages by itself.
     const { stdout } = await host.run("nft", "list", "table", "bridge", "weave");
     expect(stdout.replace(/set storms \{.*?\n\t\}/s, "")).not.toContain(attached.hostInterface);
   }
-  expect(await detachContainer(who, host.path)).toBe(false);
+  expect(await detachContainers([who], host.path)).toBe(0);
   await attachContainer(requestFor(a, 1), host.path);
   await a[Symbol.asyncDispose]();
-  await detachContainer(who, host.path);
+  await detachContainers([who], host.path);
   expect(await listAttached(host.path)).toEqual([]);
 });
 

@@ -27,7 +27,7 @@ import { deleteListed } from "./netlink/rtnetlink.ts";
 import { netnsIdentity } from "./netns.ts";
 import { bridgeOf } from "./network-devices.ts";
 import { learnsMacs, pinnedOf, portIdentityOf } from "./port.ts";
-import { allowPort, forgetPort, isPortAllowed, restorePorts } from "./spoof.ts";
+import { allowPort, forgetPorts, isPortAllowed, restorePorts } from "./spoof.ts";
 import { carriesIpv6, slowNeighbourSettings, switchOffIpv6 } from "./sysctl.ts";
 
 /** Additional options of a CNI plugin. */
@@ -98,7 +98,7 @@ export async function attachContainer(request: AttachRequest, hostNetns?: string
     return await carryOut(request, attachment, ["make"], hostNetns);
   } catch (error) {
     if (isTaken(error)) return attachAgain(request, hostInterface, hostNetns);
-    await removePair(hostInterface, hostNetns);
+    await removePairs([hostInterface], hostNetns);
     throw error;
   }
 }
@@ -130,21 +130,25 @@ async function attachAgain(
     await prepareExisting(request, attachment, existing.inside.mtu, hostNetns);
     return await carryOut(request, attachment, [], hostNetns);
   } catch (error) {
-    if (existing === undefined) await removePair(hostInterface, hostNetns);
+    if (existing === undefined) await removePairs([hostInterface], hostNetns);
     else await allowAsRecorded(hostInterface, outside, hostNetns);
     throw error;
   }
 }
 
 /**
- * Takes a container off the bridge; false when it was not on it. The container may be gone already.
+ * Takes containers off the bridge, with one change of the rules. They may be gone already.
+ * @returns how many were on it
  * @throws HOST_COMMAND_FAILED
  */
-export async function detachContainer(
-  container: { readonly containerId: string; readonly interface: string },
+export async function detachContainers(
+  containers: readonly { readonly containerId: string; readonly interface: string }[],
   hostNetns?: string,
-): Promise<boolean> {
-  return removePair(hostInterfaceName(container.containerId, container.interface), hostNetns);
+): Promise<number> {
+  return removePairs(
+    containers.map((one) => hostInterfaceName(one.containerId, one.interface)),
+    hostNetns,
+  );
 }
 
 /**
@@ -330,11 +334,14 @@ async function interfaceTaken(
   return hostError("HOST_INTERFACE_TAKEN", text, { interface: name, container: containerId, attachedAs: other });
 }
 
-async function removePair(hostInterface: string, hostNetns: string | undefined): Promise<boolean> {
-  const answer = await carryOutAttach(["remove", `outside ${hostInterface}`], hostNetns).catch(() => undefined);
-  const wasThere = answer === undefined ? await deleteLink(hostInterface, hostNetns) : answer === "removed";
-  await forgetPort(hostInterface, hostNetns);
-  return wasThere;
+async function removePairs(hostInterfaces: readonly string[], hostNetns: string | undefined): Promise<number> {
+  let removed = 0;
+  for (const name of hostInterfaces) {
+    const answer = await carryOutAttach(["remove", `outside ${name}`], hostNetns).catch(() => undefined);
+    if (answer === undefined ? await deleteLink(name, hostNetns) : answer === "removed") removed++;
+  }
+  await forgetPorts(hostInterfaces, hostNetns);
+  return removed;
 }
 
 /** After an attach that failed half-way, allows only the recorded addresses: another container may soon get the others. */
@@ -344,7 +351,7 @@ async function allowAsRecorded(
   hostNetns: string | undefined,
 ): Promise<void> {
   const record = decodeAlias(outside?.alias);
-  if (record === undefined) await forgetPort(hostInterface, hostNetns);
+  if (record === undefined) await forgetPorts([hostInterface], hostNetns);
   else await allowPort(hostInterface, portIdentityOf({ ...record, hostInterface }), hostNetns);
 }
 

@@ -60,9 +60,10 @@ export function allowPort(port: string, identity: PortIdentity, netns?: string):
   return declare(netns);
 }
 
-/** The port sends nothing from now on. @throws HOST_NFTABLES_REFUSED */
-export async function forgetPort(port: string, netns?: string): Promise<void> {
-  if (portsIn(netns).delete(port)) await declare(netns);
+/** The ports send nothing from now on. @throws HOST_NFTABLES_REFUSED */
+export async function forgetPorts(ports: readonly string[], netns?: string): Promise<void> {
+  const known = ports.filter((port) => portsIn(netns).delete(port));
+  if (known.length > 0) await declare(netns);
 }
 
 /** Whether the port may send something. */

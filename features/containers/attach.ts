@@ -20,7 +20,7 @@ import type { LabelChange } from "../../api/policy-types.ts";
 import { formatCidr } from "../../base/address.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type AttachExtras, attachContainer, detachContainer } from "../../host/attach.ts";
+import { type AttachExtras, attachContainer, detachContainers } from "../../host/attach.ts";
 import {
   type Attachment,
   assertRoomForAddresses,
@@ -35,7 +35,7 @@ import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { assertProtected } from "../../host/protections.ts";
-import { atMost, queuesByName } from "../../host/turns.ts";
+import { atMost, queuesByName, sharedTurns } from "../../host/turns.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { AttachHooks, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
@@ -131,6 +131,9 @@ export const goneAfterMs: Millis = 60_000;
 const sweepEveryMs: Millis = 20_000;
 /** Containers that are attached or detached at a time: more only make each other, and the router, wait. */
 const changesAtOnce = 6;
+/** Each release is a request, and the router accepts 1,024 at a time. */
+const releasesAtOnce = 256;
+
 export function containersOf(ports: AttachPorts, options: AttachOptions): Containers {
   const oneAtATime = queuesByName();
   /** By the container's id, because its interfaces share one description. Always taken before `oneAtATime`. */
@@ -255,24 +258,46 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     });
   }
 
-  /** Call it in the container's turn, like the next function. */
-  async function unplug(owner: AddressOwner, { prunes = true } = {}): Promise<void> {
-    adoption.forget(owner);
-    const gone = { containerId: owner.container, interface: owner.interface };
-    await inKernel(() => detachContainer(gone));
-    ports.hooks.afterDetach(gone);
-    await described.forget(owner);
-    // Only a runtime's id means the same container later.
-    if (!isRuntimeId(owner.container)) forgetDescription(ports.store, owner.container);
+  /** Call it in the containers' turns, like the next two functions. */
+  async function unplugAll(owners: readonly AddressOwner[]): Promise<void> {
+    for (const owner of owners) adoption.forget(owner);
+    const gone = owners.map((owner) => ({ containerId: owner.container, interface: owner.interface }));
+    await inKernel(() => detachContainers(gone));
+    // Without a wait in between, so that each feature computes its rules once.
+    for (const one of gone) ports.hooks.afterDetach(one);
+    for (const owner of owners) {
+      await described.forget(owner);
+      // Only a runtime's id means the same container later.
+      if (!isRuntimeId(owner.container)) forgetDescription(ports.store, owner.container);
+    }
     departures++;
-    swept = swept.filter((one) => !isOf(one, owner));
-    if (prunes) await ports.networks.prune();
+    const names = new Set(owners.map(nameOf));
+    swept = swept.filter((one) => !names.has(nameOf(ownerBy(one))));
   }
 
-  async function remove(owner: AddressOwner, { prunes = true } = {}): Promise<void> {
-    await unplug(owner, { prunes });
+  async function unplug(owner: AddressOwner): Promise<void> {
+    await unplugAll([owner]);
+    await ports.networks.prune();
+  }
+
+  async function remove(owner: AddressOwner): Promise<void> {
+    await unplug(owner);
     await ports.request({ kind: "release", owner, address: undefined });
   }
+
+  /** Each waits for `releaseMissing` in its container's turn. */
+  const missing: AddressOwner[] = [];
+  /** One run for many, because a change of the rules takes time for each container. The networks' own sweep prunes. */
+  const releaseMissing = sharedTurns(async () => {
+    const gone: AddressOwner[] = [];
+    for (const owner of missing.splice(0))
+      if (!(await isInContainer(owner.container, owner.interface))) gone.push(owner);
+    if (gone.length === 0) return;
+    await unplugAll(gone);
+    await Promise.all(gone.map((owner) => ports.request({ kind: "release", owner, address: undefined })));
+    for (const owner of gone)
+      ports.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
+  });
 
   /** Makes an interface of `weave attach`, or changes one. */
   async function attachInterface(
@@ -365,11 +390,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     leave: (owner) => oneAtATime(owner.container, () => remove(owner)),
     unplug: (owner) => oneAtATime(owner.container, () => unplug(owner)),
     releaseIfGone: (owner) =>
-      oneAtATime(owner.container, async () => {
-        if (await isInContainer(owner.container, owner.interface)) return;
-        // Pruning lists all interfaces. The networks' own sweep does it once for all that vanished.
-        await remove(owner, { prunes: false });
-        ports.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
+      oneAtATime(owner.container, () => {
+        missing.push(owner);
+        return releaseMissing();
       }),
 
     async list() {
@@ -408,11 +431,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       const gone = owners.filter((owner) => !isKept(owner) && !inside.has(nameOf(owner)));
       const names = new Set(gone.map(nameOf));
       for (const name of missingSince.keys()) if (!names.has(name)) missingSince.delete(name);
-      for (const owner of gone) {
-        const since = missingSince.get(nameOf(owner)) ?? now;
-        missingSince.set(nameOf(owner), since);
-        if (now - since >= goneAfterMs) await containers.releaseIfGone(owner);
-      }
+      for (const name of names) if (!missingSince.has(name)) missingSince.set(name, now);
+      const due = gone.filter((owner) => now - (missingSince.get(nameOf(owner)) ?? now) >= goneAfterMs);
+      while (due.length > 0)
+        await Promise.all(due.splice(0, releasesAtOnce).map((owner) => containers.releaseIfGone(owner)));
     },
   };
   return containers;

@@ -244,7 +244,7 @@ export class HostPolicy {
     if (this.#isFiltering) this.#forgetConnections(ended);
     // The next container with this address must not have the labels.
     const identity = identityOf(gone);
-    const left = this.#addressesOf(identity);
+    const left = this.#mesh.isLabelled(identity) ? this.#addressesOf(identity) : [];
     (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() => {});
     this.#settle().catch(() => {});
   }
@@ -393,7 +393,7 @@ export class HostPolicy {
     if (await this.#arrivals.until(() => this.#handedIn.has(pod), podPatienceMs, signal)) return;
     throw apiError(
       "POLICY_POD_UNKNOWN",
-      `the labels of this pod did not arrive within ${podPatienceMs / 1_000} s, so its policies are unknown. Check that the Kubernetes agent runs and reaches the API server`,
+      `the labels of this pod did not arrive within ${podPatienceMs / 1_000} s, so its policies are unknown. Check that the router reaches the API server: kubectl -n weave logs ds/weave`,
       { pod },
     );
   }

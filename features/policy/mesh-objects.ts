@@ -79,6 +79,7 @@ export class MeshObjects {
   #addressOwners: MeshNow["owners"];
   /** A host shared something of policy, if only to withdraw it. */
   #isUsed = false;
+  #forgetting: Promise<void> | undefined;
 
   constructor(objects: Objects, ports: MeshPorts) {
     this.#objects = objects;
@@ -231,9 +232,19 @@ export class MeshObjects {
     });
   }
 
+  isLabelled(id: string): boolean {
+    return this.#own.has(id);
+  }
+
   async forget(id: string): Promise<void> {
     this.#ignored.delete(id);
-    if (this.#own.delete(id)) await this.#shareOwn();
+    if (!this.#own.delete(id)) return;
+    // Containers that leave together cause one new value.
+    this.#forgetting ??= Promise.resolve().then(() => {
+      this.#forgetting = undefined;
+      return this.#shareOwn();
+    });
+    await this.#forgetting;
   }
 
   uidOf(id: string): string {

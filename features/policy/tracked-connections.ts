@@ -4,10 +4,14 @@
  */
 import { familyOf } from "../../base/ip.ts";
 import { run } from "../../host/run.ts";
+import { atMost } from "../../host/turns.ts";
+
+/** Hundreds of containers can vanish together. */
+const inTurn = atMost(8);
 
 /** Deletes the tracked connections that an address began or answered. Finding none is not an error. */
 export async function forgetConnections(address: string): Promise<void> {
   const family = familyOf(address).toLowerCase();
   for (const end of ["--orig-src", "--reply-src"])
-    await run("conntrack", ["--delete", "--family", family, end, address], { acceptStatus: [0, 1] });
+    await inTurn(() => run("conntrack", ["--delete", "--family", family, end, address], { acceptStatus: [0, 1] }));
 }

@@ -1,6 +1,6 @@
 /** In a network namespace of its own: each change is reported once, by kind, and nothing else is. */
 import { expect, test } from "vitest";
-import { attachContainer, detachContainer } from "../attach.ts";
+import { attachContainer, detachContainers } from "../attach.ts";
 import { ensureBridge, overlayBridge } from "../bridge.ts";
 import { scratchNamespace } from "../scratch-namespace.ts";
 import { scratchProgram } from "../scratch-program.ts";
@@ -85,7 +85,7 @@ test("a container that comes or goes changes ports only, and each watch reports 
   const changed = async () => (await take()).map((changes) => ({ ...changes, rules: false, nftables: false }));
   await attach("second");
   expect(await changed()).toEqual([portsOnly, portsOnly]);
-  await detachContainer(named("second"), namespace.path);
+  await detachContainers([named("second")], namespace.path);
   expect(await changed()).toEqual([portsOnly, portsOnly]);
   await namespace.run("ip", "address", "add", "10.9.0.1/32", "dev", "lo");
   expect(await take()).toMatchObject([{ host: true }, { host: true }]);
