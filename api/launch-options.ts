@@ -18,6 +18,7 @@ interface Row {
   readonly value?: string;
   readonly default?: string | number;
   readonly unset?: string;
+  readonly isHidden?: boolean;
   readonly help: string;
 }
 
@@ -28,6 +29,8 @@ export interface LaunchOption {
   readonly value: string | undefined;
   /** The default, as the help shows it. */
   readonly fallback: string;
+  /** Only for tests: help and lists omit it. */
+  readonly isHidden: boolean;
   readonly help: string;
 }
 
@@ -116,9 +119,12 @@ const table = {
   kubernetes: {
     value: "ROLE",
     unset: "none",
-    help: "follow the cluster in whose pod the router runs: primary (as its pod network; implies --expect-policy) or secondary (beside another one)",
+    help: "run the Kubernetes agent: primary (weave is the pod network) or secondary (weave adds interfaces beside another pod network)",
   },
-  "expect-policy": { help: "connect a pod only after the Kubernetes agent has reported its network policies" },
+  "expect-policy": {
+    isHidden: true,
+    help: "connect a pod only after its network policies have arrived through the API",
+  },
   "expose-from": {
     value: "ORIGINS",
     unset: "none",
@@ -184,6 +190,7 @@ export const launchOptions: readonly LaunchOption[] = Object.entries<Row>(table)
   name,
   value: row.value,
   fallback: String(row.default ?? row.unset ?? false),
+  isHidden: row.isHidden === true,
   help: row.help,
 }));
 

@@ -4,7 +4,6 @@
  */
 
 import {
-  copyFileSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -60,7 +59,7 @@ export function hasEntry(file: string): boolean {
 export function placePlugins({ binDir }: CniFolders): readonly string[] {
   mkdirSync(binDir, { recursive: true, mode: 0o755 });
   const files = plugins.map((name) => join(binDir, name));
-  for (const file of files) placeFile(file, 0o755, (beside) => copyFileSync(executable, beside));
+  for (const file of files) placeFile(file, 0o755, { copyOf: executable });
   return files;
 }
 

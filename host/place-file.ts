@@ -2,9 +2,11 @@
 import {
   chmodSync,
   closeSync,
+  copyFileSync,
   fsyncSync,
   openSync,
   readFileSync,
+  readSync,
   renameSync,
   rmSync,
   statSync,
@@ -12,17 +14,18 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 
-/** `content` is a text, or writes the file at the path that it is given, in the same folder. */
-export function placeFile(file: string, mode: number, content: string | ((beside: string) => void)): void {
+/** `content` is a text, or names a file to copy. */
+export function placeFile(file: string, mode: number, content: string | { readonly copyOf: string }): void {
   // An unchanged file needs no space, so a router also starts on a full disk.
   const found = statSync(file, { throwIfNoEntry: false });
-  if (typeof content === "string" && found && (found.mode & 0o777) === mode && readFileSync(file, "utf8") === content)
-    return;
+  const isSame = () =>
+    typeof content === "string" ? readFileSync(file, "utf8") === content : haveSameBytes(file, content.copyOf);
+  if (found && (found.mode & 0o777) === mode && isSame()) return;
   // Runtimes read no files of such names.
   const beside = `${file}.${process.pid}.new`;
   try {
     if (typeof content === "string") writeFileSync(beside, content, { mode });
-    else content(beside);
+    else copyFileSync(content.copyOf, beside);
     chmodSync(beside, mode);
     sync(beside);
     renameSync(beside, file);
@@ -30,6 +33,19 @@ export function placeFile(file: string, mode: number, content: string | ((beside
   } finally {
     rmSync(beside, { force: true });
   }
+}
+
+/** Reads in pieces, because a plugin has megabytes. */
+function haveSameBytes(first: string, second: string): boolean {
+  using files = new DisposableStack();
+  const reader = (path: string) => {
+    const descriptor = files.adopt(openSync(path, "r"), closeSync);
+    const buffer = Buffer.alloc(32_768);
+    return () => buffer.subarray(0, readSync(descriptor, buffer));
+  };
+  const [readFirst, readSecond] = [reader(first), reader(second)];
+  for (let piece = readFirst(); piece.equals(readSecond()); piece = readFirst()) if (piece.length === 0) return true;
+  return false;
 }
 
 function sync(path: string): void {

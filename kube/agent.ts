@@ -11,6 +11,7 @@ import { type CniFolders, placePlugins } from "../host/cni-files.ts";
 import { follow, onAnyChange } from "./collection.ts";
 import { Dialling } from "./dialling.ts";
 import { enrol } from "./enrolment.ts";
+import { unwritable } from "./error.ts";
 import { HostNetwork } from "./host-network.ts";
 import { Nodes } from "./nodes.ts";
 import type { Node } from "./objects.ts";
@@ -29,23 +30,30 @@ export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
 export interface Agent {
   /** Connections, reachable hosts or members changed. */
   meshChanged(): void;
-  /** The router's readiness or the host's addresses changed. */
+  /** The router is not ready, or the host's addresses changed. */
   hostChanged(): void;
 }
 
 /** The least time between two runs of a part. */
-const pausesMs = { network: 2_000, condition: 2_000, services: 2_000, enrolment: 5_000, targets: 5_000, pods: 300_000 };
-/** A cluster before Kubernetes 1.33 gains ServiceCIDRs by an upgrade, which no watch reports. */
-const upgradeEveryMs = 600_000;
+const pausesMs = {
+  plugins: 0,
+  network: 2_000,
+  condition: 2_000,
+  services: 2_000,
+  enrolment: 5_000,
+  targets: 5_000,
+  pods: 300_000,
+};
+/** Each watch reports an outage at each attempt. */
+const sameFailureEveryMs = 600_000;
 
-/** Returns when the plugins are installed. Runs until `signal`, and leaves everything as it is then. */
+/** Returns after the first attempt to install the plugins. Runs until `signal`, and leaves everything as it is then. */
 export async function startAgent(options: AgentOptions, signal: AbortSignal): Promise<Agent> {
   const { server, say, folders } = options;
   const nodes = new Nodes();
   const parts: Parts = { ...options, nodes, now: () => performance.now() };
   const sleep = (ms: Millis) => sleepFor(ms, undefined, { signal }).catch(() => {});
-  const failed = ({ code, message }: WeaveError) => say("warn", "cluster-unknown", { code, reason: message });
-  const surroundings = { sleep, random: seededRandom(randomInt(2 ** 32)), say, failed };
+  const surroundings = { sleep, random: seededRandom(randomInt(2 ** 32)), say, failed: failureLog(parts) };
   /** Returns the function that makes the part run again. */
   const start = (name: keyof typeof pausesMs, work: () => Promise<Progress> | Promise<void>) => {
     const trigger = new Trigger();
@@ -55,22 +63,42 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     return trigger.fire;
   };
 
+  let pluginTrouble = "";
+  async function installPlugins(): Promise<void> {
+    try {
+      placePlugins(folders);
+      if (!options.isSecondary) placeStandardPlugins(folders.binDir);
+      pluginTrouble = "";
+    } catch (cause) {
+      const error = unwritable(folders.binDir, cause);
+      pluginTrouble = error.message;
+      throw error;
+    }
+  }
+
   async function startPodNetwork(): Promise<() => void> {
-    placeStandardPlugins(folders.binDir);
-    const network = new HostNetwork(parts, folders);
-    await network.replaceWeaveNet();
+    const network = new HostNetwork(parts, folders, () => pluginTrouble);
+    await network.prepareFiles();
     const tell = start("condition", () => network.tell());
     const look = start("network", () => network.look().finally(tell));
     const readServices = start("services", () => network.followServices().finally(look));
     nodes.onChange(tell);
     network.watchFiles(look, signal);
-    const services = { paths: [serviceRangesPath], keep: () => {}, mayAppear: () => sleep(upgradeEveryMs) };
+    // A cluster before Kubernetes 1.33 gains ServiceCIDRs by an upgrade, which reaches kubelet after the API server.
+    const upgraded = new Trigger();
+    let version: string | undefined;
+    nodes.onChange(() => {
+      const before = version;
+      version = nodes.get(options.node)?.kubeletVersion;
+      if (version !== before) upgraded.fire();
+    });
+    const services = { paths: [serviceRangesPath], keep: () => {}, mayAppear: () => upgraded.wait(signal) };
     void follow(server, services, onAnyChange(readServices), surroundings, signal);
     void new Policies(parts, surroundings).run(signal);
     return look;
   }
 
-  placePlugins(folders);
+  start("plugins", installPlugins);
   const hostChanged = options.isSecondary ? () => {} : await startPodNetwork();
   const [dialling, pods] = [new Dialling(parts), new Pods(parts)];
   const meshParts = [start("targets", () => dialling.look()), start("enrolment", () => enrol(parts))];
@@ -81,4 +109,14 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   void follow(server, { path: "/api/v1/nodes", keep: (node: Node) => node }, nodes, surroundings, signal);
   void follow(server, pods.collection, onAnyChange(start("pods", () => pods.look())), surroundings, signal);
   return { meshChanged, hostChanged };
+}
+
+function failureLog({ say, now }: Parts): (error: WeaveError) => void {
+  const loggedAt = new Map<string, Millis>();
+  return ({ code, message }) => {
+    for (const [text, at] of loggedAt) if (now() - at >= sameFailureEveryMs) loggedAt.delete(text);
+    if (loggedAt.has(message)) return;
+    loggedAt.set(message, now());
+    say("warn", "cluster-unknown", { code, reason: message });
+  };
 }

@@ -3,6 +3,7 @@
  * limit on the answer; every failure is a `WeaveError`. One connection a call; the agent makes few.
  */
 import type { IncomingMessage } from "node:http";
+import type { SecureContext } from "node:tls";
 import { WeaveError } from "../base/error.ts";
 import { kubeError, refusal } from "./error.ts";
 import type { Status } from "./objects.ts";
@@ -19,7 +20,7 @@ export interface Access {
 
 export type Method = "GET" | "PUT" | "PATCH";
 
-const callMs = 20_000;
+const defaultCallMs = 20_000;
 /** 100 nodes with long lists of images are 2 MB. */
 const answerCharactersMax = 64 * 1024 * 1024;
 /** A connection to a machine that is gone ends after this and ten probes a second. */
@@ -28,14 +29,18 @@ const keepAliveMs = 15_000;
 /** @throws KUBE_UNREACHABLE, KUBE_ANSWER_INVALID, KUBE_CONFLICT, KUBE_VERSION_GONE, KUBE_REFUSED */
 export class ApiServer {
   readonly #access: Access;
+  readonly #callMs: number;
+  /** One for all connections, because each context holds its own copy of the certificates. */
+  #secureContext: SecureContext | undefined;
 
-  constructor(access: Access) {
+  constructor(access: Access, callMs = defaultCallMs) {
+    this.#callMs = callMs;
     this.#access = access;
   }
 
   /** A `PATCH` of a node merges its conditions by type, others merge as JSON does: `null` removes a key. */
   async call<T>(method: Method, path: string, body?: object): Promise<T> {
-    const signal = AbortSignal.timeout(callMs);
+    const signal = AbortSignal.timeout(this.#callMs);
     let text = "";
     for await (const chunk of this.#read({ method, path, body, signal })) {
       text += chunk;
@@ -58,7 +63,9 @@ export class ApiServer {
   async *#read(call: Call): AsyncGenerator<string> {
     const { path } = call;
     try {
-      const response = await send(this.#access, call);
+      const { authority: ca } = this.#access;
+      if (ca !== undefined) this.#secureContext ??= process.getBuiltinModule("node:tls").createSecureContext({ ca });
+      const response = await send(this.#access, call, this.#secureContext);
       response.setEncoding("utf8");
       const status = response.statusCode ?? 0;
       if (status >= 200 && status < 300) return yield* response as AsyncIterable<string>;
@@ -80,7 +87,11 @@ interface Call {
   readonly signal: AbortSignal;
 }
 
-function send({ url, authority, token }: Access, { method, path, body, signal }: Call): Promise<IncomingMessage> {
+function send(
+  { url, token }: Access,
+  { method, path, body, signal }: Call,
+  secureContext: SecureContext | undefined,
+): Promise<IncomingMessage> {
   // Not `import`, which would eagerly load all the module's dependencies (decision 0007).
   const { request } = url.startsWith("https:")
     ? process.getBuiltinModule("node:https")
@@ -95,7 +106,7 @@ function send({ url, authority, token }: Access, { method, path, body, signal }:
     ...(payload !== undefined && { "content-length": Buffer.byteLength(payload) }),
   };
   return new Promise((resolve, reject) => {
-    const options = { method, headers, signal, agent: false, ...(authority !== undefined && { ca: authority }) };
+    const options = { method, headers, signal, agent: false, ...(secureContext && { secureContext }) };
     const sent = request(new URL(path, url), options, resolve);
     sent.on("socket", (socket) => socket.setKeepAlive(true, keepAliveMs));
     sent.on("error", reject);
@@ -112,7 +123,7 @@ function parsed<T>(text: string, path: string): T {
   try {
     return JSON.parse(text) as T;
   } catch (cause) {
-    throw kubeError("KUBE_ANSWER_INVALID", `the API server's answer to ${path} is no JSON`, { path }, cause);
+    throw kubeError("KUBE_ANSWER_INVALID", `the API server's answer to ${path} is not valid JSON`, { path }, cause);
   }
 }
 

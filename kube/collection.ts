@@ -74,9 +74,20 @@ export async function listAll<T extends KubeObject, Kept>(
       "GET",
       pathOf(collection, { limit: `${pageSize}`, ...(next !== undefined && { continue: next }) }),
     );
-    items.push(...page.items.map(collection.keep));
+    items.push(...page.items.map((object) => naming(object, () => collection.keep(object))));
     next = page.metadata.continue;
     if (next === undefined || next === "") return { metadata: page.metadata, items };
+  }
+}
+
+/** Adds the object's name to an exception of `read`. */
+function naming<Result>(object: KubeObject, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    const { namespace, name }: { readonly namespace?: string; readonly name: string } = object.metadata;
+    (error as Error).message = `object ${namespace ? `${namespace}/` : ""}${name}: ${(error as Error).message}`;
+    throw error;
   }
 }
 
@@ -109,7 +120,8 @@ export async function follow<T extends KubeObject, Kept>(
       if (!(error instanceof WeaveError)) {
         // All nodes get the same objects, so an exception would end all routers.
         position = undefined;
-        failed(kubeError("KUBE_ANSWER_INVALID", `cannot read an object: ${(error as Error).message}`, {}, error));
+        const path = "paths" in wanted ? wanted.paths.join(" or ") : wanted.path;
+        failed(kubeError("KUBE_ANSWER_INVALID", `cannot read ${path}: ${(error as Error).message}`, { path }, error));
       } else if (error.code === "KUBE_VERSION_GONE" || isNotServed(wanted, error)) position = undefined;
       else failed(error);
     }
@@ -163,8 +175,8 @@ async function* watch<T extends KubeObject, Kept>(
       const { code = 500, message = "the watch failed" } = object as Status;
       throw refusal(code, message, collection.path);
     }
-    if (type === "DELETED") listener.remove(collection.keep(object));
-    else if (type !== "BOOKMARK") listener.set(collection.keep(object));
+    if (type === "DELETED") naming(object, () => listener.remove(collection.keep(object)));
+    else if (type !== "BOOKMARK") naming(object, () => listener.set(collection.keep(object)));
     if (object.metadata.resourceVersion !== undefined) yield object.metadata.resourceVersion;
   }
 }

@@ -12,11 +12,18 @@ export type KubeErrorCode =
   | "KUBE_VERSION_GONE"
   /** Every other refusal: no permission, no such object. Facts: path, status. */
   | "KUBE_REFUSED"
+  /** A CNI folder of the node cannot be written. Facts: folder. */
+  | "KUBE_FOLDER_UNWRITABLE"
   /** The API server's address is unknown, the admin secret is not valid, or the range overlaps the Services. */
   | "KUBE_CONFIG_INVALID";
 
 export function kubeError(code: KubeErrorCode, message: string, facts: Facts = {}, cause?: unknown): WeaveError {
   return new WeaveError(code, message, facts, cause);
+}
+
+export function unwritable(folder: string, cause: unknown): WeaveError {
+  const message = `cannot install the CNI files in ${folder}: ${(cause as Error).message}. Check that the folder is writable and its disk is not full`;
+  return kubeError("KUBE_FOLDER_UNWRITABLE", message, { folder }, cause);
 }
 
 /** The error for a status of the API server, with its words. */

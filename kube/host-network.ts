@@ -20,6 +20,7 @@ import {
   setNetworkFamily,
   weaveNetsFiles,
 } from "../host/cni-files.ts";
+import { unwritable } from "./error.ts";
 import { meshAddresses, meshAddressesMax } from "./nodes.ts";
 import { onlyFamily, rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
@@ -28,6 +29,7 @@ import { Verdict } from "./verdict.ts";
 export class HostNetwork {
   readonly #parts: Parts;
   readonly #folders: CniFolders;
+  readonly #pluginTrouble: () => string;
   readonly #verdict = new Verdict();
   #works: boolean | undefined;
   /** The host's own on the mesh; undefined: it has none yet. */
@@ -38,20 +40,37 @@ export class HostNetwork {
   #refusal: string | undefined;
   #trouble = "";
   #earlier = "";
+  #hasWatchFailed = false;
 
-  constructor(parts: Parts, folders: CniFolders) {
+  /** `pluginTrouble` returns why the plugins are not installed; empty: they are. */
+  constructor(parts: Parts, folders: CniFolders, pluginTrouble = () => "") {
     this.#parts = parts;
     this.#folders = folders;
+    this.#pluginTrouble = pluginTrouble;
   }
 
-  /** Call it before the router answers: pods would start with Weave Net's configuration. */
-  async replaceWeaveNet(): Promise<void> {
-    if (weaveNetsFiles(this.#folders).length > 0) await this.#place(networkFile(this.#folders));
+  /**
+   * Replaces Weave Net's configuration. Call it before the router answers, or pods would start with that one.
+   * @returns why pods cannot use the CNI files; empty: they can
+   */
+  async prepareFiles(): Promise<string> {
+    const trouble = this.#pluginTrouble();
+    if (trouble !== "" || weaveNetsFiles(this.#folders).length === 0) return trouble;
+    try {
+      await this.#place(networkFile(this.#folders));
+      return "";
+    } catch (error) {
+      return unwritable(this.#folders.confDir, error).message;
+    }
   }
 
-  /** Only warns on a node that has used up its inotify instances. */
+  /** On a node that has used up its inotify instances, `look` never settles instead. */
   watchFiles(changed: () => void, signal: AbortSignal): void {
-    const failed = ({ message }: Error) => this.#parts.say("warn", "cni-folder-not-watched", { reason: message });
+    const failed = ({ message }: Error) => {
+      this.#parts.say("warn", "cni-folder-not-watched", { reason: message });
+      this.#hasWatchFailed = true;
+      changed();
+    };
     try {
       mkdirSync(this.#folders.confDir, { recursive: true, mode: 0o755 });
       watch(this.#folders.confDir, { signal }, changed).on("error", failed);
@@ -62,9 +81,9 @@ export class HostNetwork {
 
   async look(): Promise<Progress> {
     const file = networkFile(this.#folders);
-    await this.replaceWeaveNet();
+    const fileTrouble = await this.prepareFiles();
     const knowsServices = this.#services !== undefined;
-    this.#trouble = await this.#troubleNow();
+    this.#trouble = (await this.#troubleNow()) || fileTrouble;
     // The first pods would keep addresses of a family that the cluster does not have.
     if (!knowsServices && !existsSync(file)) this.#trouble ||= "the cluster's ServiceCIDRs are not known yet";
     this.#works = this.#verdict.look(this.#parts.now(), this.#trouble === "");
@@ -75,7 +94,7 @@ export class HostNetwork {
       putNetworkAside(this.#folders);
       this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#trouble });
     }
-    return this.#works === true && this.#trouble === "" ? "settled" : "waiting";
+    return this.#works === true && this.#trouble === "" && !this.#hasWatchFailed ? "settled" : "waiting";
   }
 
   /** Reads the Service ranges. A cluster can gain a range, and with it an IP family, while it runs. */

@@ -31,6 +31,7 @@ export interface NodeFacts extends NodeAddresses {
   readonly external: readonly string[];
   /** Its kubelet reports that it is ready. */
   readonly isReady: boolean;
+  readonly kubeletVersion: string | undefined;
   /** The current `NetworkUnavailable` condition. */
   readonly network: Condition | undefined;
 }
@@ -98,6 +99,7 @@ export function factsOf({ metadata, status }: Node): NodeFacts {
     underlay: addressesOf("InternalIP", "ExternalIP"),
     mesh: (metadata.annotations?.[meshAddresses] ?? "").split(",", meshAddressesMax).filter(isIp),
     isReady: condition("Ready")?.status === "True",
+    kubeletVersion: status?.nodeInfo?.kubeletVersion,
     network: condition("NetworkUnavailable"),
   };
 }

@@ -7,14 +7,17 @@ import { kubeError } from "./error.ts";
 
 const folder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** `url` instead of the pod's own. A token is sent over HTTPS only. @throws KUBE_CONFIG_INVALID */
+/** `url` or WEAVE_KUBE_SERVER replaces the pod's own. A token is sent over HTTPS only. @throws KUBE_CONFIG_INVALID */
 export function accessOfPod(environment: Readonly<Record<string, string | undefined>>, url?: string): Access {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = "443" } = environment;
-  const server = url ?? (host && `https://${familyOf(host) === "IPv6" ? `[${host}]` : host}:${port}`);
+  const server =
+    url ??
+    environment["WEAVE_KUBE_SERVER"] ??
+    (host && `https://${familyOf(host) === "IPv6" ? `[${host}]` : host}:${port}`);
   if (!server || !URL.canParse(server))
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      "not running in a Kubernetes pod: give the API server's address with --server URL",
+      "not running in a Kubernetes pod: give the API server's address in WEAVE_KUBE_SERVER",
     );
   return {
     url: server,

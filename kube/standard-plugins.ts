@@ -4,7 +4,7 @@
  *
  * The image has Debian's builds. A node may have another C library or none, so a script runs them with the image's.
  */
-import { copyFileSync, existsSync, mkdirSync, readdirSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { hasEntry } from "../host/cni-files.ts";
 import { placeFile } from "../host/place-file.ts";
@@ -24,7 +24,6 @@ export function placeStandardPlugins(binDir: string, source = join("/usr/lib", f
   const missing = names.filter((name) => !hasEntry(join(binDir, name)));
   if (!existsSync(source) || (missing.length === 0 && !existsSync(folder))) return;
   mkdirSync(folder, { recursive: true, mode: 0o755 });
-  for (const name of readdirSync(source))
-    placeFile(join(folder, name), 0o755, (beside) => copyFileSync(join(source, name), beside));
+  for (const name of readdirSync(source)) placeFile(join(folder, name), 0o755, { copyOf: join(source, name) });
   for (const name of missing) placeFile(join(binDir, name), 0o755, scriptFor(name));
 }

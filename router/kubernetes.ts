@@ -1,31 +1,31 @@
 /** Runs the Kubernetes agent in this process (decision 0102). Only a router with `--kubernetes` loads this file. */
 import { hostname } from "node:os";
 import { defaultCniFolders } from "../api/defaults.ts";
-import { type EventOutput, event } from "../base/machine.ts";
-import type { Feature } from "../features/feature.ts";
-import type { KernelChanges } from "../host/kernel/watch.ts";
+import { event } from "../base/machine.ts";
+import type { Feature, FeatureContext } from "../features/feature.ts";
 import { type Agent, type AgentOptions, startAgent } from "../kube/agent.ts";
 import { ApiServer } from "../kube/api-server.ts";
 import { setCondition } from "../kube/host-network.ts";
 import { accessOfPod } from "../kube/service-account.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { Drive } from "./drive.ts";
+import type { Servers } from "./servers.ts";
 
-/** A packet thread that hangs sends no event. */
-const readyEveryMs = 10_000;
+/** A half-launched router must end soon. */
+const failureReportMs = 3_000;
 const { env } = process;
 
 /** @throws KUBE_CONFIG_INVALID */
-function cluster() {
-  return { server: new ApiServer(accessOfPod(env, env["WEAVE_KUBE_SERVER"])), node: env["NODE_NAME"] ?? hostname() };
+function cluster(callMs?: number) {
+  return { server: new ApiServer(accessOfPod(env), callMs), node: env["NODE_NAME"] ?? hostname() };
 }
 
 /** @throws KUBE_CONFIG_INVALID */
 export function kubernetesFeature(
   config: RouterConfig,
   driver: Drive<unknown>,
-  router: AgentOptions["router"],
-  report: (event: EventOutput) => void,
+  router: Pick<Servers, "call" | "onNotReady">,
+  { kernel, event: report }: Pick<FeatureContext, "kernel" | "event">,
 ): Feature {
   const root = env["WEAVE_CNI_ROOT"] ?? "";
   const options: AgentOptions = {
@@ -40,20 +40,21 @@ export function kubernetesFeature(
   const ending = new AbortController();
   let agent: Agent | undefined;
   driver.on(["neighbour-up", "neighbour-down", "present-changed", "members-changed"], () => agent?.meshChanged());
-  const run = async ({ host }: KernelChanges) => {
-    if (host || !(await router.call("GET /v1/ready")).ready) agent?.hostChanged();
-  };
+  // A packet thread that hangs sends no event, but kubelet's probe finds it. The agent then checks until it recovers.
+  router.onNotReady(() => agent?.hostChanged());
   return {
     name: "Kubernetes",
     async begin() {
       agent = await startAgent(options, ending.signal);
+      kernel.watch(({ host }) => {
+        if (host) agent?.hostChanged();
+      });
     },
     close: () => ending.abort(),
-    tasks: [{ everyMs: readyEveryMs, run }],
   };
 }
 
 /** Keeps new pods away from a node whose router cannot start. @throws KUBE_CONFIG_INVALID, and as `ApiServer` */
 export async function reportLaunchFailure({ message }: Error): Promise<void> {
-  await setCondition(cluster(), { status: "True", reason: "WeaveDown", message });
+  await setCondition(cluster(failureReportMs), { status: "True", reason: "WeaveDown", message });
 }

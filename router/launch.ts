@@ -240,7 +240,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     passwords,
     disk,
     new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
-    ...(kube ? [kube.kubernetesFeature(config, driver, servers, report)] : []),
+    ...(kube ? [kube.kubernetesFeature(config, driver, servers, { kernel, event: report })] : []),
     servers,
   );
 

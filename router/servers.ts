@@ -33,6 +33,7 @@ export class Servers {
   readonly #beside: { close(): void }[] = [];
   #map: MapServer | undefined;
   #api: Server | undefined;
+  #notReady = () => {};
   readonly #opened = Promise.withResolvers<Handlers>();
 
   constructor(parts: ServersParts) {
@@ -43,6 +44,11 @@ export class Servers {
     return this.#warnings;
   }
 
+  /** Sets the one listener for HTTP probes that find the router not ready. */
+  onNotReady(listener: () => void): void {
+    this.#notReady = listener;
+  }
+
   /** `further`: the measurements that the status lacks. @throws ROUTER_ALREADY_RUNNING */
   async open(given: Partial<Handlers>, further: () => Promise<Pick<Reading, "features" | "times">>): Promise<void> {
     const { config, paths, log } = this.#parts;
@@ -50,7 +56,11 @@ export class Servers {
     const handlers = complete({ ...given, "POST /v1/map/link": () => (this.#map as MapServer).link() });
     const { signal } = new AbortController();
     const status = async () => handlers["GET /v1/status"](undefined, signal);
-    const ready = async () => handlers["GET /v1/ready"](undefined, signal);
+    const ready = async () => {
+      const view = await handlers["GET /v1/ready"](undefined, signal);
+      if (!view.ready) this.#notReady();
+      return view;
+    };
     const reading = async () => ({
       status: await status(),
       ready: await ready(),

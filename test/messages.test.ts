@@ -99,12 +99,14 @@ function stringsIn(node: unknown): readonly string[] {
 
 /** From `weave` to the next punctuation. An unknown first word counts only where a sentence introduces a command. */
 function commandLinesIn(text: string): readonly (readonly string[])[] {
-  return [...text.matchAll(/(?<![\w/.-])weave (?=([a-z].*?)(?:[,;`()\n]|[.:](?: |$)| {2}|$))/g)].flatMap((found) => {
-    const words = (found[1] ?? "").replace(/(?<=^lab \w+)VALUE/, "").split(" ");
-    const isKnown = program.commands.some((one) => one.name() === words[0]);
-    const isIntroduced = /(?:`|[;:] |\b(?:[Rr]un|[Ss]ee|then) )$/.test(text.slice(0, found.index));
-    return isKnown || (isIntroduced && !prose.has(words[0] ?? "")) ? [withoutProse(words)] : [];
-  });
+  return [...text.matchAll(/(?<![\w/.-]|kubectl -n )weave (?=([a-z].*?)(?:[,;`()\n]|[.:](?: |$)| {2}|$))/g)].flatMap(
+    (found) => {
+      const words = (found[1] ?? "").replace(/(?<=^lab \w+)VALUE/, "").split(" ");
+      const isKnown = program.commands.some((one) => one.name() === words[0]);
+      const isIntroduced = /(?:`|[;:] |\b(?:[Rr]un|[Ss]ee|then) )$/.test(text.slice(0, found.index));
+      return isKnown || (isIntroduced && !prose.has(words[0] ?? "")) ? [withoutProse(words)] : [];
+    },
+  );
 }
 
 /** The first words, as far as they are commands, flags, their values, and arguments that are not English words. */

@@ -168,7 +168,7 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "host", "api"],
     shells: {
       "agent.ts": ["node:crypto", "node:timers/promises"],
-      "api-server.ts": ["node:http", "node:https"],
+      "api-server.ts": ["node:http", "node:https", "node:tls"],
       "collection.ts": [],
       "dialling.ts": ["node:fs", "node:path"],
       "enrolment.ts": [],

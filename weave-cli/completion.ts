@@ -69,7 +69,8 @@ export async function candidatesFor(program: Command, words: readonly string[]):
     command = command.commands.find((one) => [one.name(), ...one.aliases()].includes(word)) ?? command;
   const begun = words.at(-1) ?? "";
   const fitting = (all: readonly string[]) => fittingWords(all, begun);
-  if (begun.startsWith("-")) return fitting(command.options.flatMap(({ long }) => long ?? []).concat("--help"));
+  if (begun.startsWith("-"))
+    return fitting(command.options.flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))).concat("--help"));
   const shown = command.commands.length > 0 ? command.createHelp().visibleCommands(command) : [];
   if (shown.length > 0) return fitting(shown.map((one) => one.name()).filter((name) => name !== "help"));
   const argument = command.registeredArguments[0]?.name() ?? "";

@@ -120,6 +120,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   KUBE_VERSION_GONE: "failed",
   KUBE_REFUSED: "refused",
   KUBE_CONFIG_INVALID: "usage",
+  KUBE_FOLDER_UNWRITABLE: "failed",
   LAB_UNKNOWN: "unknown",
   LAB_EXISTS: "running",
   LAB_INVALID_ARGUMENT: "usage",

@@ -104,7 +104,7 @@ async function restart(orders: LaunchOrders, before: StatusView["router"], json:
 function list(json: boolean): void {
   const { settings } = parseConfigFile(readSettings(), configFile);
   const options = launchOptions
-    .filter(({ name }) => !oneTimeOptions.includes(name))
+    .filter(({ name, isHidden }) => !isHidden && !oneTimeOptions.includes(name))
     .map(({ name, fallback }) => ({ name, stored: settings.get(name)?.value ?? null, default: fallback }));
   print({ json }, options, (all) =>
     table([["OPTION", "STORED", "DEFAULT"], ...all.map((one) => [one.name, one.stored ?? "-", one.default])]),

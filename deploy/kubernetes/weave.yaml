@@ -185,7 +185,7 @@ spec:
           resources:
             requests:
               cpu: 100m
-              memory: 70Mi
+              memory: 16Mi
           volumeMounts:
             - { name: run, mountPath: /run/weave }
       volumes:
@@ -408,4 +408,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum bef890bff6b95dbe5c21c15ecf4b05c30fc31291980326d24714771ecb905656
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 7cd479524dc8f080b2eaa16208428abc8994a11876d950a16c0775216db61517

@@ -69,7 +69,7 @@ export class Entrances {
     return this.apply();
   }
 
-  /** Without `--expect-policy`, a host learns from the agent that it is a node. */
+  /** Without `--kubernetes`, a host becomes a node when it gets a cluster's objects. */
   async #followKubernetes(): Promise<void> {
     if (this.#isNode !== this.#ports.policy.isOfKubernetes) await this.apply();
   }

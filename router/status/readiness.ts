@@ -9,7 +9,7 @@
  * - `protection`: the kernel has accepted all rules and settings that protect containers (host/protections.ts);
  * - `policy`: the rules of NetworkPolicy are in force, if there are any.
  *
- * Pure, but for `bridgeTrouble`, which asks the kernel (two programs, the answer kept for a second).
+ * Only `bridgeTrouble` does I/O: it asks the kernel by netlink, and keeps the answer for a second.
  */
 import type { ReadyView } from "../../api/status.ts";
 import type { Millis } from "../../base/time.ts";

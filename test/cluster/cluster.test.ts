@@ -49,6 +49,8 @@ test("nodes become ready by the manifests and the Secret, and no router runs wit
     nodes.length;
   await until(areStopped, { what: "all routers to wait", timeoutMs: 120_000, everyMs: 1_000 });
   await install();
+  for (const name of nodes)
+    expect(await kubectl("--namespace=weave", "logs", await routerPodOf(name)), name).not.toContain("forbidden");
 });
 
 test("an agent's token changes only weave's part of its own Node", { timeout: 180_000 }, async () => {

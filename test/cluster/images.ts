@@ -36,7 +36,8 @@ export async function cachedLayer(
 /** The image that the manifests name: Debian and Node as `rootfs.sh` writes them, under the product as it is now. */
 export async function weaveImage(folder: string): Promise<string> {
   const script = join(root, "deploy/image/rootfs.sh");
-  const recipe = [process.version, await readFile(script), await readFile(join(root, "deploy/image/packages"))].join();
+  const inputs = [script, join(root, "deploy/image/packages"), join(root, "deploy/debian/build.sh")];
+  const recipe = [process.version, ...(await Promise.all(inputs.map((file) => readFile(file))))].join();
   const base = await cachedLayer("weave-base", recipe, async (tree) => {
     await run("sh", [script, tree], longBuild);
     const place = join(tree, "usr/libexec/weave");

@@ -43,5 +43,6 @@ test("a pod is told where the server is; elsewhere it must be said", () => {
   const { url } = accessOfPod({ KUBERNETES_SERVICE_HOST: "fd00::1", KUBERNETES_SERVICE_PORT: "6443" });
   expect(url).toBe("https://[fd00::1]:6443");
   expect(accessOfPod({}, "http://127.0.0.1:8001").url).toBe("http://127.0.0.1:8001");
-  expect(() => accessOfPod({})).toThrow(/--server/);
+  expect(accessOfPod({ WEAVE_KUBE_SERVER: "http://[::1]:1" }).url).toBe("http://[::1]:1");
+  expect(() => accessOfPod({})).toThrow(/WEAVE_KUBE_SERVER/);
 });

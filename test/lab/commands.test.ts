@@ -89,7 +89,7 @@ describe("help", async () => {
     if (name !== "launch") return;
     expect(help.match(/^ {2}--(?!json|help)/gm)).toHaveLength(6);
     const all = (await run(weave, [name, "--help-all"])).stdout;
-    for (const option of launchOptions) expect(all).toContain(`--${option.name}`);
+    for (const option of launchOptions) expect(all.includes(`--${option.name}`), option.name).toBe(!option.isHidden);
   });
 
   test("no command, or none that exists, is a wrong command line", async () => {

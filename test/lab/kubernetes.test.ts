@@ -185,6 +185,10 @@ test("pods are kept away while packets do not pass, and what runs can be stopped
     for (const host of ["h2", "h3"]) await lab.ok(host, "sh", "-c", script);
   };
   await rename("weave-tap", "away");
+  // As kubelet does.
+  const probe = (host: string) => lab.ok(host, "curl", "-sS", "--max-time", "10", "http://127.0.0.1:6782/ready");
+  for (const host of ["h2", "h3"])
+    await soon("the probe to fail", async () => (await probe(host)).includes('"ready":false'));
   await until(async () => !existsSync(networkFileOf("h3")), { what: "the network to go", timeoutMs: patienceMs });
   for (const host of ["h2", "h3"])
     await until(async () => (await networkUnavailable(host)) === "True", { what: "the condition", everyMs: 500 });
@@ -202,6 +206,9 @@ test("without controller and API server a router restarts and gives addresses", 
   try {
     await lab.ok("h2", "weave", "detach", podOf("h2"));
     await lab.lab("kill", "h2");
+    const failing = launch("h2", "--kubernetes=primary", "--state-dir=/dev/null/none");
+    await failing.ended;
+    expect(failing.stderr()).toMatch(/node-condition-not-set.*no answer in time/);
     await startRouter("h2");
     const pod = (await lab.ok("h2", "weave", "attach", podOf("h2"))).trim();
     await soon("h3 to reach the pod", () => reaches("h3", pod));

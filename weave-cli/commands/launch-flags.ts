@@ -1,13 +1,15 @@
 /** The flags of `weave launch` and `weave join`. */
-import { type Command, Help } from "commander";
+import { type Command, Help, Option } from "commander";
 import { launchOptions, type OptionName } from "../../api/launch-options.ts";
 
 /** `--help` shows the `common` flags. `--help-all`, the manual and the completion have all. */
 export function addLaunchFlags(made: Command, common: readonly (OptionName | "foreground")[]): Command {
-  for (const { name, value, fallback, help } of launchOptions)
-    made.option(
-      value === undefined ? `--${name}` : `--${name} <${value}>`,
-      value === undefined ? help : `${help} (default: ${fallback})`,
+  for (const { name, value, fallback, help, isHidden } of launchOptions)
+    made.addOption(
+      new Option(
+        value === undefined ? `--${name}` : `--${name} <${value}>`,
+        value === undefined ? help : `${help} (default: ${fallback})`,
+      ).hideHelp(isHidden),
     );
   const full = made.configureHelp();
   const shown: readonly string[] = [...common, "json", "help", "help-all"];

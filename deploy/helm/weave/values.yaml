@@ -56,4 +56,4 @@ resources:
   controller:
     requests: { cpu: 10m, memory: 120Mi }
   datapath:
-    requests: { cpu: 100m, memory: 70Mi }
+    requests: { cpu: 100m, memory: 16Mi }
