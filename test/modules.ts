@@ -73,6 +73,7 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "crypto"],
     shells: {
       "process-client.ts": ["node:net", "node:child_process", "node:fs", "node:module", "node:path", "node:url"],
+      "process-stream.ts": [],
     },
     packages: [protobuf, "valibot"],
   },
