@@ -80,6 +80,8 @@ export interface Cluster {
   /** The same in the background. */
   readonly startKubectl: (...words: string[]) => LabProgram;
   readonly apply: (objects: readonly object[]) => Promise<void>;
+  /** Waits until the API server serves all CRDs. */
+  readonly awaitDefinitions: () => Promise<void>;
   /** `kubectl get WORDS`, parsed. */
   readonly get: <Answer>(...words: string[]) => Promise<Answer>;
   readonly node: (name: string) => Node;
@@ -188,6 +190,11 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
       await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
       // The first one makes the API server compute its schemas, which can take a busy machine more than kubectl's 32 seconds.
       await kubectl("apply", `--filename=${file}`, "--request-timeout=300s");
+    },
+    async awaitDefinitions() {
+      // `kubectl wait` fails at once on a new CRD, whose conditions are still null.
+      const wait = () => kubectl("wait", "--for=condition=Established", "crd", "--all").catch(() => undefined);
+      await until(wait, { what: "the CRDs", timeoutMs: 120_000 });
     },
     get,
     node: (name) => running.get(name) as Node,

@@ -90,7 +90,7 @@ export function metalLbTests(cluster: Cluster): void {
   beforeAll(async () => {
     await kubectl("label", "nodes", "--all", `${speakerLabel}=yes`);
     await apply(await prepareMetalLb(cluster));
-    await kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=120s");
+    await cluster.awaitDefinitions();
     const pool = setting("IPAddressPool", { addresses: ["10.99.0.100/31", "fd99::100/127"] });
     await apply([pool, setting("L2Advertisement", {}), ...webObjects, ...services.map(serviceObject)]);
     for (const workload of ["deployment/controller", "daemonset/speaker"])

@@ -20,7 +20,7 @@ if (multus === undefined) test.skip("beside Multus: set WEAVE_TEST_MULTUS to the
 else describe("beside Multus", () => besideMultus(multus));
 
 function besideMultus(program: string): void {
-  const { lab, kubectl, get, apply, addressOf, kubeconfig, conditionOf, statusOf } = cluster();
+  const { lab, kubectl, get, apply, awaitDefinitions, addressOf, kubeconfig, conditionOf, statusOf } = cluster();
   const inPod = (pod: string, ...command: string[]) => kubectl("exec", pod, "--", ...command);
   const subnetOf = (node: string) => `10.244.${node.slice(1)}.0/24`;
 
@@ -34,7 +34,7 @@ function besideMultus(program: string): void {
       await lab.ok(node, "sh", "-c", install, "sh", program, configuration, "net.d/00-multus.conf");
     }
     await apply([attachmentKind]);
-    await kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=120s");
+    await awaitDefinitions();
     await kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=180s");
   }, 600_000);
 

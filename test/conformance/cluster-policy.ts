@@ -34,7 +34,7 @@ export async function clusterPolicyTests(running: Cluster): Promise<void> {
   const chosen = (await testsIn(module)).filter(({ name }) => isInFocus(`${suite} ${name}`));
   if (chosen.length === 0) return record(suite, []);
   await running.kubectl("apply", "--server-side", `--filename=${join(module, definition)}`);
-  await running.kubectl("wait", "--for=condition=Established", `--filename=${join(module, definition)}`);
+  await running.awaitDefinitions();
 
   const log = join(logs, "cluster-policy.log");
   await mkdir(logs, { recursive: true });

@@ -1,11 +1,11 @@
 /** A cluster as Kubernetes' end-to-end tests expect it, and a run of these tests. `programs.sh` makes their programs. */
 import { existsSync } from "node:fs";
-import { mkdir, readFile, rm } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll } from "vitest";
 import { run } from "../../host/run.ts";
-import { type Cluster, cluster, type Families, nodes, outside } from "../cluster/cluster.ts";
+import { type Cluster, cluster, type Families, manifests, nodes, outside } from "../cluster/cluster.ts";
 import { startDaemon } from "../cluster/daemon.ts";
 import { longBuild, root } from "../cluster/images.ts";
 import { dnsObjects } from "./dns.ts";
@@ -34,7 +34,7 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
   });
   beforeAll(async () => {
     console.log(`${families}: the cluster is up; installing weave and CoreDNS`);
-    await running.install();
+    await running.install(await manifestsOpenToApiServer(running));
     for (const node of nodes) await running.kubectl("label", "node", node, `topology.kubernetes.io/zone=${node}`);
     const agnhost = (await imageNames()).find((image) => shortName(image) === "agnhost") ?? "";
     await running.apply(dnsObjects(agnhost, dnsAddress));
@@ -47,6 +47,14 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
     await run("sh", ["-c", copy, "sh", running.folder(), kept], longBuild);
   });
   return running;
+}
+
+/** Nodes forward to pods only from the origins in `expose-from`. Returns the file. */
+async function manifestsOpenToApiServer({ folder, addressOf }: Cluster): Promise<string> {
+  const file = join(folder(), "weave.yaml");
+  const shipped = await readFile(manifests, "utf8");
+  await writeFile(file, shipped.replace("weave.conf: |\n", `$&    expose-from = ${addressOf(outside)}\n`));
+  return file;
 }
 
 /** The API server proxies to pods, and its host is not a node. h1 forwards for it, and masquerades so that answers return there. */
