@@ -1,3 +1,4 @@
+/** DNS messages on a TCP connection. */
 import { expect, test } from "vitest";
 import { FrameReader } from "./stream.ts";
 
