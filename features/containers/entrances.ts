@@ -62,6 +62,11 @@ export class Entrances {
     this.#servesDns = servesDns;
   }
 
+  /** Whether the host is a Kubernetes node. */
+  get isNode(): boolean {
+    return this.#isNode;
+  }
+
   begin(): Promise<void> {
     this.#ports.kernel.watch(({ host, settings }) =>
       this.#isForwarding && (host || settings) ? this.apply() : undefined,

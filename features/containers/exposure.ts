@@ -36,7 +36,7 @@ import { assertOutsideOthers, requestIn } from "./placement.ts";
 
 interface ExposurePorts extends FeatureContext {
   readonly networks: Networks;
-  readonly entrances: Pick<Entrances, "apply" | "originsOf" | "setOrigins">;
+  readonly entrances: Pick<Entrances, "apply" | "isNode" | "originsOf" | "setOrigins">;
   readonly hostAddress: Pick<HostAddress, "take" | "reconcile" | "releaseIfUnused">;
 }
 
@@ -162,8 +162,10 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   async function translate(): Promise<void> {
     const entering = distinctSubnets(exposed().map(({ cidr }) => cidr));
     const leaving = distinctSubnets([...entering, ...masqueraded.values()]);
-    if (leaving.length === 0 && !translates) return;
-    translates = leaving.length > 0;
+    const { isNode } = ports.entrances;
+    const isNeeded = leaving.length > 0 || isNode;
+    if (!isNeeded && !translates) return;
+    translates = isNeeded;
     const translated = async (subnet: Cidr): Promise<TranslatedSubnet> => ({
       ipv4: subnet,
       ipv6: (await ipv6For([subnet]))[0],
@@ -172,6 +174,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       range: await translated(ports.settings().range),
       leaving: await Promise.all(leaving.map(translated)),
       entering: await Promise.all(entering.map(translated)),
+      isNode,
     });
     await ports.kernel.set("address translation", { tables: [table] });
   }

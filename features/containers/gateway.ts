@@ -31,6 +31,8 @@ export interface Translation {
   readonly range: TranslatedSubnet;
   readonly leaving: readonly TranslatedSubnet[];
   readonly entering: readonly TranslatedSubnet[];
+  /** On a Kubernetes node, the host's own connections to Services enter too. */
+  readonly isNode: boolean;
 }
 
 const table: Table = { family: "inet", name: "weave_nat" };
@@ -69,7 +71,7 @@ export function translationTable(bridge: string, wanted: Translation): TableSpec
 
 const noUser = 0xffff_ffff;
 
-function rulesOf(bridge: string, { range, leaving, entering }: Translation): readonly Rule[] {
+function rulesOf(bridge: string, { range, leaving, entering, isNode }: Translation): readonly Rule[] {
   const translate = masquerade({ isRandom: true });
   const rules: Rule[] = [];
   const mesh = formatCidr(range.ipv4);
@@ -89,16 +91,19 @@ function rulesOf(bridge: string, { range, leaving, entering }: Translation): rea
         translate,
       ]);
   }
-  for (const { ipv4, ipv6 } of entering) {
-    // Not from the mesh: there any member can choose a source outside the range, and would get this host's address.
-    // A bridged frame has neither an incoming interface here, nor a socket.
-    const isRouted = [match("meta iif", "!=", 0), match("iifname", "!=", bridge)];
-    for (const origin of [isRouted, [match("meta skuid", "!=", noUser)]]) {
-      const entering = [...origin, match("oifname", "==", bridge), translate];
-      rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), ...entering]);
-      if (ipv6 !== undefined && range.ipv6 !== undefined)
-        rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), ...entering]);
-    }
-  }
+  const enter = ({ ipv4, ipv6 }: TranslatedSubnet, origin: Rule) => {
+    const rest = [...origin, match("oifname", "==", bridge), translate];
+    rules.push([match("ip saddr", "!=", mesh), match("ip daddr", "==", formatCidr(ipv4)), ...rest]);
+    if (ipv6 !== undefined && range.ipv6 !== undefined)
+      rules.push([match("ip6 saddr", "!=", range.ipv6), match("ip6 daddr", "==", ipv6), ...rest]);
+  };
+  // Not from the mesh: there any member can choose a source outside the range, and would get this host's address.
+  // A bridged frame has neither an incoming interface here, nor a socket.
+  const isRouted = [match("meta iif", "!=", 0), match("iifname", "!=", bridge)];
+  const isOwn = [match("meta skuid", "!=", noUser)];
+  for (const subnet of entering) for (const origin of [isRouted, isOwn]) enter(subnet, origin);
+  // The source was chosen for the Service's address, and kube-proxy keeps it unless it has a `clusterCIDR`. The pod's answer would
+  // then return outside the mesh, where the guard drops it.
+  if (isNode) enter(range, [...isOwn, match("ct status", "==", "dnat")]);
   return rules;
 }

@@ -161,6 +161,11 @@ test("a node reaches pods though no runtime ever made one on it, and still does 
 }, async () => {
   const pod = (await lab.ok("h1", "weave", "attach", podOf("h1"))).trim();
   for (const host of ["h2", "h3"]) expect(await reaches(host, pod), host).toBe(true);
+  // As kube-proxy without a `clusterCIDR`: the connection starts with the node's address outside the mesh.
+  const service = "10.99.0.200";
+  const chain = `chain out { type nat hook output priority -100; ip daddr ${service} dnat to ${pod}; }`;
+  await lab.ok("h3", "nft", `table ip service { ${chain}; }`);
+  expect(await reaches("h3", service), "by a Service").toBe(true);
   const { metadata } = await ask<Node>("GET", "/api/v1/nodes/h2");
   const told = metadata.annotations?.["weave/mesh-addresses"] ?? "";
   expect(await lab.ok("h2", "ip", "-4", "-o", "address", "show", "dev", "weave")).toContain(` ${told.split(",")[0]}/`);
