@@ -61,7 +61,7 @@ test("a pod without a Pod object waits for its labels, and is refused after a wh
   const removed = { namespaces: [], pods: [], policies: [] };
   await lab.client("h1").call("PATCH /v1/policy/kubernetes", { set, removed });
   expect((await waiting).status).toBe(0);
-  expect(await refused).toMatchObject({ status: 1, output: { code: 11, msg: expect.stringMatching(/agent/) } });
+  expect(await refused).toMatchObject({ status: 1, output: { code: 11, msg: expect.stringMatching(/labels/) } });
   expect((await unknown.run("ip", "-br", "link")).stdout).not.toContain("eth0");
 });
 
