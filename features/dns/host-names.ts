@@ -148,7 +148,7 @@ export class HostNames {
 
   /** The task would miss a container that is attached again at once, and leave it its former names. It retries after a failure. */
   afterDetach({ containerId }: Pick<Attachment, "containerId">): void {
-    if ([...this.#own.values()].some(({ owner }) => owner === containerId)) this.#keepAttached().catch(() => {});
+    if (this.#own.hasOwner(containerId)) this.#keepAttached().catch(() => {});
   }
 
   /** Gives each container's networks to the name server. Without separate networks it does not ask the kernel. */

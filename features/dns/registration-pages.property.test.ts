@@ -49,6 +49,7 @@ test("pages that changed are all that others need", () => {
       expect(shown(own.values())).toEqual(shown(due.values()));
       expect(shown([...listener.pages.values()].flat())).toEqual(shown(due.values()));
       expect(own.takeChanged().size).toBe(0);
+      for (const { first } of changes) expect(own.hasOwner(`c${first}`)).toBe(due.has(first));
     }),
     { numRuns: 50 },
   );

@@ -48,7 +48,13 @@ export class RegistrationPages {
   /** Always a power of two; each by owner, name and network. */
   #pages: Map<string, Registration>[] = [new Map()];
   readonly #changed = new Set<number>();
+  /** The number of registrations by owner. */
+  readonly #counts = new Map<string, number>();
   #size = 0;
+
+  hasOwner(owner: string): boolean {
+    return this.#counts.has(owner);
+  }
 
   get(registration: Identity): Registration | undefined {
     const key = keyOf(registration);
@@ -62,6 +68,7 @@ export class RegistrationPages {
   set(registration: Registration): void {
     this.delete(registration);
     this.#put(registration);
+    this.#count(registration.owner, 1);
     if (this.#size > pageSize * this.#pages.length) this.#divide(2 * this.#pages.length);
   }
 
@@ -71,6 +78,7 @@ export class RegistrationPages {
     if (this.#pages[page]?.delete(key) !== true) return;
     this.#changed.add(page);
     this.#size--;
+    this.#count(registration.owner, -1);
     // Shrink late, so that a few additions and removals do not republish all pages.
     if (4 * this.#size < pageSize * this.#pages.length && this.#pages.length > 1) this.#divide(this.#pages.length / 2);
   }
@@ -88,6 +96,12 @@ export class RegistrationPages {
     });
     this.#changed.clear();
     return new Map(changed);
+  }
+
+  #count(owner: string, change: number): void {
+    const count = (this.#counts.get(owner) ?? 0) + change;
+    if (count === 0) this.#counts.delete(owner);
+    else this.#counts.set(owner, count);
   }
 
   #put(registration: Registration): void {

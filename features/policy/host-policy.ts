@@ -42,7 +42,7 @@ import { policyTable } from "./listing.ts";
 import { MeshObjects } from "./mesh-objects.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
-import { nameOf, type PlacedInterface, type PodInterface, placed } from "./pod-interface.ts";
+import { PlacedInterfaces, type PodInterface } from "./pod-interface.ts";
 import {
   droppedFacts,
   endsMeant,
@@ -96,7 +96,7 @@ export class HostPolicy {
   readonly #kernel: PolicyKernel;
   readonly #compiler: Compiler;
   readonly #log: DropLog | undefined;
-  readonly #here = new Map<string, PlacedInterface>();
+  readonly #here = new PlacedInterfaces();
   readonly #arrivals: Arrivals;
   readonly #settle = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
@@ -119,7 +119,7 @@ export class HostPolicy {
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */
   async begin(attached: readonly Attachment[]): Promise<void> {
-    for (const one of attached) this.#here.set(nameOf(one), placed(one));
+    for (const one of attached) this.#here.set(one);
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.isOfKubernetes) this.#mesh.readAll();
     this.#ports.kernel.watch((changed) => this.#restore(changed));
@@ -218,8 +218,8 @@ export class HostPolicy {
     const { pod, labelled } = container;
     const identity = identityOf(container);
     if (pod !== undefined && this.isOfKubernetes) await this.#objectOf(pod, signal);
-    this.#here.set(nameOf(container), placed(container));
-    const isLabelled = await this.#mesh.label(identity, labelled, this.#addressesOf(identity));
+    this.#here.set(container);
+    const isLabelled = await this.#mesh.label(identity, labelled, this.#here.addressesOf(identity));
     if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
   }
 
@@ -236,15 +236,14 @@ export class HostPolicy {
 
   /** Call it after an interface is gone, or was not made. Its address rests before reuse, so the caller need not wait. */
   afterDetach(container: Pick<PodInterface, "containerId" | "interface">): void {
-    const gone = this.#here.get(nameOf(container));
+    const gone = this.#here.take(container);
     if (gone === undefined) return;
-    this.#here.delete(nameOf(container));
     // The connections of a virtual machine continue in its other pod.
     const ended = gone.texts.filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
     if (this.#isFiltering) this.#forgetConnections(ended);
     // The next container with this address must not have the labels.
     const identity = identityOf(gone);
-    const left = this.#mesh.isLabelled(identity) ? this.#addressesOf(identity) : [];
+    const left = this.#mesh.isLabelled(identity) ? this.#here.addressesOf(identity) : [];
     (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() => {});
     this.#settle().catch(() => {});
   }
@@ -360,11 +359,6 @@ export class HostPolicy {
       () => void this.#kernel.enforcement.align().catch(() => {}),
     );
     this.#cancelRest = this.#ports.clock.after(restAfterMs, this.#options.rest);
-  }
-
-  /** The addresses of all of a container's interfaces. */
-  #addressesOf(identity: string): readonly string[] {
-    return [...this.#here.values()].filter((one) => identityOf(one) === identity).flatMap(({ texts }) => texts);
   }
 
   /** Some of this host's pods are isolated. */
