@@ -67,6 +67,8 @@ export type RouterErrorCode =
   | "ROUTE_UNKNOWN"
   /** The datapath process does not start. */
   | "DATAPATH_NOT_STARTED"
+  /** It hangs in the kernel, or in another PID namespace. Facts: socket. */
+  | "DATAPATH_NOT_STOPPED"
   /** This host has as many separate networks as it can. Facts: limit. */
   | "NETWORK_LIMIT_REACHED"
   /** The datapath does not carry the frames of a separate network. Facts: bridge. */

@@ -74,16 +74,23 @@ export async function ensureProcess(options: ProcessOptions): Promise<{ readonly
   return { started: true };
 }
 
-/** Stops the process that serves `socket`, if there is one. Kills it if it still runs after 5 s. */
+/**
+ * Stops the process that serves `socket`, if there is one. Kills it if it still runs after 5 s.
+ * @throws DATAPATH_NOT_STOPPED after 10 s
+ */
 export async function stopProcess(socket: string): Promise<void> {
-  const gone = Promise.withResolvers<unknown>();
-  const client = await ProcessClient.connect(socket, { message() {}, closed: gone.resolve }).catch(() => undefined);
+  const gone = Promise.withResolvers<boolean>();
+  const listener = { message() {}, closed: () => gone.resolve(true) };
+  const client = await ProcessClient.connect(socket, listener).catch(() => undefined);
   if (client === undefined) return;
   client.send({ kind: "stop" });
-  const timers = [setTimeout(killProcess, stopWithinMs, socket), setTimeout(gone.resolve, 2 * stopWithinMs)];
-  await gone.promise;
+  const timers = [setTimeout(killProcess, stopWithinMs, socket), setTimeout(gone.resolve, 2 * stopWithinMs, false)];
+  const isGone = await gone.promise;
   for (const timer of timers) clearTimeout(timer);
   client.close();
+  if (isGone) return;
+  const text = `cannot end the datapath process. Find it with ss -xlp src ${socket} and kill it, or reboot`;
+  throw new WeaveError("DATAPATH_NOT_STOPPED", text, { socket });
 }
 
 /** Sends SIGKILL to the process that serves `socket`. False if that is not possible. */

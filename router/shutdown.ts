@@ -63,9 +63,12 @@ export function endsOf(running: Running, exit: () => void): Ends {
   const close = async (stopsProcess: boolean) => {
     running.datapath.end();
     running.drive.end();
-    await Promise.all([stopsProcess && stopProcess(running.paths.datapathSocket), running.closeTransport()]);
-    await running.unmapPort();
-    running.closeState();
+    try {
+      await Promise.all([stopsProcess && stopProcess(running.paths.datapathSocket), running.closeTransport()]);
+    } finally {
+      await running.unmapPort();
+      running.closeState();
+    }
   };
 
   return {

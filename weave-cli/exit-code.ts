@@ -79,6 +79,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   ROUTE_REFUSED: "refused",
   ROUTE_UNKNOWN: "unknown",
   DATAPATH_NOT_STARTED: "unavailable",
+  DATAPATH_NOT_STOPPED: "unavailable",
   NETWORK_NOT_CARRIED: "unavailable",
   NETWORK_LIMIT_REACHED: "refused",
   PEER_UNKNOWN: "unknown",

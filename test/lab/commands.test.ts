@@ -167,6 +167,20 @@ describe("launch", () => {
     await until(async () => !isAlive(pid), { what: "its end" });
   });
 
+  test("a stop fails if it cannot end the datapath process", async () => {
+    await done("launch", "--open", "h2");
+    await done("status", "--wait=30");
+    const { router, datapath } = await json<StatusView>("status");
+    process.kill(router.pid, "SIGTERM");
+    await until(async () => !isAlive(router.pid), { what: "the router's end" });
+    process.kill(datapath.pid ?? expect.fail("no datapath process"), "SIGSTOP");
+    // No signal leaves a PID namespace.
+    const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "stop");
+    await done("stop");
+    expect(failed.stderr).toContain("cannot end the datapath process");
+    expect(failed.status).not.toBe(0);
+  });
+
   test("returns when the router is ready, and its supervisor starts it again", async () => {
     const launched = await json<StatusView>("launch", "--open", "h2", "--nickname=first");
     expect(launched.router).toMatchObject({ nickname: "first", encryption: false, port: 6783, mtu: 1376 });
