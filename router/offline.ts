@@ -44,7 +44,10 @@ function stateDirectory(): string {
 async function main(what: string | undefined): Promise<void> {
   if (what === "check") return check();
   const paths = runPaths(process.env);
-  await stopProcess(paths.datapathSocket);
+  await stopProcess(paths.datapathSocket).catch((error: unknown) => {
+    // A removal must not end halfway.
+    if (what === "stop") throw error;
+  });
   await removeFloodFilter();
   if (what === "uninstall" || what === "reset") await leaveDockerOffline(paths.socket);
   if (what === "reset") {

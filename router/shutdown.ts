@@ -60,11 +60,11 @@ export function endsOf(running: Running, exit: () => void): Ends {
     return ending;
   };
 
-  const close = async (stopsProcess: boolean) => {
+  const close = async (endProcess?: typeof stopProcess) => {
     running.datapath.end();
     running.drive.end();
     try {
-      await Promise.all([stopsProcess && stopProcess(running.paths.datapathSocket), running.closeTransport()]);
+      await Promise.all([endProcess?.(running.paths.datapathSocket), running.closeTransport()]);
     } finally {
       await running.unmapPort();
       running.closeState();
@@ -72,13 +72,13 @@ export function endsOf(running: Running, exit: () => void): Ends {
   };
 
   return {
-    interrupt: () => once(() => close(false)),
+    interrupt: () => once(() => close()),
     stop: () =>
       once(async () => {
         await running.drive.request({ kind: "stop", leave: false });
         // The process that watches over it ends, too.
         await running.closeFastPath();
-        await close(true);
+        await close(stopProcess);
         await removeFloodFilter();
       }),
     async leave(force) {
@@ -94,7 +94,8 @@ export function endsOf(running: Running, exit: () => void): Ends {
         await running.drive.request({ kind: "stop", leave: true });
         // Close it first, so that it does not restore the state that is removed below. Its failure does not matter.
         await running.closeFastPath().catch(() => {});
-        await close(true);
+        // The addresses are handed over, so the rest must happen. Without its devices the process reaches no container.
+        await close((socket) => stopProcess(socket).catch(() => {}));
         await takeDownNetwork();
         removeState(running.stateDirectory);
         clearRunDirectory(running.paths);
