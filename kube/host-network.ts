@@ -56,12 +56,7 @@ export class HostNetwork {
   async prepareFiles(): Promise<string> {
     const trouble = this.#pluginTrouble();
     if (trouble !== "" || weaveNetsFiles(this.#folders).length === 0) return trouble;
-    try {
-      await this.#place(networkFile(this.#folders));
-      return "";
-    } catch (error) {
-      return unwritable(this.#folders.confDir, error).message;
-    }
+    return this.#place(networkFile(this.#folders));
   }
 
   /** On a node that has used up its inotify instances, `look` never settles instead. */
@@ -86,11 +81,13 @@ export class HostNetwork {
     this.#trouble = (await this.#troubleNow()) || fileTrouble;
     // The first pods would keep addresses of a family that the cluster does not have.
     if (!knowsServices && !existsSync(file)) this.#trouble ||= "the cluster's ServiceCIDRs are not known yet";
-    this.#works = this.#verdict.look(this.#parts.now(), this.#trouble === "");
+    const works = this.#verdict.look(this.#parts.now(), this.#trouble === "");
     this.#tellEarlier(file);
     const isThere = existsSync(file);
-    if (this.#works === true && !isThere) await this.#place(file);
-    else if (this.#works === false && isThere && !hasAttachments()) {
+    const unplaced = works === true && !isThere ? await this.#place(file) : "";
+    this.#trouble ||= unplaced;
+    this.#works = works && unplaced === "";
+    if (works === false && isThere && !hasAttachments()) {
       putNetworkAside(this.#folders);
       this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#trouble });
     }
@@ -119,12 +116,20 @@ export class HostNetwork {
     this.#earlier = earlier;
   }
 
-  async #place(file: string): Promise<void> {
-    const { missing } = await placeNetwork(this.#folders, onlyFamily(this.#services ?? []));
-    this.#writeFamily();
-    this.#parts.say("info", "cni-configuration-placed", { file });
-    if (missing.includes("portmap"))
-      this.#parts.say("warn", "host-ports-ignored", { reason: `install the CNI plugin portmap, then delete ${file}` });
+  /** Returns why the configuration cannot be written; empty: it is in place. */
+  async #place(file: string): Promise<string> {
+    try {
+      const { missing } = await placeNetwork(this.#folders, onlyFamily(this.#services ?? []));
+      this.#writeFamily();
+      this.#parts.say("info", "cni-configuration-placed", { file });
+      if (missing.includes("portmap"))
+        this.#parts.say("warn", "host-ports-ignored", {
+          reason: `install the CNI plugin portmap, then delete ${file}`,
+        });
+      return "";
+    } catch (error) {
+      return unwritable(this.#folders.confDir, error).message;
+    }
   }
 
   /** Empty: packets can flow. */

@@ -1,5 +1,14 @@
 /** The agent on a node with faults, and the events that wake it. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -66,17 +75,20 @@ test("a plugin is written only if its bytes differ, so a restart needs no disk s
   expect(readFileSync(file).equals(bytes)).toBe(true);
 });
 
-test("a plugin folder that cannot be written keeps pods away until it can", async () => {
-  const now = performance.now.bind(performance);
-  vi.spyOn(performance, "now").mockImplementation(() => 50 * now());
-  writeFileSync(options.folders.binDir, "");
-  await startAgent(options, ending.signal);
-  await soon(ownNode).toMatch(/WeaveDown.*cannot install the CNI files in/);
-  expect(existsSync(networkFile(options.folders))).toBe(false);
-  rmSync(options.folders.binDir);
-  await soon(ownNode).toContain("WeaveWorks");
-  expect(existsSync(join(options.folders.binDir, "weave-net"))).toBe(true);
-});
+test.each(["binDir", "confDir"] as const)(
+  "a %s that cannot be written keeps pods away until it can",
+  async (folder) => {
+    const now = performance.now.bind(performance);
+    vi.spyOn(performance, "now").mockImplementation(() => 50 * now());
+    symlinkSync("missing/folder", options.folders[folder]);
+    await startAgent(options, ending.signal);
+    await soon(ownNode).toMatch(/WeaveDown.*cannot install the CNI files in/);
+    expect(existsSync(networkFile(options.folders))).toBe(false);
+    unlinkSync(options.folders[folder]);
+    await soon(ownNode).toContain("WeaveWorks");
+    expect(existsSync(join(options.folders.binDir, "weave-net"))).toBe(true);
+  },
+);
 
 test("an upgrade of kubelet makes the agent ask for ServiceCIDRs again", async () => {
   refuse(serviceRangesPath, 404);
