@@ -249,7 +249,11 @@ function deliveredRules(guard: EntranceGuard): readonly Rule[] {
 function sentRules({ ranges, delegated }: EntranceGuard): readonly Rule[] {
   const elsewhere = [toOutside, match("oifname", "!=", "lo"), match("meta l4proto", "==", "tcp")];
   const ipv6 = delegated.length > 0 ? [] : ranges.filter((range) => protocolOf(range) === "ip6");
-  return ipv6.map((range) => [isTo(range), ...elsewhere, resetTcp]);
+  // After the translation of a Service's address, this hook still sees the interface of the first route.
+  return ipv6.flatMap((range) => [
+    [isTo(range), isTranslated, accept],
+    [isTo(range), ...elsewhere, resetTcp],
+  ]);
 }
 
 /**

@@ -72,6 +72,19 @@ test("a pod reaches an IPv6 service whose pod is on another node, which its own 
   await lab.ok("h1", "nft", "delete", "table", "ip6", "service");
 });
 
+test("a node reaches an IPv6 service by TCP", async () => {
+  const serving = ["python3", "-m", "http.server", "--bind=::", `--directory=${folder}`, "8006"];
+  lab.start("h1", "nsenter", `--net=${near.namespace.path}`, ...serving);
+  const fetches = async (address: string) =>
+    (await lab.exec("h1", "curl", "-sf", "--noproxy", "*", "--max-time", "5", `http://[${address}]:8006/`)).status ===
+    0;
+  await until(() => fetches(near.ipv6), { what: "the pod's server" });
+  await lab.ok("h1", "ip", "route", "add", "fd96::/112", "dev", "eth0");
+  const rule = `ip6 daddr fd96::2 dnat to ${near.ipv6}`;
+  await lab.ok("h1", "nft", `table ip6 own { chain sent { type nat hook output priority -100; ${rule}; }; }`);
+  expect(await fetches("fd96::2")).toBe(true);
+});
+
 const modes = [
   ["iptables", iptablesRules, ["iptables-restore", "--noflush"]],
   ["nftables", nftablesRules, ["nft", "-f"]],
