@@ -68,7 +68,7 @@ export function awaitRest(world: World): void {
 }
 
 /** Whether all hosts have had time to learn of the last change. */
-export function areLinksAtRest(world: World): boolean {
+function areLinksAtRest(world: World): boolean {
   return world.time.now - world.linksChangedAt >= restMs;
 }
 

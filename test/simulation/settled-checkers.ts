@@ -10,7 +10,7 @@ import { broadcastCounts, checkDeliveries } from "./broadcast-checker.ts";
 import type { Broadcast, DatapathTwin } from "./datapath-twin.ts";
 import type { Host } from "./host.ts";
 import { checkLeftovers } from "./leak-checker.ts";
-import { areLinksAtRest, awaitRest, checkLinks } from "./link-checker.ts";
+import { awaitRest, checkLinks } from "./link-checker.ts";
 import { checkMerges } from "./merge-checker.ts";
 import { checkRings } from "./ring-checker.ts";
 import { checkRoutes, checkTopologies, componentsOf } from "./topology-checker.ts";
@@ -35,9 +35,11 @@ export function checkSettled(world: World): void {
   checkRequests(world);
   awaitRest(world);
   const before = broadcastCounts(world);
+  const { linksChangedAt } = world;
   checkAllocation(world);
   awaitDeliveries(world);
-  if (!world.isLimited || areLinksAtRest(world)) checkDeliveries(world, before);
+  // Beyond its limit a host retries its targets now and then, which changes the trees.
+  if (!world.isLimited || world.linksChangedAt === linksChangedAt) checkDeliveries(world, before);
   checkLeftovers(world);
 }
 
