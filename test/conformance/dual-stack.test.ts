@@ -10,14 +10,20 @@ const name = "dual stack";
 /** Longer than ginkgo's own limit, after which it still writes its report. */
 const timeout = 2_700_000;
 
+const apart = [
+  // These call `exec` 15 times within a pod's grace period of 100 seconds. Beside other tests that takes longer.
+  "terminating endpoints",
+  // It needs the same ports on every node as its twin for the first IP family. Together, each can wait for the other.
+  "Secondary IP Family.*endpoints using hostNetwork",
+].join("|");
+
 test("Kubernetes' tests of networking, and those of ClusterNetworkPolicy", { timeout }, async () => {
-  const focus = /^(?!.*(Netpol|terminating endpoints))/;
+  const focus = new RegExp(`^(?!.*(Netpol|${apart}))`);
   await Promise.all([upstreamTests(cluster, { name, focus }), clusterPolicyTests(cluster)]);
 });
 
-// These call `exec` 15 times within a pod's grace period of 100 seconds. Beside other tests that takes longer.
-test("Kubernetes' tests of terminating endpoints", { timeout }, async () => {
-  await upstreamTests(cluster, { name, focus: /terminating endpoints/ });
+test("Kubernetes' tests that others would disturb", { timeout }, async () => {
+  await upstreamTests(cluster, { name, focus: new RegExp(apart) });
 });
 
 // These keep the processors busy with `exec`, and would make other tests miss their deadlines.
