@@ -161,7 +161,9 @@ export class ControlPeer {
   }
 
   #mindSilence(now: Millis, sent: boolean, received: boolean): void {
-    if (received || this.liveness.alive) {
+    // We hear the peer on an older session only: its clone may have answered our last handshake.
+    const lacksOurKeys = this.liveness.isDeaf && this.sessions.own?.confirmed === false;
+    if ((received || this.liveness.alive) && !lacksOurKeys) {
       this.#silentSince = never;
       this.#silentAfterMs = silentAfterMs;
       return;

@@ -110,6 +110,10 @@ describe("a mesh of simulated hosts", () => {
       "a container that is attached again keeps its former name",
       { seed: 6, hosts: 4, faults: ["kill", "suspend"], features: true },
     ],
+    [
+      "a host keeps the session that a peer's clone answered",
+      { seed: 739_500_248, hosts: undefined, closed: undefined, features: undefined },
+    ],
   ] as const)("keeps every rule where it once did not: %s", async (_, job) => {
     expect((await playSeed({ closed: false, features: false, ...job, crypto: "stand-in" })).violations).toEqual([]);
   });
