@@ -141,6 +141,8 @@ export class SessionControl {
   /** The remote used the session. */
   used(now: Millis, peer: ControlPeer, localIndex: number): void {
     this.#event("debug", "session-confirmed", { peer: peer.peer.name });
+    // Otherwise each side would retire the session on which the other sends.
+    if (peer.sessions.isOvertaken(localIndex)) peer.plan(now);
     this.#carryOut(peer, peer.sessions.confirm(now, localIndex));
   }
 

@@ -74,6 +74,17 @@ export class PeerSessions {
     return this.#sessions.find((session) => session.remoteIndex === index && session.suite !== undefined);
   }
 
+  /**
+   * Whether we answered this session, have not heard the peer on it yet, and have completed a handshake of our own since. If the
+   * peer uses it after all, the two handshakes crossed, and each side may take its own for the newer one.
+   */
+  isOvertaken(localIndex: number): boolean {
+    const at = this.#sessions.findIndex((session) => session.localIndex === localIndex);
+    const session = this.#sessions[at];
+    if (!session || session.initiator || session.confirmed) return false;
+    return this.#sessions.slice(at + 1).some(({ initiator }) => initiator);
+  }
+
   /** Adds a new session. Earlier ones that the initiator has not used yet retire. */
   add(now: Millis, session: Omit<Session, "confirmed" | "retiresAt">): SessionChanges {
     for (const older of this.#sessions) {

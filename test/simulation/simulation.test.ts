@@ -114,6 +114,10 @@ describe("a mesh of simulated hosts", () => {
       "a host keeps the session that a peer's clone answered",
       { seed: 739_500_248, hosts: undefined, closed: undefined, features: undefined },
     ],
+    [
+      "after crossed handshakes each host retires the other's session",
+      { seed: 739_500_374, hosts: undefined, closed: undefined, features: undefined },
+    ],
   ] as const)("keeps every rule where it once did not: %s", async (_, job) => {
     expect((await playSeed({ closed: false, features: false, ...job, crypto: "stand-in" })).violations).toEqual([]);
   });
