@@ -170,6 +170,12 @@ function containersOf({ router }: Running, all: readonly Running[]): readonly Pl
   );
 }
 
+/** A restored disk brings back a name that the same container had at the same address (decision 0073). */
+function mayBeRestored({ site, attachment, address }: Placed, name: string): boolean {
+  const isSame = (former: Attachment) => former.containerId === attachment.containerId && addressOf(former) === address;
+  return site.mayHaveLostValues && site.namesGiven.some((given) => given.name === name && isSame(given.attachment));
+}
+
 /** In each network a name resolves to exactly the containers that have it. Only without any, those of absent hosts may remain. */
 function* namesResolve(site: Running, all: readonly Running[]): Iterable<string> {
   const containers = containersOf(site, all);
@@ -180,8 +186,9 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
       const named = containers.filter((one) => one.name === name && one.attachment.network === network);
       for (const { address, isDoubtful } of named)
         if (!isDoubtful && !found.includes(address)) yield `the name ${name} does not resolve to ${address}`;
+      const restored = containers.filter((one) => one.attachment.network === network && mayBeRestored(one, name));
       for (const address of found)
-        if (!named.some((one) => one.address === address))
+        if (![...named, ...restored].some((one) => one.address === address))
           yield `the name ${name} resolves to ${address}, which no such container has`;
     }
 }

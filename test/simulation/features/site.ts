@@ -24,6 +24,8 @@ export class Site implements HostObserver {
   machine = new Machine();
   router: FeatureRouter | undefined;
   readonly lan: Lan;
+  /** Every name that a container has had here, with its attachment at that time. */
+  readonly namesGiven: { readonly name: string; readonly attachment: Attachment }[] = [];
   readonly #world: World;
   /** Containers for which a command runs. */
   #busy = new Set<string>();
@@ -128,6 +130,7 @@ export class Site implements HostObserver {
     try {
       const attachment = await router.networks.during(work.network, (network) => this.#attach(router, work, network));
       const container = { id, name, netns: id, identity: id, pid: undefined, runtime: "docker" } as const;
+      this.namesGiven.push({ name, attachment });
       await router.list.afterAttach(container, attachment, [name]);
       machine.containers.set(id, { ...work, attachment, isStarted: true });
     } catch (error) {
