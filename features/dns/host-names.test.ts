@@ -88,6 +88,16 @@ test("a host whose disk was put back names who is here, also as they were named 
   expect(names()).toEqual(["old", "web"]);
 });
 
+test("a stored name does not return with its container's former address, unless a user gave the address", async () => {
+  const told = new Map<string, Uint8Array | undefined>();
+  const first = namesOn(told);
+  await first.begin([attached("c", 1)]);
+  await first.add(named("c", "web", 1));
+  await first.add({ ...named("c", "guest", 9), manual: true });
+  await namesOn(told).begin([attached("c", 2)]);
+  expect([...told.values()].flatMap((page) => namePages.read(page) ?? [])).toMatchObject([named("c", "guest", 9)]);
+});
+
 test("names return that a copy of this host withdraws while the router starts", async () => {
   const told = new Map<string, Uint8Array | undefined>();
   await namesOn(told).add(named("stays", "web", 1));

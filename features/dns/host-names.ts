@@ -181,14 +181,20 @@ export class HostNames {
       this.#stored.delete(name);
       if (stored === undefined && isSame(value, this.#shared.get(name))) continue;
       for (const one of [value, stored].flatMap((page) => namePages.read(page) ?? [])) {
-        const isHere = one.owner.startsWith(hostsOwn) || this.#here.has(one.owner);
-        if (!isHere || this.#own.get(one) !== undefined) continue;
+        if (!this.#isHere(one) || this.#own.get(one) !== undefined) continue;
         this.#own.set(one);
         if (one.unhealthy) this.#unhealthy.add(one.owner);
       }
       this.#own.recall(Number(namePages.keyOf(name)?.id));
     }
     await this.#share();
+  }
+
+  /** A restored disk can have a container's former address, which may now be another's. */
+  #isHere({ owner, addresses, manual }: Registration): boolean {
+    if (owner.startsWith(hostsOwn)) return true;
+    const present = this.#here.get(owner);
+    return present !== undefined && (manual === true || addresses.some((address) => present.has(address)));
   }
 
   /**
@@ -328,6 +334,7 @@ export class HostNames {
     const before = this.#own.get(registration);
     const merged = {
       ...this.#withHealth(registration),
+      ...(before?.manual && { manual: before.manual }),
       addresses: [...new Set([...(before?.addresses ?? []), ...registration.addresses])],
       services: { ...before?.services, ...registration.services },
     };

@@ -34,6 +34,7 @@ const Item = v.object({
   ),
   services: v.pipe(v.record(v.pipe(v.string(), v.check(isService)), wholeNumber(1, 65_535)), v.maxEntries(servicesMax)),
   alias: v.exactOptional(v.literal(true)),
+  manual: v.exactOptional(v.literal(true)),
   unhealthy: v.exactOptional(v.literal(true)),
 });
 
