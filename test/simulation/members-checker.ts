@@ -36,8 +36,12 @@ export class MembersChecker {
   /** Runs on until the operator's commands had time to take effect. */
   checkSettled(): void {
     const world = this.#world;
-    const end = world.time.now + operatorDoneWithinMs;
-    while (world.time.now < Math.min(end, this.#operator.busyAt + settleMs)) world.time.runUntil(world.time.now + 500);
+    // An admin begins to take the addresses of an ejected host only after their grace period.
+    const taken = [...this.#operator.ejections].filter(([peer]) => world.takenOver.has(peer));
+    const graceMs = 1_000 * Math.max(0, ...taken.map(([, { releaseSeconds }]) => releaseSeconds));
+    const end = world.time.now + graceMs + operatorDoneWithinMs;
+    while (world.time.now < Math.min(end, this.#operator.busyAt + graceMs + settleMs))
+      world.time.runUntil(world.time.now + 500);
     if (world.time.now >= end) world.violate("the operator's commands have no lasting effect");
     const ejected = [...this.#operator.ejections].filter(([, { isUndone }]) => !isUndone);
     for (const host of world.runningHosts) {
