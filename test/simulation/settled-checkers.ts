@@ -25,6 +25,8 @@ const removedWithinMs: Millis = 16_000;
 /** The slowest link several times, and as often as long as a router keeps deltas together (gossip/sender.ts). */
 const deliveredWithinMs: Millis = 2_000;
 const deliveryWaitsMax = 10;
+/** A host that replaces a lost one can start long after the faults have stopped. */
+const retriedWithinMs: Millis = 20_000;
 
 /** Runs on for a little while: containers send. */
 export function checkSettled(world: World): void {
@@ -38,8 +40,9 @@ export function checkSettled(world: World): void {
   const { linksChangedAt } = world;
   checkAllocation(world);
   awaitDeliveries(world);
-  // Beyond its limit a host retries its targets now and then, which changes the trees.
-  if (!world.isLimited || world.linksChangedAt === linksChangedAt) checkDeliveries(world, before);
+  // A host that retries a target changes the trees: beyond its limit now and then, and once after the target came back.
+  const hasNewcomer = world.runningHosts.some(({ launchedAt }) => world.linksChangedAt - launchedAt < retriedWithinMs);
+  if (!(world.isLimited || hasNewcomer) || world.linksChangedAt === linksChangedAt) checkDeliveries(world, before);
   checkLeftovers(world);
 }
 
