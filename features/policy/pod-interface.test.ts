@@ -1,3 +1,4 @@
+/** A container shares its labels with these addresses, so a former one must not stay. */
 import { expect, test } from "vitest";
 import { PlacedInterfaces, type PodInterface } from "./pod-interface.ts";
 
