@@ -45,6 +45,25 @@ describe("restart", () => {
     expect(a.mesh.view.peers.get(b.key)?.stale).toBe(false);
   });
 
+  it("keeps the peer when both hosts dial at once, and the end of one connection overtakes the other's start", () => {
+    let overtaken = 0;
+    for (let seed = 1; seed <= 10; seed++) {
+      const world = new ToyWorld(seed);
+      const hosts = [1, 2].map((i) => world.launch({ host: `10.0.0.${i}`, targets: [`10.0.0.${3 - i}`] }));
+      world.run(10_000);
+      for (const host of hosts) world.kill(host);
+      const latenciesMs = [1, 1, 50, 1];
+      world.drawLatencyMs = () => latenciesMs.shift() ?? 1;
+      const [a, b] = hosts.map(({ options, durable }) => world.launch({ ...options, durable })) as [ToyHost, ToyHost];
+      world.run(10_000);
+      const ends = [...a.events, ...b.events].filter(({ name }) => name === "connection-down");
+      for (const { facts } of ends) expect(facts).toMatchObject({ code: "duplicate-connection", stale: true });
+      overtaken += ends.length;
+      expect(a.mesh.view.peers.get(b.key)).toMatchObject({ stale: false, reachable: true });
+    }
+    expect(overtaken).toBeGreaterThan(0);
+  });
+
   it("is announced once the restart window is over", () => {
     const world = new ToyWorld(2);
     const [a, b, c] = threeHosts(world);

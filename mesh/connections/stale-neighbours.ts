@@ -30,6 +30,8 @@ export class StaleNeighbours {
     const silent = end.code === "lost" || end.code === "timeout" || end.code === "slow";
     const upForMs = now - (this.#upSince.get(peer) ?? Number.NEGATIVE_INFINITY);
     this.#upSince.delete(peer);
+    // Both hosts dialled, and the peer chose the other connection. Its acceptance there is still on the way.
+    if (end.code === "duplicate-connection" && end.byRemote) return { stale: true, unconfirmed: true };
     const unconfirmed = !this.#alive.has(peer) && upForMs < reportedWithinMs;
     return { stale: silent && !end.byRemote && (unconfirmed || this.#alive.has(peer)), unconfirmed };
   }

@@ -30,6 +30,7 @@ export interface HostOptions extends Partial<MeshOptions> {
 }
 
 interface Socket {
+  readonly latencyMs: Millis;
   readonly owner: ToyHost;
   readonly id: ConnectionId;
   peer: Socket | undefined;
@@ -205,6 +206,8 @@ export class ToyHost {
 }
 
 export class ToyWorld {
+  /** Gives each direction of a new connection its delay. */
+  drawLatencyMs = () => latencyMs;
   readonly crypto: Crypto;
   readonly hosts = new Map<string, ToyHost>();
   readonly names = new Map<string, string>();
@@ -300,8 +303,8 @@ export class ToyWorld {
         from.step({ kind: "dial-failed", connection: id, reason: "connection refused" });
         return;
       }
-      const near: Socket = { owner: from, id, peer: undefined };
-      const far: Socket = { owner: to, id: to.nextAccept, peer: near };
+      const near: Socket = { owner: from, id, peer: undefined, latencyMs: this.drawLatencyMs() };
+      const far: Socket = { owner: to, id: to.nextAccept, peer: near, latencyMs: this.drawLatencyMs() };
       to.nextAccept += 2;
       near.peer = far;
       from.sockets.set(near.id, near);
@@ -315,7 +318,7 @@ export class ToyWorld {
   deliver(socket: Socket | undefined, bytes: Uint8Array): void {
     const far = socket?.peer;
     if (!socket || !far || this.#cuts.has(linkName(socket.owner, far.owner))) return;
-    this.after(latencyMs, () => {
+    this.after(socket.latencyMs, () => {
       if (far.owner.sockets.has(far.id)) far.owner.step({ kind: "bytes", connection: far.id, bytes });
     });
   }
@@ -324,7 +327,7 @@ export class ToyWorld {
     if (!socket?.owner.sockets.delete(socket.id)) return;
     const far = socket.peer;
     if (!far || this.#cuts.has(linkName(socket.owner, far.owner))) return;
-    this.after(latencyMs, () => {
+    this.after(socket.latencyMs, () => {
       if (far.owner.sockets.delete(far.id)) far.owner.step({ kind: "closed", connection: far.id, reason: "closed" });
     });
   }
