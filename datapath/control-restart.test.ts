@@ -50,6 +50,21 @@ describe("restarts", () => {
     expectAgreement(mesh, 1);
   });
 
+  it("of a router in quick succession keep the session in use, although older ones must go", () => {
+    const mesh = new ToyMesh(2, 8);
+    mesh.startAll();
+    mesh.run(5_000);
+    const [a, b] = mesh.hosts as [ToyHost, ToyHost];
+    for (let round = 0; round < 8; round++) {
+      const inUse = a.process!.sendingTo(mesh.now, b.shortId)!.localIndex;
+      mesh.killRouter(a);
+      mesh.startRouter(a);
+      mesh.showOverlay(a);
+      mesh.run(2_000);
+      expect([...a.process!.sessions.keys()].at(-2)).toBe(inUse);
+    }
+  });
+
   it("of a router inherit nothing of an ejected host, and all of a host that is not known yet", () => {
     const mesh = new ToyMesh(3, 8);
     mesh.startAll();

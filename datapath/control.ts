@@ -315,7 +315,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     const strangers = state.sessions.filter(({ localIndex }) => !this.#sessions.owner(localIndex));
     let lost = 0;
     for (const peer of this.#busyPeers()) lost += this.#sessions.reconcile(this.#now, peer, there);
-    this.#orphans = strangers;
+    // Newest first, because each is adopted as older than all before it.
+    this.#orphans = strangers.toReversed();
     this.#adoptOrphans();
     const facts = { sessions: state.sessions.length, lost, inherited: strangers.length };
     this.#event("info", "datapath-process-known", facts);

@@ -284,6 +284,7 @@ const event = v.variant("kind", [
     /** As in `configure`. */
     shortId: idOrNone,
     relayKbits: v.optional(count),
+    /** Each peer's oldest first. */
     sessions: list(v.object({ localIndex: id, peer: id, sending: v.boolean() }), entriesMax),
     peers: list(peerEntry, entriesMax),
     floods: list(floodEntry, entriesMax),

@@ -123,7 +123,7 @@ class Datapath {
   Authenticator authenticator{now, counters, sessions, endpoints, keepalive};
   Receiver receiver{now, counters, peers, floodTime, hops, sender, assembler, relay, sessions, heartbeats, authenticator};
   FastPaths fastPaths{now, counters, events, peers, authenticator};
-  Reports reports{now, counters, events, peers, taps, macs, relay, sessions, holePunching, fastPaths, options};
+  Reports reports{now, counters, events, peers, taps, macs, relay, holePunching, fastPaths, options};
 
  private:
   void run();

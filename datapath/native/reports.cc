@@ -12,7 +12,7 @@
 #include "mac_learning.h"
 #include "peers.h"
 #include "relay.h"
-#include "sessions.h"
+#include "session.h"
 #include "taps.h"
 
 namespace weave {
@@ -51,10 +51,10 @@ Json relaysOf(const RelayChoice &relays) {
 
 void Reports::reportState() {
   Json sessions = Json::array(), peers = Json::array(), floods = Json::array();
-  for (const auto &[localIndex, session] : sessions_.all()) {
-    sessions.push_back({{"localIndex", localIndex}, {"peer", session->peer}, {"sending", session->sending}});
-  }
   for (const auto &[shortId, peer] : peers_.all()) {
+    for (const Session *session : peer->sessions) {
+      sessions.push_back({{"localIndex", session->localIndex}, {"peer", shortId}, {"sending", session->sending}});
+    }
     Json entry = {{"shortId", shortId}, {"name", peer->name}, {"key", hexOf(peer->key)}, {"hops", peer->hops}};
     if (peer->networks.has_value()) entry["networks"] = *peer->networks;
     if (peer->configured.isSet()) entry["endpoint"] = toJson(peer->configured);

@@ -15,7 +15,6 @@ class HolePunching;
 class MacLearning;
 class Peers;
 class Relay;
-class Sessions;
 class Taps;
 struct Peer;
 
@@ -25,10 +24,10 @@ constexpr unsigned processProtocol = 4;
 class Reports {
  public:
   Reports(const Micros &now, const Counters &counters, Events &events, const Peers &peers, const Taps &taps,
-          const MacLearning &macs, const Relay &relay, const Sessions &sessions, const HolePunching &holePunching,
-          const FastPaths &fastPaths, const DatapathOptions &options)
+          const MacLearning &macs, const Relay &relay, const HolePunching &holePunching, const FastPaths &fastPaths,
+          const DatapathOptions &options)
       : now_(now), counters_(counters), events_(events), peers_(peers), taps_(taps), macs_(macs), relay_(relay),
-        sessions_(sessions), holePunching_(holePunching), fastPaths_(fastPaths), options_(options) {}
+        holePunching_(holePunching), fastPaths_(fastPaths), options_(options) {}
 
   void reportState();
   void reportCounters();
@@ -45,7 +44,6 @@ class Reports {
   const Taps &taps_;
   const MacLearning &macs_;
   const Relay &relay_;
-  const Sessions &sessions_;
   const HolePunching &holePunching_;
   const FastPaths &fastPaths_;
   const DatapathOptions &options_;

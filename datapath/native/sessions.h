@@ -20,8 +20,6 @@ class RecordSender;
 class Sender;
 struct Peer;
 
-using SessionTable = std::unordered_map<uint32_t, std::unique_ptr<Session>>;
-
 class Sessions {
  public:
   Sessions(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records, HopSelector &hops,
@@ -36,7 +34,6 @@ class Sessions {
   void forget(const Peer &peer);
   // Null when it is unknown.
   Session *find(uint32_t localIndex);
-  const SessionTable &all() const { return sessions_; }
 
   bool isSealingRequired() const { return requireSealed_; }
   void requireSealing(bool isRequired);
@@ -58,7 +55,7 @@ class Sessions {
   Sender &sender_;
   NatMappings &natMappings_;
   DirectPaths &paths_;
-  SessionTable sessions_;
+  std::unordered_map<uint32_t, std::unique_ptr<Session>> sessions_;
   Session *lastSession_ = nullptr;
   uint64_t order_ = 0;
   UsedKeys usedKeys_;

@@ -179,6 +179,16 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
     expect(state?.sessions.map(({ localIndex }) => localIndex)).toEqual([pair.indexes[0]]);
   });
 
+  it("reports a peer's sessions oldest first, so that the next router knows which may go", async () => {
+    const set = Array.from({ length: 6 }, () => sessionEntry(sessionPair(suite), 0, 9, false));
+    const added = set.map(({ localIndex }) => localIndex);
+    h1.send({ kind: "sessions", set, remove: [] });
+    await h1.counters();
+    const state = h1.messages.findLast((message) => message.kind === "state");
+    h1.send({ kind: "sessions", set: [], remove: added });
+    expect(state?.sessions.map(({ localIndex }) => localIndex)).toEqual([pair.indexes[0], ...added]);
+  });
+
   it("keeps its router when another host's records are none", async () => {
     const { client } = h1;
     h1.send({ kind: "tcp-fallback", peer: 9, records: new Uint8Array() });
