@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { cniCaller } from "./cni-calls.ts";
 import { troublesAt } from "./doctor-ground.ts";
@@ -14,14 +14,18 @@ const lab = meshLab({ hosts: 2 });
 const failedChecks = async (host: string) =>
   (await lab.client(host).call("GET /v1/ready")).checks.filter(({ ok }) => !ok);
 
+// Before the tests: the first address of a network may need h2, which one of them stops.
+beforeAll(async () => {
+  await lab.ok("h1", "weave", "network", "create", "db");
+  await lab.ok("h1", "weave", "expose", "--network", "db");
+});
+
 test.concurrent("tables that cannot be restored stop all runtimes, until they are back", async () => {
   const folder = await mkdtemp(join(tmpdir(), "weave-protections-"));
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(() => rm(folder, { recursive: true, force: true }));
   await using namespace = await scratchNamespace("protections");
   await lab.ok("h1", "weave", "setup-cni", "--bin-dir", folder, "--conf-dir", join(folder, "conf"));
-  await lab.ok("h1", "weave", "network", "create", "db");
-  await lab.ok("h1", "weave", "expose", "--network", "db");
   await lab.ok("h1", "weave", "route", "add", "192.168.5.0/24");
 
   const tables = ["inet weave", "inet weave_host_ports", "inet weave_networks", "inet weave_routes"];
