@@ -53,7 +53,7 @@ async function add({ names, containers }: NamesParts, request: Parsed<typeof Nam
   // Each network finds the addresses that are on it.
   const added: Registration[] = [];
   for (const [network, onIt] of Map.groupBy(all, (address) => names.networkAt(address)))
-    added.push(await names.add({ ...common, network, addresses: onIt, manual: true }));
+    added.push(await names.add({ ...common, network, addresses: onIt, ...(given.length > 0 && { manual: true }) }));
   return { ...names.viewOf(added[0] as Registration), addresses: added.flatMap((one) => one.addresses) };
 }
 

@@ -98,6 +98,16 @@ test("a stored name does not return with its container's former address, unless 
   expect([...told.values()].flatMap((page) => namePages.read(page) ?? [])).toMatchObject([named("c", "guest", 9)]);
 });
 
+test("a stored name returns with only those addresses that its container still has", async () => {
+  const told = new Map<string, Uint8Array | undefined>();
+  const first = namesOn(told);
+  await first.begin([attached("c", 1), attached("c", 2)]);
+  await first.add(named("c", "web", 1));
+  await first.add(named("c", "web", 2));
+  await namesOn(told).begin([attached("c", 2)]);
+  expect([...told.values()].flatMap((page) => namePages.read(page) ?? [])).toMatchObject([named("c", "web", 2)]);
+});
+
 test("names return that a copy of this host withdraws while the router starts", async () => {
   const told = new Map<string, Uint8Array | undefined>();
   await namesOn(told).add(named("stays", "web", 1));

@@ -181,8 +181,9 @@ export class HostNames {
       this.#stored.delete(name);
       if (stored === undefined && isSame(value, this.#shared.get(name))) continue;
       for (const one of [value, stored].flatMap((page) => namePages.read(page) ?? [])) {
-        if (!this.#isHere(one) || this.#own.get(one) !== undefined) continue;
-        this.#own.set(one);
+        const addresses = this.#addressesHere(one);
+        if (addresses.length === 0 || this.#own.get(one) !== undefined) continue;
+        this.#own.set({ ...one, addresses });
         if (one.unhealthy) this.#unhealthy.add(one.owner);
       }
       this.#own.recall(Number(namePages.keyOf(name)?.id));
@@ -191,10 +192,11 @@ export class HostNames {
   }
 
   /** A restored disk can have a container's former address, which may now be another's. */
-  #isHere({ owner, addresses, manual }: Registration): boolean {
-    if (owner.startsWith(hostsOwn)) return true;
+  #addressesHere({ owner, addresses, manual }: Registration): readonly string[] {
+    if (owner.startsWith(hostsOwn)) return addresses;
     const present = this.#here.get(owner);
-    return present !== undefined && (manual === true || addresses.some((address) => present.has(address)));
+    if (present === undefined) return [];
+    return manual ? addresses : addresses.filter((address) => present.has(address));
   }
 
   /**

@@ -15,7 +15,7 @@ export interface Registration {
   readonly services: Readonly<Record<string, number>>;
   /** Not the container's own name. Reverse look-ups leave it out. */
   readonly alias?: true;
-  /** From `weave dns add`, whose addresses need not be the owner's. */
+  /** A user gave the addresses, so they need not be the owner's. */
   readonly manual?: true;
   /** The container's health check fails, or has not passed yet. It is in an answer only if no healthy one has the name. */
   readonly unhealthy?: true | undefined;
