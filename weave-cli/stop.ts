@@ -19,8 +19,12 @@ export const cleanUpMsMax = 300_000;
 /** `uninstall`: the program is about to be removed. Docker would wait for its driver in vain, so Docker's networks go too. */
 export async function stop(options: { readonly json?: boolean; readonly uninstall?: boolean }): Promise<void> {
   assertRoot("stop");
-  const wasRunning = await stopRouter();
-  if (options.uninstall === true) await leaveDocker();
+  let wasRunning: boolean;
+  try {
+    wasRunning = await stopRouter();
+  } finally {
+    if (options.uninstall === true) await leaveDocker();
+  }
   const startsAtBoot = await isRouterUnit("enabled");
   print({ json: options.json ?? false }, { wasRunning, startsAtBoot }, () =>
     [
@@ -47,14 +51,20 @@ export async function stopRouter(): Promise<boolean> {
   return wasRunning;
 }
 
-/** False: no router answers. Ends its supervisor or unit in any case. */
+/** False: no router answers. Ends its supervisor or unit too, unless the router refuses or hangs. */
 export async function endRunning(ask: (client: WeaveClient) => Promise<unknown>): Promise<boolean> {
   const paths = runPaths(process.env);
   const pids = [routerPid(paths), supervisorPid(paths)];
+  let failure: WeaveError | undefined;
   const answered = await ask(new WeaveClient()).then(
     () => true,
     (error: WeaveError) => {
       if (error.code === "API_UNREACHABLE") return false;
+      // The router ends all the same.
+      if (error.code === "DATAPATH_NOT_STOPPED") {
+        failure = error;
+        return true;
+      }
       const [pid] = pids;
       if (error.code !== "API_TIMEOUT" || pid === undefined) throw error;
       throw cliError("ROUTER_DOES_NOT_END", `${error.message}. Run kill -9 ${pid}, then try again`, { pid });
@@ -65,6 +75,7 @@ export async function endRunning(ask: (client: WeaveClient) => Promise<unknown>)
   const waiting = supervisorPid(paths);
   if (waiting !== undefined) await endSupervisor(waiting);
   if (isSystemd()) await stopUnits();
+  if (failure !== undefined) throw failure;
   return answered;
 }
 
