@@ -111,8 +111,9 @@ export class Heartbeat {
   extend(byMs: Millis): void {
     this.#overdueAt += byMs;
     this.#deadAt += byMs;
-    // The delay would spoil the sample. The first one is needed anyway, because it brings the peer's clock.
+    // The delay would spoil the sample. The first one is corrected instead, because it brings the peer's clock.
     if (this.#wasPonged) this.#timed = undefined;
+    else this.#timed &&= { ...this.#timed, at: this.#timed.at + byMs };
   }
 
   /** Returns the number of the ping that is sent now. */
@@ -130,7 +131,7 @@ export class Heartbeat {
     // The samples of the handshake include its computation.
     if (!this.#wasPonged) this.roundTrip = new RoundTrip();
     this.#wasPonged = true;
-    this.roundTrip.sample(now - this.#timed.at);
+    this.roundTrip.sample(Math.max(0, now - this.#timed.at));
     this.#timed = undefined;
     return true;
   }
