@@ -6,6 +6,8 @@ cd "$(dirname "$0")/../.."
 sh deploy/release/programs.sh >&2
 sh deploy/helm/clients.sh >&2
 apt-get install -y --no-install-recommends kmod systemd-container qemu-user shellcheck >&2
+# Here, because the first build takes longer than a test may.
+sh test/bench/tailscale.sh >/dev/null
 [ ! -x build/package-programs/bin/gitea ] || [ ! -d build/oldest-libraries ] || exit 0
 command -v micromamba >/dev/null || { echo "programs.sh: install micromamba, which brings actionlint and Gitea" >&2; exit 69; }
 micromamba create -y -q -p "$PWD/build/package-programs" -c conda-forge actionlint gitea >&2

@@ -54,7 +54,7 @@ async function prepareOpenVpn(): Promise<void> {
 const tailscaleUp = `systemctl enable --now tailscaled; tailscale up --reset --timeout 60s --login-server http://${nameServer}:9911`;
 
 async function prepareTailscale(): Promise<void> {
-  const built = await run("sh", [join(import.meta.dirname, "../../bench/tailscale.sh")], { timeoutMs: 1_200_000 });
+  const built = await run("sh", [join(import.meta.dirname, "../../bench/tailscale.sh")]);
   const folder = built.stdout.trim();
   mesh.world.internet.serve("internet", `${folder}/tailscale-control ${nameServer}`);
   mesh.world.internet.serve("internet", `busybox httpd -f -p 8080 -h ${folder}`);
