@@ -20,8 +20,8 @@ import type { World } from "./world.ts";
 const sendWithinMs: Millis = 10_000;
 const sendEveryMs: Millis = 500;
 const broadcastRounds = 3;
-/** Within this time a router answers a removal, at least with the reason for a refusal. */
-const removedWithinMs: Millis = 16_000;
+/** A router answers a removal within 15 s and two round trips, which a fault can stretch to 15 s each. */
+const removedWithinMs: Millis = 46_000;
 /** The slowest link several times, and as often as long as a router keeps deltas together (gossip/sender.ts). */
 const deliveredWithinMs: Millis = 2_000;
 const deliveryWaitsMax = 10;
