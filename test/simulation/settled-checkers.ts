@@ -25,12 +25,13 @@ const removedWithinMs: Millis = 46_000;
 /** The slowest link several times, and as often as long as a router keeps deltas together (gossip/sender.ts). */
 const deliveredWithinMs: Millis = 2_000;
 const deliveryWaitsMax = 10;
-/** A host that replaces a lost one can start long after the faults have stopped. */
-const retriedWithinMs: Millis = 20_000;
+/** A new host has its links by then, and the hosts that name it as a target have dialled it. */
+const linkedWithinMs: Millis = 20_000;
 
 /** Runs on for a little while: containers send. */
 export function checkSettled(world: World): void {
   awaitOperators(world);
+  awaitNewcomers(world);
   checkReach(world);
   checkRings(world);
   checkMerges(world);
@@ -40,9 +41,8 @@ export function checkSettled(world: World): void {
   const { linksChangedAt } = world;
   checkAllocation(world);
   awaitDeliveries(world);
-  // A host that retries a target changes the trees: beyond its limit now and then, and once after the target came back.
-  const hasNewcomer = world.runningHosts.some(({ launchedAt }) => world.linksChangedAt - launchedAt < retriedWithinMs);
-  if (!(world.isLimited || hasNewcomer) || world.linksChangedAt === linksChangedAt) checkDeliveries(world, before);
+  // Beyond its limit a host retries its targets now and then, which changes the trees.
+  if (!world.isLimited || world.linksChangedAt === linksChangedAt) checkDeliveries(world, before);
   checkLeftovers(world);
 }
 
@@ -75,6 +75,12 @@ function awaitOperators(world: World): void {
     world.runningHosts.some(({ router }) => router?.status().ipam.pending.some(({ kind }) => kind === "remove-peer"));
   const end = world.time.now + removedWithinMs;
   while (isAsked() && world.time.now < end) world.time.runUntil(world.time.now + sendEveryMs);
+}
+
+/** A host that replaces a lost one can start long after the faults have stopped. */
+function awaitNewcomers(world: World): void {
+  const linkedAt = Math.max(...world.runningHosts.map(({ launchedAt }) => launchedAt + linkedWithinMs));
+  if (linkedAt > world.time.now) world.time.runUntil(linkedAt);
 }
 
 function checkRequests(world: World): void {
