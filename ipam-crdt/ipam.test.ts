@@ -219,6 +219,20 @@ describe("removal and leaving", () => {
     expect(status?.voters.length).toBe(2);
   });
 
+  it("of two removals at once, the one that loses the vote starts the next one without waiting", () => {
+    const world = started(5, consensus(5, small));
+    world.runFor(20_000);
+    for (const index of [3, 4]) world.crash(world.node(index));
+    world.runFor(1_000);
+    const replies: IpamReply[] = [];
+    for (const index of [0, 1]) {
+      const body = { kind: "remove-peer", peer: world.keyOf(index + 3), force: false } as const;
+      world.request(world.node(index), body, (reply) => replies.push(reply));
+    }
+    world.runFor(2_000);
+    expect(replies.map((reply) => reply.ok)).toEqual([true, true]);
+  });
+
   it("rmpeer is refused while the peer is seen, and without a majority unless forced", () => {
     const world = started(3, consensus(3, small));
     world.runFor(20_000);

@@ -180,8 +180,9 @@ export class Paxos {
     for (const peer of invited) this.#tell(peer, { kind: "prepare", instance, ballot, removes });
   }
 
-  /** The outcome of these instances is known. */
+  /** The outcome of these instances is known. A proposal for one of them would only wait for its deadline. */
   forgetUpTo(instance: number): void {
+    if (this.running && this.running.instance <= instance) this.stop();
     this.#acceptors.forgetUpTo(instance);
   }
 
