@@ -118,6 +118,10 @@ describe("a mesh of simulated hosts", () => {
       "after crossed handshakes each host retires the other's session",
       { seed: 739_500_374, hosts: undefined, closed: undefined, features: undefined },
     ],
+    [
+      "a clone receives space and passes it on in one step",
+      { seed: 740_302_979, hosts: undefined, closed: undefined, features: undefined },
+    ],
   ] as const)("keeps every rule where it once did not: %s", async (_, job) => {
     expect((await playSeed({ closed: false, features: false, ...job, crypto: "stand-in" })).violations).toEqual([]);
   });

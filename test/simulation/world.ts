@@ -358,7 +358,8 @@ export class World {
       // The space from which it may assign addresses as of this step, which has not been checked yet.
       this.excuses.excuse(host, host.ipam?.owned ?? []);
     }
-    if (event.name === "space-donated" && host.ejected && host.leaving) {
+    // A clone may receive space and pass it on in one step. Then the ownership checker never sees it as the clone's.
+    if (event.name === "space-donated" && (host.launch.spare || (host.ejected && host.leaving))) {
       const start = Number(event.facts["first"]);
       this.excuses.excuse(host, [{ start, end: start + Number(event.facts["size"]) }]);
     }
