@@ -1,6 +1,6 @@
 #!/bin/sh
-# generate-wire.sh [PROTO...]: generates <module>/wire.pb.js and wire.pb.d.ts from each module's wire.proto, without comments.
-# The result is committed, and a test compares it. WIRE_ROOT: write below this folder instead.
+# generate-wire.sh [PROTO...]: generates base/generated/FOLDER.js and FOLDER.d.ts from each FOLDER/wire.proto, without comments.
+# The result is committed, and a test compares it. WIRE_FOLDER: write into this folder instead.
 set -eu
 cd "$(dirname "$0")/.."
 commented="$(mktemp --suffix .js)"
@@ -10,11 +10,12 @@ generate() {
     --no-verify --no-convert --no-delimited --no-create --no-service "$@"
 }
 for proto in ${*:-*/wire.proto */*/wire.proto}; do
-  out="${WIRE_ROOT:-.}/${proto%.proto}.pb"
   module="$(dirname "$proto")"
-  mkdir -p "$(dirname "$out")"
+  out="${WIRE_FOLDER:-base/generated}/$(basename "$module")"
+  notice="// Generated from $proto by base/generate-wire.sh. Do not edit."
   generate --no-comments --out "$out.js" "$proto"
   # pbts reads the types from the comments.
   generate --out "$commented" "$proto"
   node_modules/.bin/pbts --no-comments --out "$out.d.ts" "$commented"
+  sed -i "1i $notice" "$out.js" "$out.d.ts"
 done

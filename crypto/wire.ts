@@ -12,9 +12,9 @@
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { weave_crypto as wire } from "../base/generated/crypto.js";
 import { printable } from "../base/printable.ts";
 import { type RefusalCode, refusalCodeOf } from "./refusal.ts";
-import { weave_crypto as wire } from "./wire.pb.js";
 
 /** Room for the largest proof, sealed for `secretsMax` secrets. */
 export const handshakeFrameBytesMax = 8192;

@@ -13,9 +13,9 @@
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { weave_session as wire } from "../base/generated/datapath.js";
 import { kemCiphertextBytes, kemPublicKeyBytes } from "../crypto/crypto-port.ts";
 import type { SessionInit, SessionReply } from "../crypto/session-keys.ts";
-import { weave_session as wire } from "./wire.pb.js";
 
 export const sessionMessageBytesMax = 2048;
 const suitesMax = 8;

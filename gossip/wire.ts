@@ -12,9 +12,9 @@
  */
 import { bytesEqual, decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { gossip } from "../base/generated/gossip.js";
 import { type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import { payloadBytesMax } from "./gossip-types.ts";
-import { gossip } from "./wire.pb.js";
 
 /** The longest frame that decodes: a payload and its envelope. */
 export const gossipFrameBytesMax: number = payloadBytesMax + 1_024;

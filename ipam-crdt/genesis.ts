@@ -7,11 +7,11 @@
 import { type Cidr, networkOf, subnetOf } from "../base/address.ts";
 import { decodeSafely, plain, utf8Encode } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import { type Range, rangeOf, sharesOf } from "./range.ts";
-import { ipam } from "./wire.pb.js";
 import { genesisBytesMax, meshIdLength, nameBytesMax } from "./wire.ts";
 
 const membersMax = 256;

@@ -13,6 +13,7 @@
 import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf, peerNameOfKeyHash } from "../base/peer-name.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import type { RecordKind, SignedRecord } from "../gossip/record-set.ts";
@@ -20,7 +21,6 @@ import type { Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import { covers, rangeOf } from "./range.ts";
-import { ipam } from "./wire.pb.js";
 import { hex8, nameBytesMax } from "./wire.ts";
 
 export const ringKindName = "ring";

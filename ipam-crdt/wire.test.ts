@@ -5,6 +5,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
+import { ipam } from "../base/generated/ipam-crdt.js";
 import type { PeerKey } from "../base/peer-name.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
@@ -16,7 +17,6 @@ import type { IpamInput } from "./ipam-types.ts";
 import { decodeContent, encodeContent, type RingContent } from "./record.ts";
 import { Ring } from "./ring.ts";
 import { MemoryDisk } from "./testing/world.ts";
-import { ipam } from "./wire.pb.js";
 import {
   decodeAcceptor,
   decodeAllocation,

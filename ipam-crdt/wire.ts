@@ -8,9 +8,9 @@
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import { payloadBytesMax } from "../gossip/gossip-types.ts";
-import { ipam } from "./wire.pb.js";
 
 export const genesisBytesMax = 32_768;
 /** Limit of a value in a vote: a genesis, or a decision that names 4,096 owners. */

@@ -9,6 +9,7 @@
  * earlier if a peer cannot be reached without it.
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
+import { mesh } from "../base/generated/mesh.js";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
@@ -21,7 +22,6 @@ import type { Fence } from "./fence.ts";
 import { type Link, type LinkId, linkIdOf } from "./packed-links.ts";
 import { counterMax, decodeRecord, linksOf, type PeerRecord, signRecord } from "./peer-record.ts";
 import { patchOf, type RecordPatch } from "./record-patch.ts";
-import { mesh } from "./wire.pb.js";
 import { linksPerRecordMax, nicknameBytesMax } from "./wire.ts";
 
 export const ownRecordKey = "mesh/self";

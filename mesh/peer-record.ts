@@ -10,6 +10,7 @@
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { mesh } from "../base/generated/mesh.js";
 import { keyBytes, type PeerKey, type PeerName, peerNameOfKeyHash } from "../base/peer-name.ts";
 import { isPrintable } from "../base/printable.ts";
 import type { Crypto } from "../crypto/crypto-port.ts";
@@ -36,7 +37,6 @@ import {
   packLinks,
   remoteAt,
 } from "./packed-links.ts";
-import { mesh } from "./wire.pb.js";
 import { isPort, nicknameBytesMax } from "./wire.ts";
 
 export const recordBytesMax = 131_072;

@@ -8,6 +8,7 @@
  */
 import { decodeSafely, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { mesh } from "../base/generated/mesh.js";
 import type { Crypto } from "../crypto/crypto-port.ts";
 import {
   checkLinks,
@@ -20,7 +21,6 @@ import {
   patchLinks,
 } from "./packed-links.ts";
 import { counterMax, type KeyOfId, laterVersion, type PeerRecord, verifyRecord } from "./peer-record.ts";
-import { mesh } from "./wire.pb.js";
 import { linksPerRecordMax } from "./wire.ts";
 
 export interface RecordPatch {

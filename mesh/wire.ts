@@ -14,10 +14,10 @@
 
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
+import { mesh } from "../base/generated/mesh.js";
 import { isIp } from "../base/ip.ts";
 import { isPrintable } from "../base/printable.ts";
 import type { SignedPayload } from "../crypto/handshake.ts";
-import { mesh } from "./wire.pb.js";
 
 export const protocolVersion = 1;
 

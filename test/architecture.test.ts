@@ -9,7 +9,7 @@ const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--excl
   .split("\n")
   .filter((file) => file !== "" && existsSync(file));
 const sources: Source[] = tracked
-  .filter((file) => /\.(tsx?|js)$/.test(file) && !/\.pb\.(d\.ts|js)$/.test(file))
+  .filter((file) => /\.(tsx?|js)$/.test(file) && !file.startsWith("base/generated/"))
   .map((file) => ({ path: file, text: readFileSync(file, "utf8") }));
 
 describe("the import rules", () => {

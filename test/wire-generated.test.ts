@@ -1,8 +1,8 @@
-/** The committed protobuf code matches the `.proto` files beside it, so that both change together. */
+/** The committed protobuf code matches the `.proto` files, so that both change together. */
 import { execFileSync } from "node:child_process";
 import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 const generated = mkdtempSync(join(tmpdir(), "weave-wire-"));
@@ -10,7 +10,7 @@ const protos = globSync("{*,*/*}/wire.proto");
 
 describe("the generated wire code", () => {
   beforeAll(() => {
-    execFileSync("sh", ["base/generate-wire.sh"], { env: { ...process.env, WIRE_ROOT: generated } });
+    execFileSync("sh", ["base/generate-wire.sh"], { env: { ...process.env, WIRE_FOLDER: generated } });
   }, 120_000);
   afterAll(() => rmSync(generated, { recursive: true }));
 
@@ -19,9 +19,12 @@ describe("the generated wire code", () => {
   });
 
   it.each(protos)("of %s is up to date", (proto) => {
-    for (const ending of [".pb.js", ".pb.d.ts"]) {
-      const file = proto.replace(".proto", ending);
-      expect(readFileSync(join(generated, file), "utf8") === readFileSync(file, "utf8"), file).toBe(true);
+    for (const ending of [".js", ".d.ts"]) {
+      const file = basename(dirname(proto)) + ending;
+      expect(
+        readFileSync(join(generated, file), "utf8") === readFileSync(join("base/generated", file), "utf8"),
+        file,
+      ).toBe(true);
     }
   });
 });

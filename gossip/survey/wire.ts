@@ -7,6 +7,7 @@
  */
 import type { MapPathView } from "../../api/mesh-map.ts";
 import { decodeSafely, plain } from "../../base/bytes.ts";
+import { weave_survey as wire } from "../../base/generated/survey.js";
 import type { Millis } from "../../base/time.ts";
 import {
   addressesMax,
@@ -21,7 +22,6 @@ import {
   textLengthMax,
   warningsMax,
 } from "./description.ts";
-import { weave_survey as wire } from "./wire.pb.js";
 
 export interface Question {
   readonly kind: "question";

@@ -1,10 +1,10 @@
 /** A router that restarts while its datapath answers, and cases that are not a restart. */
 import { describe, expect, it } from "vitest";
+import { mesh } from "../../base/generated/mesh.js";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { ownRecordKey } from "../own-record.ts";
 import { decodeRecord } from "../peer-record.ts";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
-import { mesh } from "../wire.pb.js";
 
 function threeHosts(world: ToyWorld): [ToyHost, ToyHost, ToyHost] {
   const hosts = [1, 2, 3].map((i) => world.launch({ host: `10.0.0.${i}`, targets: i === 1 ? [] : ["10.0.0.1"] }));

@@ -3,10 +3,10 @@
  * hosts recognize each other even if one of them was away while admins and members changed.
  */
 import { decodeSafely, plain } from "../../base/bytes.ts";
+import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
 import { isPrintable } from "../../base/printable.ts";
 import { nicknameBytesMax } from "./statement.ts";
-import { members as wire } from "./wire.pb.js";
 
 export interface ShownInvitation {
   readonly invitation: PeerKey;

@@ -4,11 +4,11 @@
  */
 import { base64urlnopad } from "@scure/base";
 import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.ts";
+import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
 import { isPrintable } from "../../base/printable.ts";
 import type { Crypto } from "../../crypto/crypto-port.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { members as wire } from "./wire.pb.js";
 
 export interface Token {
   /** The public half of the mesh's recovery key, by which the new host recognizes members. */

@@ -9,11 +9,11 @@
  */
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { failed, ok, type Result } from "../../base/error.ts";
+import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
 import { isPrintable, printable } from "../../base/printable.ts";
 import type { RecordKind } from "../../gossip/record-set.ts";
 import { noTerms, type Terms, termsIn, termsOut } from "./terms.ts";
-import { members as wire } from "./wire.pb.js";
 
 /** Times are in seconds since 1970. */
 export interface AdminStatement {

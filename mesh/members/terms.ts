@@ -3,8 +3,8 @@
  * host repeats them. The host itself signs none of this.
  */
 import { type Cidr, networkOf } from "../../base/address.ts";
+import { members as wire } from "../../base/generated/members.js";
 import { isPrintable } from "../../base/printable.ts";
-import { members as wire } from "./wire.pb.js";
 
 /** A network as the admin knew it when it made the invitation. */
 export interface GrantedNetwork {

@@ -1,3 +1,4 @@
+// Generated from mesh/members/wire.proto by base/generate-wire.sh. Do not edit.
 import * as $protobuf from "protobufjs";
 import Long = require("long");
 

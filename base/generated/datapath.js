@@ -1,50 +1,52 @@
+// Generated from datapath/wire.proto by base/generate-wire.sh. Do not edit.
 /*eslint-disable block-scoped-var, id-length, no-control-regex, no-magic-numbers, no-mixed-operators, no-prototype-builtins, no-redeclare, no-shadow, no-var, sort-vars, default-case, jsdoc/require-param*/
 import $protobuf from "protobufjs/minimal.js";
 
 const $Reader = $protobuf.Reader, $Writer = $protobuf.Writer, $util = $protobuf.util;
 const $Object = $util.global.Object, $undefined = $util.global.undefined, $Error = $util.global.Error, $RangeError = $util.global.RangeError;
 
-const $root = $protobuf.roots["weave-crypto"] || ($protobuf.roots["weave-crypto"] = {});
+const $root = $protobuf.roots["weave-datapath"] || ($protobuf.roots["weave-datapath"] = {});
 
-export const weave_crypto = $root.weave_crypto = (() => {
+export const weave_session = $root.weave_session = (() => {
 
-    const weave_crypto = {};
+    const weave_session = {};
 
-    weave_crypto.HandshakeFrame = (function() {
+    weave_session.SessionMessage = (function() {
 
-        const HandshakeFrame = function (properties) {
-            this.proof = [];
+        const SessionMessage = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        HandshakeFrame.prototype.hello = null;
-        HandshakeFrame.prototype.proof = $util.emptyArray;
-        HandshakeFrame.prototype.refusal = null;
+        SessionMessage.prototype.init = null;
+        SessionMessage.prototype.reply = null;
+        SessionMessage.prototype.close = null;
+        SessionMessage.prototype.refusal = null;
 
-        HandshakeFrame.encode = function (message, writer, _depth) {
+        SessionMessage.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.hello != null && $Object.hasOwnProperty.call(message, "hello"))
-                $root.weave_crypto.Hello.encode(message.hello, writer.uint32(10).fork(), _depth + 1).ldelim();
-            if (message.proof != null && message.proof.length)
-                for (let i = 0; i < message.proof.length; ++i)
-                    writer.uint32(18).bytes(message.proof[i]);
+            if (message.init != null && $Object.hasOwnProperty.call(message, "init"))
+                $root.weave_session.Init.encode(message.init, writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.reply != null && $Object.hasOwnProperty.call(message, "reply"))
+                $root.weave_session.Reply.encode(message.reply, writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.close != null && $Object.hasOwnProperty.call(message, "close"))
+                $root.weave_session.Close.encode(message.close, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.refusal != null && $Object.hasOwnProperty.call(message, "refusal"))
-                $root.weave_crypto.Refusal.encode(message.refusal, writer.uint32(26).fork(), _depth + 1).ldelim();
+                $root.weave_session.Refusal.encode(message.refusal, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
             return writer;
         };
 
-        HandshakeFrame.decode = function (reader, length, _end, _depth, _target) {
+        SessionMessage.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -61,7 +63,7 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_crypto.HandshakeFrame();
+            message = _target || new $root.weave_session.SessionMessage();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -74,21 +76,25 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        message.hello = $root.weave_crypto.Hello.decode(reader, reader.size(), $undefined, _depth + 1, message.hello);
+                        message.init = $root.weave_session.Init.decode(reader, reader.size(), $undefined, _depth + 1, message.init);
                         continue;
                     }
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        if (!(message.proof && message.proof.length))
-                            message.proof = [];
-                        message.proof.push(reader.bytes());
+                        message.reply = $root.weave_session.Reply.decode(reader, reader.size(), $undefined, _depth + 1, message.reply);
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
-                        message.refusal = $root.weave_crypto.Refusal.decode(reader, reader.size(), $undefined, _depth + 1, message.refusal);
+                        message.close = $root.weave_session.Close.decode(reader, reader.size(), $undefined, _depth + 1, message.close);
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.refusal = $root.weave_session.Refusal.decode(reader, reader.size(), $undefined, _depth + 1, message.refusal);
                         continue;
                     }
                 }
@@ -108,50 +114,59 @@ export const weave_crypto = $root.weave_crypto = (() => {
             return message;
         };
 
-        HandshakeFrame.getTypeUrl = function(prefix) {
+        SessionMessage.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_crypto.HandshakeFrame";
+            return prefix + "/weave_session.SessionMessage";
         };
 
-        return HandshakeFrame;
+        return SessionMessage;
     })();
 
-    weave_crypto.Hello = (function() {
+    weave_session.Init = (function() {
 
-        const Hello = function (properties) {
-            this.share = [];
+        const Init = function (properties) {
+            this.suites = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Hello.prototype.offer = $util.newBuffer([]);
-        Hello.prototype.share = $util.emptyArray;
-        Hello.prototype.kem = $util.newBuffer([]);
+        Init.prototype.index = 0;
+        Init.prototype.ephemeral = $util.newBuffer([]);
+        Init.prototype.suites = $util.emptyArray;
+        Init.prototype.meshId = $util.newBuffer([]);
+        Init.prototype.extensions = $util.newBuffer([]);
+        Init.prototype.kem = $util.newBuffer([]);
 
-        Hello.encode = function (message, writer, _depth) {
+        Init.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.offer != null && $Object.hasOwnProperty.call(message, "offer") && message.offer.length)
-                writer.uint32(10).bytes(message.offer);
-            if (message.share != null && message.share.length)
-                for (let i = 0; i < message.share.length; ++i)
-                    writer.uint32(18).bytes(message.share[i]);
+            if (message.index != null && $Object.hasOwnProperty.call(message, "index") && message.index !== 0)
+                writer.uint32(13).fixed32(message.index);
+            if (message.ephemeral != null && $Object.hasOwnProperty.call(message, "ephemeral") && message.ephemeral.length)
+                writer.uint32(18).bytes(message.ephemeral);
+            if (message.suites != null && message.suites.length)
+                for (let i = 0; i < message.suites.length; ++i)
+                    writer.uint32(26).string(message.suites[i]);
+            if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
+                writer.uint32(34).bytes(message.meshId);
+            if (message.extensions != null && $Object.hasOwnProperty.call(message, "extensions") && message.extensions.length)
+                writer.uint32(42).bytes(message.extensions);
             if (message.kem != null && $Object.hasOwnProperty.call(message, "kem") && message.kem.length)
-                writer.uint32(26).bytes(message.kem);
+                writer.uint32(50).bytes(message.kem);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
             return writer;
         };
 
-        Hello.decode = function (reader, length, _end, _depth, _target) {
+        Init.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -168,7 +183,7 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_crypto.Hello();
+            message = _target || new $root.weave_session.Init();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -179,23 +194,50 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 let wireType = tag & 7;
                 switch (tag >>>= 3) {
                 case 1: {
-                        if (wireType !== 2)
+                        if (wireType !== 5)
                             break;
-                        if ((value = reader.bytes()).length)
-                            message.offer = value;
+                        if (value = reader.fixed32())
+                            message.index = value;
                         else
-                            delete message.offer;
+                            delete message.index;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        if (!(message.share && message.share.length))
-                            message.share = [];
-                        message.share.push(reader.bytes());
+                        if ((value = reader.bytes()).length)
+                            message.ephemeral = value;
+                        else
+                            delete message.ephemeral;
                         continue;
                     }
                 case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.suites && message.suites.length))
+                            message.suites = [];
+                        message.suites.push(reader.stringVerify());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.meshId = value;
+                        else
+                            delete message.meshId;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.extensions = value;
+                        else
+                            delete message.extensions;
+                        continue;
+                    }
+                case 6: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
@@ -221,63 +263,57 @@ export const weave_crypto = $root.weave_crypto = (() => {
             return message;
         };
 
-        Hello.getTypeUrl = function(prefix) {
+        Init.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_crypto.Hello";
+            return prefix + "/weave_session.Init";
         };
 
-        return Hello;
+        return Init;
     })();
 
-    weave_crypto.Offer = (function() {
+    weave_session.Reply = (function() {
 
-        const Offer = function (properties) {
+        const Reply = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Offer.prototype.protocol = "";
-        Offer.prototype.role = 0;
-        Offer.prototype.versionMin = 0;
-        Offer.prototype.versionMax = 0;
-        Offer.prototype.passwordRequired = false;
-        Offer.prototype.name = $util.newBuffer([]);
-        Offer.prototype.meshId = $util.newBuffer([]);
-        Offer.prototype.nonce = $util.newBuffer([]);
+        Reply.prototype.initIndex = 0;
+        Reply.prototype.index = 0;
+        Reply.prototype.ephemeral = $util.newBuffer([]);
+        Reply.prototype.suite = "";
+        Reply.prototype.extensions = $util.newBuffer([]);
+        Reply.prototype.kem = $util.newBuffer([]);
 
-        Offer.encode = function (message, writer, _depth) {
+        Reply.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.protocol != null && $Object.hasOwnProperty.call(message, "protocol") && message.protocol !== "")
-                writer.uint32(10).string(message.protocol);
-            if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== 0)
-                writer.uint32(16).uint32(message.role);
-            if (message.versionMin != null && $Object.hasOwnProperty.call(message, "versionMin") && message.versionMin !== 0)
-                writer.uint32(24).uint32(message.versionMin);
-            if (message.versionMax != null && $Object.hasOwnProperty.call(message, "versionMax") && message.versionMax !== 0)
-                writer.uint32(32).uint32(message.versionMax);
-            if (message.passwordRequired != null && $Object.hasOwnProperty.call(message, "passwordRequired") && message.passwordRequired !== false)
-                writer.uint32(40).bool(message.passwordRequired);
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name.length)
-                writer.uint32(50).bytes(message.name);
-            if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
-                writer.uint32(58).bytes(message.meshId);
-            if (message.nonce != null && $Object.hasOwnProperty.call(message, "nonce") && message.nonce.length)
-                writer.uint32(66).bytes(message.nonce);
+            if (message.initIndex != null && $Object.hasOwnProperty.call(message, "initIndex") && message.initIndex !== 0)
+                writer.uint32(13).fixed32(message.initIndex);
+            if (message.index != null && $Object.hasOwnProperty.call(message, "index") && message.index !== 0)
+                writer.uint32(21).fixed32(message.index);
+            if (message.ephemeral != null && $Object.hasOwnProperty.call(message, "ephemeral") && message.ephemeral.length)
+                writer.uint32(26).bytes(message.ephemeral);
+            if (message.suite != null && $Object.hasOwnProperty.call(message, "suite") && message.suite !== "")
+                writer.uint32(34).string(message.suite);
+            if (message.extensions != null && $Object.hasOwnProperty.call(message, "extensions") && message.extensions.length)
+                writer.uint32(42).bytes(message.extensions);
+            if (message.kem != null && $Object.hasOwnProperty.call(message, "kem") && message.kem.length)
+                writer.uint32(50).bytes(message.kem);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
             return writer;
         };
 
-        Offer.decode = function (reader, length, _end, _depth, _target) {
+        Reply.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -294,7 +330,7 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_crypto.Offer();
+            message = _target || new $root.weave_session.Reply();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -305,75 +341,57 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 let wireType = tag & 7;
                 switch (tag >>>= 3) {
                 case 1: {
-                        if (wireType !== 2)
+                        if (wireType !== 5)
                             break;
-                        if ((value = reader.stringVerify()).length)
-                            message.protocol = value;
+                        if (value = reader.fixed32())
+                            message.initIndex = value;
                         else
-                            delete message.protocol;
+                            delete message.initIndex;
                         continue;
                     }
                 case 2: {
-                        if (wireType !== 0)
+                        if (wireType !== 5)
                             break;
-                        if (value = reader.uint32())
-                            message.role = value;
+                        if (value = reader.fixed32())
+                            message.index = value;
                         else
-                            delete message.role;
+                            delete message.index;
                         continue;
                     }
                 case 3: {
-                        if (wireType !== 0)
+                        if (wireType !== 2)
                             break;
-                        if (value = reader.uint32())
-                            message.versionMin = value;
+                        if ((value = reader.bytes()).length)
+                            message.ephemeral = value;
                         else
-                            delete message.versionMin;
+                            delete message.ephemeral;
                         continue;
                     }
                 case 4: {
-                        if (wireType !== 0)
+                        if (wireType !== 2)
                             break;
-                        if (value = reader.uint32())
-                            message.versionMax = value;
+                        if ((value = reader.stringVerify()).length)
+                            message.suite = value;
                         else
-                            delete message.versionMax;
+                            delete message.suite;
                         continue;
                     }
                 case 5: {
-                        if (wireType !== 0)
+                        if (wireType !== 2)
                             break;
-                        if (value = reader.bool())
-                            message.passwordRequired = value;
+                        if ((value = reader.bytes()).length)
+                            message.extensions = value;
                         else
-                            delete message.passwordRequired;
+                            delete message.extensions;
                         continue;
                     }
                 case 6: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.name = value;
+                            message.kem = value;
                         else
-                            delete message.name;
-                        continue;
-                    }
-                case 7: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.meshId = value;
-                        else
-                            delete message.meshId;
-                        continue;
-                    }
-                case 8: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.nonce = value;
-                        else
-                            delete message.nonce;
+                            delete message.kem;
                         continue;
                     }
                 }
@@ -393,138 +411,28 @@ export const weave_crypto = $root.weave_crypto = (() => {
             return message;
         };
 
-        Offer.getTypeUrl = function(prefix) {
+        Reply.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_crypto.Offer";
+            return prefix + "/weave_session.Reply";
         };
 
-        return Offer;
+        return Reply;
     })();
 
-    weave_crypto.Proof = (function() {
-
-        const Proof = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Proof.prototype.publicKey = $util.newBuffer([]);
-        Proof.prototype.signature = $util.newBuffer([]);
-        Proof.prototype.payload = $util.newBuffer([]);
-
-        Proof.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.publicKey != null && $Object.hasOwnProperty.call(message, "publicKey") && message.publicKey.length)
-                writer.uint32(10).bytes(message.publicKey);
-            if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
-                writer.uint32(18).bytes(message.signature);
-            if (message.payload != null && $Object.hasOwnProperty.call(message, "payload") && message.payload.length)
-                writer.uint32(26).bytes(message.payload);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Proof.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.weave_crypto.Proof();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.publicKey = value;
-                        else
-                            delete message.publicKey;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.signature = value;
-                        else
-                            delete message.signature;
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.payload = value;
-                        else
-                            delete message.payload;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Proof.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/weave_crypto.Proof";
-        };
-
-        return Proof;
-    })();
-
-    weave_crypto.Refusal = (function() {
+    weave_session.Refusal = (function() {
 
         const Refusal = function (properties) {
+            this.suites = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Refusal.prototype.code = "";
-        Refusal.prototype.message = "";
+        Refusal.prototype.initIndex = 0;
+        Refusal.prototype.reason = "";
+        Refusal.prototype.suites = $util.emptyArray;
 
         Refusal.encode = function (message, writer, _depth) {
             if (!writer)
@@ -533,10 +441,13 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.code != null && $Object.hasOwnProperty.call(message, "code") && message.code !== "")
-                writer.uint32(10).string(message.code);
-            if (message.message != null && $Object.hasOwnProperty.call(message, "message") && message.message !== "")
-                writer.uint32(18).string(message.message);
+            if (message.initIndex != null && $Object.hasOwnProperty.call(message, "initIndex") && message.initIndex !== 0)
+                writer.uint32(13).fixed32(message.initIndex);
+            if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
+                writer.uint32(18).string(message.reason);
+            if (message.suites != null && message.suites.length)
+                for (let i = 0; i < message.suites.length; ++i)
+                    writer.uint32(26).string(message.suites[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -560,7 +471,7 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_crypto.Refusal();
+            message = _target || new $root.weave_session.Refusal();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -571,21 +482,29 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 let wireType = tag & 7;
                 switch (tag >>>= 3) {
                 case 1: {
-                        if (wireType !== 2)
+                        if (wireType !== 5)
                             break;
-                        if ((value = reader.stringVerify()).length)
-                            message.code = value;
+                        if (value = reader.fixed32())
+                            message.initIndex = value;
                         else
-                            delete message.code;
+                            delete message.initIndex;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.message = value;
+                            message.reason = value;
                         else
-                            delete message.message;
+                            delete message.reason;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.suites && message.suites.length))
+                            message.suites = [];
+                        message.suites.push(reader.stringVerify());
                         continue;
                     }
                 }
@@ -608,13 +527,101 @@ export const weave_crypto = $root.weave_crypto = (() => {
         Refusal.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_crypto.Refusal";
+            return prefix + "/weave_session.Refusal";
         };
 
         return Refusal;
     })();
 
-    return weave_crypto;
+    weave_session.Close = (function() {
+
+        const Close = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Close.prototype.index = 0;
+
+        Close.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.index != null && $Object.hasOwnProperty.call(message, "index") && message.index !== 0)
+                writer.uint32(13).fixed32(message.index);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Close.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_session.Close();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.index = value;
+                        else
+                            delete message.index;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Close.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_session.Close";
+        };
+
+        return Close;
+    })();
+
+    return weave_session;
 })();
 
 export {
