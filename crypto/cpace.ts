@@ -7,7 +7,7 @@
  * sends unencrypted. One run costs two group multiplications at each side.
  */
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
-import type { Crypto } from "./crypto-port.ts";
+import type { Crypto } from "./crypto.ts";
 
 const domain = utf8Encode("CPaceRistretto255");
 const iskDomain = utf8Encode("CPaceRistretto255_ISK");

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
-import type { Crypto } from "./crypto-port.ts";
+import type { Crypto } from "./crypto.ts";
 import {
   Handshake,
   type HandshakeOptions,
@@ -284,8 +284,8 @@ describe("an impostor", () => {
     const sameShare: Crypto = { ...crypto, ristrettoMultiplyMapped: () => shares[0]! };
     return dictionary
       .filter((password) => {
-        const ports = { crypto: sameShare, random: seededRandom(2) };
-        const again = new Handshake(ports, options(sameShare, role, { secrets: [password] }));
+        const deps = { crypto: sameShare, random: seededRandom(2) };
+        const again = new Handshake(deps, options(sameShare, role, { secrets: [password] }));
         again.start();
         return said.victimSaid.some((frame) => again.received(frame).some(gotPastTheSeal));
       })

@@ -23,7 +23,7 @@ import { bytesEqual, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
 import { type PeerKey, type PeerName, peerKeyOf } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import { cpaceGenerator, cpaceKey, cpaceSecret, cpaceShare } from "./cpace.ts";
-import type { Crypto, DirectionalKeys, KemKeyPair } from "./crypto-port.ts";
+import type { Crypto, DirectionalKeys, KemKeyPair } from "./crypto.ts";
 import { type Identity, peerNameOf } from "./identity.ts";
 import { type RefusalCode, refusalMeanings } from "./refusal.ts";
 import {
@@ -117,11 +117,11 @@ export class Handshake {
   #agreed: Agreed | undefined;
   #ended = false;
 
-  constructor(ports: { readonly crypto: Crypto; readonly random: Random }, options: HandshakeOptions) {
+  constructor(deps: { readonly crypto: Crypto; readonly random: Random }, options: HandshakeOptions) {
     assert(options.payload.length <= payloadBytesMax, "the handshake's payload is too long");
     assert(options.secrets.length <= secretsMax, "too many secrets for a handshake");
-    this.#crypto = ports.crypto;
-    this.#random = ports.random;
+    this.#crypto = deps.crypto;
+    this.#random = deps.random;
     this.#options = options;
     this.#remoteRole = options.role === "dialer" ? "listener" : "dialer";
   }

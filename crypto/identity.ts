@@ -3,7 +3,7 @@
  * SHA-256 of the public key (six bytes). Programs identify a peer by its whole key.
  */
 import { type PeerKey, type PeerName, peerKeyOf, peerNameOfKeyHash } from "../base/peer-name.ts";
-import type { Crypto } from "./crypto-port.ts";
+import type { Crypto } from "./crypto.ts";
 
 export interface Identity {
   /** 32 secret bytes. */

@@ -20,7 +20,7 @@ import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import nacl from "tweetnacl";
 import { toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
-import { type Crypto, kemCiphertextBytes } from "./crypto-port.ts";
+import { type Crypto, kemCiphertextBytes } from "./crypto.ts";
 
 export const realCrypto: Crypto = {
   sha256: (...parts) => digest("sha256", parts),

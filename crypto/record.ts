@@ -3,7 +3,7 @@
  * not sent. TCP keeps the order, so a record that was lost, repeated, swapped, reflected or altered does not open, and the
  * connection ends. A sealed record is 16 bytes longer.
  */
-import type { Crypto } from "./crypto-port.ts";
+import type { Crypto } from "./crypto.ts";
 
 export class RecordSealer {
   readonly #crypto: Crypto;

@@ -21,7 +21,7 @@ describe.each([
   ["stand-in", standInCrypto],
 ])("session keys over %s primitives", (_, crypto) => {
   const [a, b, c] = [1, 2, 3].map((seed) => identityOf(crypto, bytes(seed))) as [Identity, Identity, Identity];
-  const ports = { crypto, random: seededRandom(5) };
+  const deps = { crypto, random: seededRandom(5) };
   const parties = (identity: Identity, remote: Identity): SessionParties => ({
     identity,
     remotePublicKey: remote.publicKey,
@@ -30,18 +30,18 @@ describe.each([
   const choice = { index: 7, suite: "nacl", extensions: bytes(4, 2) };
 
   it("agree on both sides, and differ by direction and each time", () => {
-    const started = initiateSession(ports, offer);
-    const answered = answerSession(ports, parties(b, a), started.init, choice)!;
+    const started = initiateSession(deps, offer);
+    const answered = answerSession(deps, parties(b, a), started.init, choice)!;
     const keys = finishSession(crypto, parties(a, b), started, answered.reply)!;
     expect(keys.send).toEqual(answered.keys.receive);
     expect(keys.receive).toEqual(answered.keys.send);
     expect(keys.send).not.toEqual(keys.receive);
-    const again = answerSession(ports, parties(b, a), started.init, choice)!;
+    const again = answerSession(deps, parties(b, a), started.init, choice)!;
     expect(again.keys.send).not.toEqual(answered.keys.send);
   });
 
   it("differ when an identity or any field of a message differs between the sides", () => {
-    const started = initiateSession(ports, offer);
+    const started = initiateSession(deps, offer);
     const { init } = started;
     const changedInits: Partial<SessionInit>[] = [
       { index: 1 },
@@ -59,7 +59,7 @@ describe.each([
       { suite: "none" },
       { extensions: bytes(4, 3) },
     ];
-    const { reply, keys } = answerSession(ports, parties(b, a), init, choice)!;
+    const { reply, keys } = answerSession(deps, parties(b, a), init, choice)!;
     const initiators = [
       ...changedInits.map((change) =>
         finishSession(crypto, parties(a, b), { ...started, init: { ...init, ...change } }, reply),
@@ -67,20 +67,20 @@ describe.each([
       ...changedReplies(reply).map((change) => finishSession(crypto, parties(a, b), started, { ...reply, ...change })),
       finishSession(crypto, parties(a, c), started, reply),
       finishSession(crypto, parties(c, b), started, reply),
-      finishSession(crypto, parties(a, b), initiateSession(ports, offer), reply),
+      finishSession(crypto, parties(a, b), initiateSession(deps, offer), reply),
     ];
     for (const initiator of initiators) expect(initiator?.send).not.toEqual(keys.receive);
     expect(finishSession(crypto, parties(a, b), started, reply)?.send).toEqual(keys.receive);
   });
 
   it("refuse an invalid key, and a suite that was not offered", () => {
-    const started = initiateSession(ports, offer);
+    const started = initiateSession(deps, offer);
     const low = { ephemeral: bytes(0) };
-    expect(answerSession(ports, parties(b, a), { ...started.init, ...low }, choice)).toBeUndefined();
-    const { reply } = answerSession(ports, parties(b, a), started.init, choice)!;
+    expect(answerSession(deps, parties(b, a), { ...started.init, ...low }, choice)).toBeUndefined();
+    const { reply } = answerSession(deps, parties(b, a), started.init, choice)!;
     expect(finishSession(crypto, parties(a, b), started, { ...reply, ...low })).toBeUndefined();
     const short = { kem: bytes(1, 1_087) };
-    expect(answerSession(ports, parties(b, a), { ...started.init, ...short }, choice)).toBeUndefined();
+    expect(answerSession(deps, parties(b, a), { ...started.init, ...short }, choice)).toBeUndefined();
     expect(finishSession(crypto, parties(a, b), started, { ...reply, ...short })).toBeUndefined();
     expect(finishSession(crypto, parties(a, b), started, { ...reply, suite: "unheard-of" })).toBeUndefined();
   });

@@ -12,10 +12,10 @@
  */
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
-import type { Crypto, DirectionalKeys, KemKeyPair } from "./crypto-port.ts";
+import type { Crypto, DirectionalKeys, KemKeyPair } from "./crypto.ts";
 import type { Identity } from "./identity.ts";
 
-interface Ports {
+interface Deps {
   readonly crypto: Crypto;
   readonly random: Random;
 }
@@ -60,7 +60,7 @@ export interface StartedSession {
 }
 
 export function initiateSession(
-  { crypto, random }: Ports,
+  { crypto, random }: Deps,
   terms: Omit<SessionInit, "ephemeral" | "kem">,
 ): StartedSession {
   const secret = random.bytes(32);
@@ -70,7 +70,7 @@ export function initiateSession(
 
 /** Our reply to an init, and the keys; undefined for an invalid key. */
 export function answerSession(
-  { crypto, random }: Ports,
+  { crypto, random }: Deps,
   parties: SessionParties,
   init: SessionInit,
   terms: Omit<SessionReply, "ephemeral" | "kem">,

@@ -5,7 +5,7 @@
  * Deterministic on every platform: 32-bit integer arithmetic only.
  */
 import { bytesEqual, compareBytes } from "../base/bytes.ts";
-import { type Crypto, kemCiphertextBytes, kemPublicKeyBytes } from "./crypto-port.ts";
+import { type Crypto, kemCiphertextBytes, kemPublicKeyBytes } from "./crypto.ts";
 
 export const standInCrypto: Crypto = {
   sha256: (...parts) => squeeze(absorb(1, parts), 32),

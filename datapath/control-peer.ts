@@ -6,7 +6,7 @@
 import { keyBytes, type PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { DatapathOptions, OverlayPeer } from "./datapath-types.ts";
 import { Liveness } from "./liveness.ts";
 import type { PendingHandshake } from "./pending-handshakes.ts";
@@ -35,7 +35,7 @@ const abandonedAfterMs = 30_000;
 /** The most idle paths that are probed for a status request. A host's description lists as many. */
 const watchedMax = 32;
 
-export interface ControlPeerPorts {
+export interface ControlPeerDeps {
   readonly crypto: Crypto;
   readonly random: Random;
 }
@@ -66,15 +66,15 @@ export class ControlPeer {
   #silentSince: Millis = never;
   #silentAfterMs = silentAfterMs;
   #wasDeaf = false;
-  readonly #ports: ControlPeerPorts;
+  readonly #deps: ControlPeerDeps;
   readonly #options: DatapathOptions;
   #sessions: PeerSessions | undefined;
   #liveness: Liveness | undefined;
   #waiting: Map<number, SessionEntry> | undefined;
   #handshake: SessionHandshake | undefined;
 
-  constructor(ports: ControlPeerPorts, options: DatapathOptions, peer: OverlayPeer, now: Millis) {
-    this.#ports = ports;
+  constructor(deps: ControlPeerDeps, options: DatapathOptions, peer: OverlayPeer, now: Millis) {
+    this.#deps = deps;
     this.#options = options;
     this.peer = peer;
     this.trafficAt = now;
@@ -99,7 +99,7 @@ export class ControlPeer {
   get handshake(): SessionHandshake {
     const { identity, overlayMtu, relayKbits } = this.#options;
     this.#handshake ??= new SessionHandshake(
-      this.#ports,
+      this.#deps,
       { identity, remotePublicKey: keyBytes(this.peer.key) },
       encodeExtensions({ overlayMtu, relays: relayKbits !== 0 }),
     );

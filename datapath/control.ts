@@ -17,10 +17,10 @@ import { type Millis, never } from "../base/time.ts";
 import { ControlPeer, eagerness, restingAmong } from "./control-peer.ts";
 import { controlStatus } from "./control-status.ts";
 import type {
+  DatapathDeps,
   DatapathInput,
   DatapathOptions,
   DatapathOutput,
-  DatapathPorts,
   DatapathStatus,
   OverlayPeer,
 } from "./datapath-types.ts";
@@ -42,7 +42,7 @@ const lateMs: Millis = 200;
 type Message<Kind extends FromProcess["kind"]> = Extract<FromProcess, { readonly kind: Kind }>;
 
 export class DatapathControl implements Machine<DatapathInput, DatapathOutput, DatapathStatus> {
-  readonly #ports: DatapathPorts;
+  readonly #deps: DatapathDeps;
   readonly #options: DatapathOptions;
   readonly #tables: ProcessTables;
   readonly #sessions: SessionControl;
@@ -65,17 +65,17 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #peersWakeAt: Millis = never;
   #outputs: DatapathOutput[] = [];
 
-  constructor(ports: DatapathPorts, options: DatapathOptions) {
-    this.#ports = ports;
+  constructor(deps: DatapathDeps, options: DatapathOptions) {
+    this.#deps = deps;
     this.#options = options;
     this.#tables = new ProcessTables(options.encrypted);
     this.#fastPath = new FastPath(options.fastPath);
-    this.#natKeepalive = new NatKeepalive(ports.random);
+    this.#natKeepalive = new NatKeepalive(deps.random);
     const words = {
       saidTo: (peer: PeerKey) => this.#fastPath.offerTo(peer),
       heardFrom: (peer: PeerKey, extensions: Uint8Array) => this.#fast({ kind: "offered", peer, extensions }),
     };
-    this.#sessions = new SessionControl(ports, options, this.#tables, words, (output) => this.#emit(output));
+    this.#sessions = new SessionControl(deps, options, this.#tables, words, (output) => this.#emit(output));
   }
 
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {
@@ -184,7 +184,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #overlayReceived(shown: Overlay): void {
     this.#shown = shown;
-    this.#held = heldPeers(shown, this.#peers, this.#ports.isMember);
+    this.#held = heldPeers(shown, this.#peers, this.#deps.isMember);
     const overlay = withOwnShortIds(withHeldPeers(shown, this.#held, this.#peers));
     this.#shortId = overlay.self.shortId;
     const present = new Set(overlay.peers.map((peer) => peer.key));
@@ -205,7 +205,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   #hasLostHeld(): boolean {
-    return [...this.#held].some((key) => !this.#peers.get(key)?.liveness.alive || !this.#ports.isMember(key));
+    return [...this.#held].some((key) => !this.#peers.get(key)?.liveness.alive || !this.#deps.isMember(key));
   }
 
   /** Gossip leads to no peer that is held. */
@@ -226,7 +226,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       known.peer = peer;
       return known;
     }
-    const made = new ControlPeer(this.#ports, this.#options, peer, this.#now);
+    const made = new ControlPeer(this.#deps, this.#options, peer, this.#now);
     made.early = this.#pendingHandshakes.take(peer.key);
     this.#peers.set(peer.key, made);
     return made;

@@ -7,7 +7,7 @@ import type { Endpoint, Ipv4 } from "../base/address.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions } from "./fast-path-types.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
@@ -75,7 +75,7 @@ export type DatapathOutput =
   | { readonly kind: "alive"; readonly peer: PeerKey; readonly alive: boolean }
   | EventOutput;
 
-export interface DatapathPorts {
+export interface DatapathDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   /** False after an ejection: then no session with the peer remains. */

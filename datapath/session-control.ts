@@ -8,7 +8,7 @@ import { type EventOutput, event } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "./datapath-types.ts";
 import type { SessionEntry } from "./process-messages.ts";
@@ -35,7 +35,7 @@ export interface ExtensionWords {
   heardFrom(peer: PeerKey, extensions: Uint8Array): void;
 }
 
-interface Ports {
+interface Deps {
   readonly crypto: Crypto;
   readonly random: Random;
 }
@@ -43,7 +43,7 @@ interface Ports {
 type Close = Extract<SessionMessage, { readonly kind: "close" }>;
 
 export class SessionControl {
-  readonly #ports: Ports;
+  readonly #deps: Deps;
   readonly #options: DatapathOptions;
   readonly #tables: ProcessTables;
   readonly #emit: (output: DatapathOutput) => void;
@@ -56,14 +56,14 @@ export class SessionControl {
   #largerMtu: Uint8Array = new Uint8Array(0);
 
   constructor(
-    ports: Ports,
+    deps: Deps,
     options: DatapathOptions,
     tables: ProcessTables,
     words: ExtensionWords,
     emit: (output: DatapathOutput) => void,
   ) {
     this.#words = words;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#options = options;
     this.#meshId = options.meshId;
     this.#tables = tables;
@@ -238,7 +238,7 @@ export class SessionControl {
     else if (step?.kind === "unanswered") {
       this.#counts.unanswered++;
       this.#event("warn", "session-handshake-unanswered", { peer: peer.peer.name });
-      if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#ports.random)));
+      if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#deps.random)));
     } else if (step?.kind === "agreed") {
       this.#install(now, peer, step.session);
       if (step.reply) this.#unicast(peer, step.reply);
@@ -256,7 +256,7 @@ export class SessionControl {
 
   #tryLater(now: Millis, peer: ControlPeer): void {
     peer.refusedUntil = now + retryAfterMs;
-    if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#ports.random)));
+    if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#deps.random)));
   }
 
   /** Reports the refusal if it differs from the last one. */
@@ -346,7 +346,7 @@ export class SessionControl {
 
   #freeIndex(): number {
     for (;;) {
-      const index = this.#ports.random.uint32();
+      const index = this.#deps.random.uint32();
       if (index !== 0 && !this.#owners.has(index)) return index;
     }
   }

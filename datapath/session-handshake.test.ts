@@ -14,10 +14,10 @@ const identities = [1, 2]
 
 function pair(): [SessionHandshake, SessionHandshake] {
   const [small, large] = identities as [(typeof identities)[0], (typeof identities)[0]];
-  const ports = { crypto: standInCrypto, random: seededRandom(3) };
+  const deps = { crypto: standInCrypto, random: seededRandom(3) };
   return [
-    new SessionHandshake(ports, { identity: small, remotePublicKey: large.publicKey }),
-    new SessionHandshake(ports, { identity: large, remotePublicKey: small.publicKey }),
+    new SessionHandshake(deps, { identity: small, remotePublicKey: large.publicKey }),
+    new SessionHandshake(deps, { identity: large, remotePublicKey: small.publicKey }),
   ];
 }
 

@@ -9,7 +9,7 @@
 import { bytesEqual, compareBytes, concatBytes } from "../base/bytes.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto, DirectionalKeys } from "../crypto/crypto-port.ts";
+import type { Crypto, DirectionalKeys } from "../crypto/crypto.ts";
 import {
   answerSession,
   finishSession,
@@ -90,12 +90,12 @@ export class SessionHandshake {
   #looksAgainAt = -never;
 
   constructor(
-    ports: { readonly crypto: Crypto; readonly random: Random },
+    deps: { readonly crypto: Crypto; readonly random: Random },
     parties: SessionParties,
     extensions: Uint8Array = new Uint8Array(0),
   ) {
-    this.#crypto = ports.crypto;
-    this.#random = ports.random;
+    this.#crypto = deps.crypto;
+    this.#random = deps.random;
     this.#parties = parties;
     this.#extensions = extensions;
   }
@@ -121,9 +121,9 @@ export class SessionHandshake {
   ): HandshakeStep | undefined {
     if (this.#outgoing) return undefined;
     this.#yielded = undefined;
-    const ports = { crypto: this.#crypto, random: this.#random };
+    const deps = { crypto: this.#crypto, random: this.#random };
     const said = concatBytes(this.#extensions, extensions);
-    const started = initiateSession(ports, { index, suites, meshId, extensions: said });
+    const started = initiateSession(deps, { index, suites, meshId, extensions: said });
     const payload = encode({ kind: "init", init: started.init });
     this.#outgoing = { started, payload, attempts: 0, nextAt: now };
     return this.#sendOutgoing(now, this.#outgoing);
@@ -197,9 +197,9 @@ export class SessionHandshake {
   }
 
   #answer(init: SessionInit, index: number, suite: DataSuite, ours: Uint8Array): HandshakeStep {
-    const ports = { crypto: this.#crypto, random: this.#random };
+    const deps = { crypto: this.#crypto, random: this.#random };
     const terms = { index, suite, extensions: concatBytes(this.#extensions, ours) };
-    const answered = answerSession(ports, this.#parties, init, terms);
+    const answered = answerSession(deps, this.#parties, init, terms);
     if (!answered) return dropped("init with an invalid key");
     this.#yielded = this.#hasSmallerKey ? this.#outgoing : undefined;
     this.#outgoing = undefined;

@@ -14,7 +14,7 @@
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { weave_session as wire } from "../base/generated/datapath.js";
-import { kemCiphertextBytes, kemPublicKeyBytes } from "../crypto/crypto-port.ts";
+import { kemCiphertextBytes, kemPublicKeyBytes } from "../crypto/crypto.ts";
 import type { SessionInit, SessionReply } from "../crypto/session-keys.ts";
 
 export const sessionMessageBytesMax = 2048;

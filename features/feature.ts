@@ -8,7 +8,7 @@ import type { Metric } from "../base/metric.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Millis } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { DatapathStatus } from "../datapath/datapath-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
@@ -21,7 +21,7 @@ import type { IpamRequest, IpamStatus, Ownership, ReplyOf } from "../ipam-crdt/i
 import type { MembersStatus } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { PeerView } from "../mesh/mesh-types.ts";
-import type { SharingPorts } from "./shared-value.ts";
+import type { SharingDeps } from "./shared-value.ts";
 
 /** A part of the router. The router calls each member for all features, in the order of `router/features.ts`. */
 export interface Feature extends Partial<AttachHooks> {
@@ -83,7 +83,7 @@ export interface AttachHooks {
 }
 
 /**
- * The ports through which a feature reaches the router, the mesh and the machine. A simulator can implement all of them. It is a
+ * The dependencies through which a feature reaches the router, the mesh and the machine. A simulator can implement all of them. It is a
  * plain object of functions, so a feature can spread it, or `Pick` a part.
  */
 export interface FeatureContext extends MeshContext {
@@ -113,7 +113,7 @@ export interface FeatureContext extends MeshContext {
 }
 
 /** The state of the protocols. */
-export interface MeshContext extends SharingPorts {
+export interface MeshContext extends SharingDeps {
   /** This host's key. */
   readonly self: PeerKey;
 

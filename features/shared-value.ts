@@ -28,7 +28,7 @@ interface Declaration<Name, Value> {
 type KeyOf<Name> = (Name extends `${string}KEY${string}` ? { readonly host: PeerKey } : unknown) &
   (Name extends `${string}/${"NUMBER" | "NAME"}` ? { readonly id: string } : unknown);
 
-export interface SharingPorts {
+export interface SharingDeps {
   readonly values: SharedValuesView;
   /** Shares a value with all hosts, or withdraws it. Resolves when it is durable. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
   readonly share: (name: string, value: Uint8Array | undefined) => Promise<unknown>;
@@ -69,21 +69,21 @@ export class SharedValue<const Name extends string, Value> {
   }
 
   /** The values of this kind on one router. */
-  on(ports: SharingPorts): SharedValueMap<Name, Value> {
-    return new SharedValueMap(this, ports);
+  on(deps: SharingDeps): SharedValueMap<Name, Value> {
+    return new SharedValueMap(this, deps);
   }
 }
 
 export class SharedValueMap<Name extends string, Value> {
   readonly #kind: SharedValue<Name, Value>;
-  readonly #ports: SharingPorts;
+  readonly #deps: SharingDeps;
   /** By name. A mesh may have 65,536 values of other kinds. */
   readonly #keys = new Map<string, KeyOf<Name>>();
 
-  constructor(kind: SharedValue<Name, Value>, ports: SharingPorts) {
+  constructor(kind: SharedValue<Name, Value>, deps: SharingDeps) {
     this.#kind = kind;
-    this.#ports = ports;
-    this.update(Array.from(ports.values.all(), ([name]) => name));
+    this.#deps = deps;
+    this.update(Array.from(deps.values.all(), ([name]) => name));
   }
 
   /** Call it from `Feature.update`, so that `all` is complete. Returns the keys of the changed values of this kind. */
@@ -91,7 +91,7 @@ export class SharedValueMap<Name extends string, Value> {
     return [...names].flatMap((name) => {
       const key = this.#kind.keyOf(name);
       if (key === undefined) return [];
-      if (this.#ports.values.get(name) === undefined) this.#keys.delete(name);
+      if (this.#deps.values.get(name) === undefined) this.#keys.delete(name);
       else this.#keys.set(name, key);
       return [key];
     });
@@ -99,7 +99,7 @@ export class SharedValueMap<Name extends string, Value> {
 
   /** Undefined: absent, withdrawn or invalid. */
   get(key: KeyOf<Name>): Value | undefined {
-    return this.#kind.read(this.#ports.values.get(this.#kind.nameOf(key)));
+    return this.#kind.read(this.#deps.values.get(this.#kind.nameOf(key)));
   }
 
   all(): readonly (readonly [KeyOf<Name>, Value])[] {
@@ -111,13 +111,13 @@ export class SharedValueMap<Name extends string, Value> {
 
   /** Whether the stored value is this one. */
   has(key: KeyOf<Name>, value: Value | undefined): boolean {
-    const [stored, bytes] = [this.#ports.values.get(this.#kind.nameOf(key)), this.#kind.write(value)];
+    const [stored, bytes] = [this.#deps.values.get(this.#kind.nameOf(key)), this.#kind.write(value)];
     return stored && bytes ? bytesEqual(stored, bytes) : stored === bytes;
   }
 
-  /** Sends the value to all hosts, also an unchanged one; undefined withdraws it. Resolves when it is durable. @throws as `SharingPorts.share` */
+  /** Sends the value to all hosts, also an unchanged one; undefined withdraws it. Resolves when it is durable. @throws as `SharingDeps.share` */
   set(key: KeyOf<Name>, value: Value | undefined): Promise<unknown> {
-    return this.#ports.share(this.#kind.nameOf(key), this.#kind.write(value));
+    return this.#deps.share(this.#kind.nameOf(key), this.#kind.write(value));
   }
 }
 

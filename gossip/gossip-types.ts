@@ -7,7 +7,7 @@ import type { EventOutput, Wake } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 
 /** A payload or a digest at most; larger ones are refused and counted. */
@@ -74,7 +74,7 @@ export type GossipOutput =
     }
   | EventOutput;
 
-export interface GossipPorts {
+export interface GossipDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   /** Channels with a state. Others, named in `unicastChannels`, carry unicast only. */

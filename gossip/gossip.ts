@@ -14,10 +14,10 @@ import { Broadcasts } from "./broadcast.ts";
 import { Channel, type StateChannel } from "./channel.ts";
 import type {
   GossipCounters,
+  GossipDeps,
   GossipInput,
   GossipOptions,
   GossipOutput,
-  GossipPorts,
   GossipStatus,
 } from "./gossip-types.ts";
 import { Outbox } from "./outbox.ts";
@@ -40,15 +40,15 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   #strangers = 0;
   #asOf: Millis = 0;
 
-  constructor(ports: GossipPorts, options: GossipOptions) {
+  constructor(deps: GossipDeps, options: GossipOptions) {
     const { identity, limits } = options;
-    this.#channels = channelsOf(ports, options);
+    this.#channels = channelsOf(deps, options);
     this.#stateChannels = new Map([...this.#channels].filter((entry) => hasState(entry)));
     this.#sender = new Sender(this.#outbox, limits);
-    this.#relay = new Relay(ports, identity, this.#channels, this.#sender, this.#outbox, limits);
+    this.#relay = new Relay(deps, identity, this.#channels, this.#sender, this.#outbox, limits);
     this.#broadcasts = new Broadcasts(this.#relay);
     this.#unicasts = new Unicasts(this.#relay);
-    this.#antiEntropy = new AntiEntropy(this.#relay, ports.random, this.#stateChannels);
+    this.#antiEntropy = new AntiEntropy(this.#relay, deps.random, this.#stateChannels);
   }
 
   step(now: Millis, input: GossipInput): readonly GossipOutput[] {
@@ -195,7 +195,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   }
 }
 
-function channelsOf({ channels }: GossipPorts, { unicastChannels }: GossipOptions): ReadonlyMap<string, Channel> {
+function channelsOf({ channels }: GossipDeps, { unicastChannels }: GossipOptions): ReadonlyMap<string, Channel> {
   const all = new Map(unicastChannels.map((name) => [name, new Channel(name, undefined)]));
   for (const [name, state] of channels) all.set(name, new Channel(name, state));
   return all;

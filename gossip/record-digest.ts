@@ -16,7 +16,7 @@
  * Members can make records of their own whose sums are equal. That delays the repair of a lost broadcast.
  */
 import { bytesEqual, compareBytes, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import { type Envelope, orderBytes } from "./signed-record.ts";
 
 const [sumsFormat, detailFormat] = [1, 2];

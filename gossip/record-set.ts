@@ -17,7 +17,7 @@ import { failed, type Result } from "../base/error.ts";
 import { roundRobin } from "../base/lists.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { ChannelState } from "./gossip-types.ts";
 import { Changes, type RefusedRecord } from "./record-changes.ts";
@@ -111,7 +111,7 @@ export interface RecordSetStatus {
   readonly waiting: number;
 }
 
-export interface RecordSetPorts {
+export interface RecordSetDeps {
   readonly crypto: Crypto;
   readonly identity: Identity;
   readonly durable: DurableState;
@@ -124,7 +124,7 @@ export class RecordSet<T> {
   readonly channelState: ChannelState;
   readonly #kind: RecordKind<T>;
   readonly #domain: SignatureDomain;
-  readonly #ports: RecordSetPorts;
+  readonly #deps: RecordSetDeps;
   readonly #ids = new Set<string>();
   /** The records of one key are equally new. */
   readonly #byKey = new Map<string, readonly SignedRecord<T>[]>();
@@ -140,9 +140,9 @@ export class RecordSet<T> {
   #unixMs = Number.POSITIVE_INFINITY;
 
   /** Loads the stored records without verifying signatures again. `context`: see `SignatureDomain`. */
-  constructor(kind: RecordKind<T>, ports: RecordSetPorts, context: Uint8Array = nothing) {
+  constructor(kind: RecordKind<T>, deps: RecordSetDeps, context: Uint8Array = nothing) {
     this.#kind = kind;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#domain = { kind: kind.name, context };
     this.#limits = new RecordLimits((record) => kind.limit(record), kind.total);
     this.channelState = {
@@ -152,9 +152,9 @@ export class RecordSet<T> {
       refine: (message) => this.#digest.questionFor(message),
     };
     const changes = new Changes<SignedRecord<T>>(kind.name);
-    const stored = ports.durable
+    const stored = deps.durable
       .keys(`${kind.name}/`)
-      .flatMap((key) => this.#read(ports.durable.get(key) ?? nothing, changes) ?? []);
+      .flatMap((key) => this.#read(deps.durable.get(key) ?? nothing, changes) ?? []);
     // The newest first: then none replaces another.
     for (const record of stored.toSorted((a, b) => compareRecords(b, a)))
       if (this.#wouldEnter(record) && this.#isSound(record, changes)) this.#enter(record, changes);
@@ -230,7 +230,7 @@ export class RecordSet<T> {
    * `encodeRecords(added)`; nothing is added if there is no room or if other hosts would refuse the record.
    */
   write(key: string, content: Uint8Array, order: Partial<Pick<Envelope, "epoch" | "version">> = {}): RecordChanges<T> {
-    const { crypto, identity } = this.#ports;
+    const { crypto, identity } = this.#deps;
     const [newest] = this.at(key);
     const epoch = order.epoch ?? newest?.epoch ?? 0;
     const version = order.version ?? (newest?.epoch === epoch ? newest.version : 0) + 1;
@@ -246,7 +246,7 @@ export class RecordSet<T> {
   }
 
   #mergeOne(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): void {
-    const id = recordId(this.#ports.crypto, bytes);
+    const id = recordId(this.#deps.crypto, bytes);
     if (this.#ids.has(id)) return;
     const record = this.#read(bytes, changes);
     if (record === undefined || !this.#wouldEnter(record)) return;
@@ -270,7 +270,7 @@ export class RecordSet<T> {
   }
 
   #read(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): SignedRecord<T> | undefined {
-    const { crypto } = this.#ports;
+    const { crypto } = this.#deps;
     const envelope = openRecord(crypto, bytes);
     if (envelope === undefined) {
       this.#refuse(changes, "size", undefined);
@@ -299,10 +299,10 @@ export class RecordSet<T> {
   }
 
   #verifyAndEnter(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
-    if (!isSigned(this.#ports.crypto, this.#domain, record)) this.#refuse(changes, "signature", record.author);
+    if (!isSigned(this.#deps.crypto, this.#domain, record)) this.#refuse(changes, "signature", record.author);
     else if (this.#isSound(record, changes)) {
       // A host whose disk is an old copy must learn its own records at once.
-      if (record.author !== this.#ports.identity.key && this.#kind.isRateLimited?.(record.author))
+      if (record.author !== this.#deps.identity.key && this.#kind.isRateLimited?.(record.author))
         this.#rates.count(record);
       this.#enter(record, changes);
     }

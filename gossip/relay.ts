@@ -5,10 +5,10 @@
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Channel } from "./channel.ts";
-import { type GossipLimits, type GossipPorts, type GossipRoutes, payloadBytesMax } from "./gossip-types.ts";
+import { type GossipDeps, type GossipLimits, type GossipRoutes, payloadBytesMax } from "./gossip-types.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Sender } from "./sender.ts";
 
@@ -28,15 +28,15 @@ export class Relay {
   unknownChannel = 0;
 
   constructor(
-    ports: Pick<GossipPorts, "crypto" | "random">,
+    deps: Pick<GossipDeps, "crypto" | "random">,
     identity: Identity,
     channels: ReadonlyMap<string, Channel>,
     sender: Sender,
     outbox: Outbox,
     limits: GossipLimits,
   ) {
-    this.crypto = ports.crypto;
-    this.random = ports.random;
+    this.crypto = deps.crypto;
+    this.random = deps.random;
     this.identity = identity;
     this.channels = channels;
     this.sender = sender;

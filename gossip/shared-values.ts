@@ -2,11 +2,11 @@
  * Small values under names that all hosts of a mesh share: names of containers, labels, policies. The newest value of a
  * name holds. A host that joins gets all of them; a change is broadcast, and anti-entropy repairs what that misses.
  *
- * A name that begins with a key belongs to the host with that key. The port `authors` decides which hosts may write the
+ * A name that begins with a key belongs to the host with that key. The dependency `authors` decides which hosts may write the
  * others, and the answer may change: then values of authors that may not write leave. The newest value of each author
  * stays, so an older value of another author holds again, and hosts with the same answers end with the same values.
  *
- * A value is read by the port `validate` before it is stored, in the same way as its users read it later. If that throws,
+ * A value is read by the dependency `validate` before it is stored, in the same way as its users read it later. If that throws,
  * the value is refused, so no stored value can end a router or keep it from starting.
  */
 import { bytesEqual, concatBytes, utf8Encode } from "../base/bytes.ts";
@@ -21,7 +21,7 @@ import {
 } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { ChannelState } from "./gossip-types.ts";
 import { compareRecords } from "./record-limits.ts";
@@ -40,7 +40,7 @@ export type SharedValuesInput =
   | { readonly kind: "merge"; readonly payload: Uint8Array }
   /** Give `name` a value; undefined withdraws it. If that fails, the only output is `refused`. */
   | { readonly kind: "share"; readonly name: string; readonly value: Uint8Array | undefined }
-  /** Answers of the port `authors` changed, or the router starts: they may have changed since the values were stored. */
+  /** Answers of the dependency `authors` changed, or the router starts: they may have changed since the values were stored. */
   | { readonly kind: "authors-changed" }
   /** Sign all values that belong to no host, so that they stay when their authors may not write any more. */
   | { readonly kind: "sign-again" }
@@ -62,7 +62,7 @@ export interface Refusal {
   readonly message: string;
 }
 
-export interface SharedValuesPorts {
+export interface SharedValuesDeps {
   readonly crypto: Crypto;
   readonly durable: DurableState;
   /** Reads a value as its users will. If it throws, the value is refused. Absent: every value is accepted. */
@@ -121,7 +121,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
   #isFenced = false;
 
-  constructor({ crypto, durable, validate, authors }: SharedValuesPorts, identity: Identity) {
+  constructor({ crypto, durable, validate, authors }: SharedValuesDeps, identity: Identity) {
     this.#self = identity.key;
     this.#authors = authors;
     const kind: RecordKind<Named> = {

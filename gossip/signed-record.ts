@@ -11,7 +11,7 @@
  */
 import { concatBytes, plain, toHex, utf8Encode } from "../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../base/peer-name.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 
 /** Leaves room for the envelope in one gossip payload. */

@@ -13,7 +13,7 @@
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Relay } from "./relay.ts";
 import { SeenMessages } from "./seen-messages.ts";

@@ -12,7 +12,7 @@ import { networkOf } from "../base/address.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Random, randomBelow } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import { decodeGenesis, type Genesis, proposeGenesis, seededGenesis } from "./genesis.ts";
 import type { Authority, IpamOptions } from "./ipam-types.ts";
 import type { Paxos, Proposal } from "./paxos.ts";

@@ -10,7 +10,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import { type Range, rangeOf, sharesOf } from "./range.ts";
 import { genesisBytesMax, meshIdLength, nameBytesMax } from "./wire.ts";
 

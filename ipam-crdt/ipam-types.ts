@@ -71,7 +71,7 @@ export type IpamInput =
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Peers that are reachable or stale now, ourselves included. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey>; readonly nicknames: ReadonlyMap<PeerKey, string> }
-  /** The port `authority` answers differently now. */
+  /** The dependency `authority` answers differently now. */
   | { readonly kind: "members-changed" }
   /** This host, an admin of a closed mesh, takes the addresses of these ejected hosts. Repeats do no harm. */
   | { readonly kind: "take-over"; readonly peers: readonly PeerKey[] }

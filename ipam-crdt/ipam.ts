@@ -12,7 +12,7 @@ import type { DurableState, Machine } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import type { AddressUsers } from "./address-users.ts";
 import { Allocator, type Moment } from "./allocator.ts";
@@ -45,7 +45,7 @@ import { SpaceRequests } from "./space-request.ts";
 import { statusOf } from "./status.ts";
 import { StoreCheck } from "./store-check.ts";
 
-export interface IpamPorts {
+export interface IpamDeps {
   readonly random: Random;
   readonly crypto: Crypto;
   readonly durable: DurableState;
@@ -63,7 +63,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly channelState: ChannelState = ringChannel(() => this.#replica.ring);
   readonly #options: IpamOptions;
   readonly #durable: DurableState;
-  readonly #roundTripMs: IpamPorts["roundTripMs"];
+  readonly #roundTripMs: IpamDeps["roundTripMs"];
   readonly #self: PeerKey;
   readonly #outbox: Outbox;
   readonly #replica: Replica;
@@ -88,17 +88,17 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #reclaimAt: Millis = 0;
   #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
 
-  constructor(ports: IpamPorts, options: IpamOptions) {
-    const { random, crypto, durable } = ports;
+  constructor(deps: IpamDeps, options: IpamOptions) {
+    const { random, crypto, durable } = deps;
     this.#options = options;
     this.#durable = durable;
-    this.#roundTripMs = ports.roundTripMs;
+    this.#roundTripMs = deps.roundTripMs;
     const { identity, range, rangeExplicit } = options;
     this.#self = identity.key;
     this.#present = new Set([identity.key]);
     this.#outbox = new Outbox();
     this.#storeCheck = new StoreCheck(random);
-    this.#replica = new Replica(ports, identity, this.#outbox);
+    this.#replica = new Replica(deps, identity, this.#outbox);
     this.#assigned = new AssignedAddresses(this.#outbox);
     this.#paxos = new Paxos(new Acceptors(this.#outbox, durable), this.#outbox, {
       self: identity.key,

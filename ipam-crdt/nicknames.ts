@@ -4,7 +4,7 @@
  */
 import type { DurableState } from "../base/machine.ts";
 import { keyBytes, type PeerKey, type PeerName, parsePeerKey, peerNameOfKeyHash } from "../base/peer-name.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Outbox } from "./outbox.ts";
 import { nameBytesMax } from "./wire.ts";
 

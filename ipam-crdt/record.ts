@@ -15,7 +15,7 @@ import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf, peerNameOfKeyHash } from "../base/peer-name.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { RecordKind, SignedRecord } from "../gossip/record-set.ts";
 import type { Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";

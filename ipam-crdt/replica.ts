@@ -8,7 +8,7 @@ import { assert } from "../base/assert.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import type { DurableState } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";
 import { authorOf, decodeRecords, encodeRecords, isSigned } from "../gossip/signed-record.ts";
@@ -79,8 +79,8 @@ export class Replica {
   }
 
   #ringOf(genesis: Genesis): Ring {
-    const ports = { crypto: this.crypto, identity: this.identity, durable: this.#durable };
-    const ring = new Ring(genesis, ports, this.authority);
+    const deps = { crypto: this.crypto, identity: this.identity, durable: this.#durable };
+    const ring = new Ring(genesis, deps, this.authority);
     ring.records.setTime(this.#unixMs);
     return ring;
   }

@@ -4,7 +4,7 @@
  */
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Identity } from "../crypto/identity.ts";
-import { type RecordChanges, RecordSet, type RecordSetPorts } from "../gossip/record-set.ts";
+import { type RecordChanges, RecordSet, type RecordSetDeps } from "../gossip/record-set.ts";
 import { AddressOwners } from "./address-owners.ts";
 import { type AddressUsers, addressUsersOf } from "./address-users.ts";
 import type { Genesis } from "./genesis.ts";
@@ -26,10 +26,10 @@ export class Ring {
   #addressOwners: AddressOwners | undefined;
   #addressUsers: AddressUsers | undefined;
 
-  constructor(genesis: Genesis, ports: RecordSetPorts, authority: Authority = openMesh) {
+  constructor(genesis: Genesis, deps: RecordSetDeps, authority: Authority = openMesh) {
     this.genesis = genesis;
-    this.#identity = ports.identity;
-    this.records = new RecordSet(ringKind(ports.crypto, genesis, authority), ports, genesis.meshId);
+    this.#identity = deps.identity;
+    this.records = new RecordSet(ringKind(deps.crypto, genesis, authority), deps, genesis.meshId);
   }
 
   merge(payload: Uint8Array): RecordChanges<RingContent> {

@@ -18,7 +18,7 @@ import { authorOf } from "../gossip/signed-record.ts";
 import type { Connection } from "./connections/connection.ts";
 import { EventRateLimit } from "./event-rate-limit.ts";
 import type { Fence } from "./fence.ts";
-import type { MeshOptions, MeshOutput, MeshPorts, TopologyView } from "./mesh-types.ts";
+import type { MeshDeps, MeshOptions, MeshOutput, TopologyView } from "./mesh-types.ts";
 import { OwnRecord } from "./own-record.ts";
 import { candidateEndpoints } from "./peer-endpoints.ts";
 import type { PeerRecord } from "./peer-record.ts";
@@ -42,7 +42,7 @@ const introduceMs = 100;
 /** Patches of one delta that cost a signature's check for nothing; the rest of it is left unread. */
 const unverifiedPerDeltaMax = 4;
 
-export interface KnownMeshPorts extends MeshPorts {
+export interface KnownMeshDeps extends MeshDeps {
   readonly emit: (output: MeshOutput) => void;
   readonly count: (what: string) => void;
   /** Called when newer versions of our own record keep arriving: another host uses our identity. */
@@ -54,7 +54,7 @@ export class KnownMesh {
   readonly own: OwnRecord;
   readonly rejected = new RejectedRecords();
   readonly topology: Topology;
-  readonly #ports: KnownMeshPorts;
+  readonly #deps: KnownMeshDeps;
   readonly #self: PeerKey;
   readonly #defaultPort: number;
   readonly #active: ReadonlyMap<PeerKey, Connection>;
@@ -79,14 +79,14 @@ export class KnownMesh {
   mapped: ReadonlyMap<PeerKey, Endpoint> = new Map();
 
   /** `active`: the neighbours, as neighbours.ts keeps them. */
-  constructor(ports: KnownMeshPorts, options: MeshOptions, active: ReadonlyMap<PeerKey, Connection>) {
-    this.#ports = ports;
+  constructor(deps: KnownMeshDeps, options: MeshOptions, active: ReadonlyMap<PeerKey, Connection>) {
+    this.#deps = deps;
     this.#self = options.identity.key;
     this.#defaultPort = options.port;
     this.#active = active;
-    this.own = new OwnRecord(ports, options);
+    this.own = new OwnRecord(deps, options);
     const collectAfterMs = 2 * options.restartWindowMs;
-    this.topology = new Topology(ports.crypto, { self: this.#self, collectAfterMs }, ports.records);
+    this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs }, deps.records);
     this.#routes = this.#deriveRoutes();
     this.#view = this.#deriveView();
   }
@@ -97,8 +97,8 @@ export class KnownMesh {
 
   start(now: Millis): void {
     this.own.started(now);
-    for (const key of this.#ports.durable.keys(rememberedPrefix).slice(0, peersMax)) {
-      const outcome = this.topology.merge(this.#ports.durable.get(key) ?? new Uint8Array());
+    for (const key of this.#deps.durable.keys(rememberedPrefix).slice(0, peersMax)) {
+      const outcome = this.topology.merge(this.#deps.durable.get(key) ?? new Uint8Array());
       if (outcome.kind !== "news") continue;
       this.#enterGraph(outcome);
       this.topology.prove(outcome.record.key);
@@ -160,7 +160,7 @@ export class KnownMesh {
     const reachable = this.reachableRecords();
     const endpoints = new Set<string>();
     for (let draws = 0; draws < 2 * count && endpoints.size < count && reachable.length > 0; draws++) {
-      const record = reachable[this.#ports.random.uint32() % reachable.length] as PeerRecord;
+      const record = reachable[this.#deps.random.uint32() % reachable.length] as PeerRecord;
       const [endpoint] = record.key === except ? [] : this.locate(record.key);
       if (endpoint) endpoints.add(formatEndpoint(endpoint));
     }
@@ -176,7 +176,7 @@ export class KnownMesh {
 
   /** A random delay: a new host connects to several peers, and only one of them needs to announce it at once. */
   #tellWithin(): Millis {
-    return randomFraction(this.#ports.random) * Math.min(tellWithinMostMs, tellWithinPerPeerMs * this.#routes.reached);
+    return randomFraction(this.#deps.random) * Math.min(tellWithinMostMs, tellWithinPerPeerMs * this.#routes.reached);
   }
 
   neighbourDown(now: Millis, peer: PeerKey, becomesStale: boolean): void {
@@ -204,7 +204,7 @@ export class KnownMesh {
 
   mergeRecord(now: Millis, source: PeerKey, bytes: Uint8Array): void {
     // It may be a new member whose admission is still on its way: then gossip brings the record again.
-    if (!this.#isMember(authorOf(bytes))) this.#ports.count("record-of-stranger");
+    if (!this.#isMember(authorOf(bytes))) this.#deps.count("record-of-stranger");
     else this.#take(now, source, this.topology.merge(bytes));
   }
 
@@ -220,7 +220,7 @@ export class KnownMesh {
   }
 
   #isMember(peer: PeerKey): boolean {
-    return this.#ports.members?.isMember(peer) ?? true;
+    return this.#deps.members?.isMember(peer) ?? true;
   }
 
   #take(now: Millis, source: PeerKey, outcome: MergeOutcome): void {
@@ -232,12 +232,12 @@ export class KnownMesh {
         this.#changed = true;
         return;
       case "gap":
-        this.#ports.count(outcome.unverified ? "patch-unverified" : "record-gap");
-        this.#ports.emit({ kind: "lacking" });
+        this.#deps.count(outcome.unverified ? "patch-unverified" : "record-gap");
+        this.#deps.emit({ kind: "lacking" });
         return;
       case "own":
-        this.#ports.count("own-record-heard");
-        if (this.own.heardOwn(now, outcome.record)) this.#ports.twinHeard();
+        this.#deps.count("own-record-heard");
+        if (this.own.heardOwn(now, outcome.record)) this.#deps.twinHeard();
         return;
       case "refused":
         this.#complain(now, "record-refused", source, outcome.reason);
@@ -252,15 +252,15 @@ export class KnownMesh {
   }
 
   #complain(now: Millis, what: string, peer: PeerKey, reason: string): void {
-    this.#ports.count(what);
+    this.#deps.count(what);
     if (reason !== "peers-limit") this.rejected.note(peer, reason);
-    if (this.#eventBudget.allows(now)) this.#ports.emit(event("warn", what, { peer, reason }));
+    if (this.#eventBudget.allows(now)) this.#deps.emit(event("warn", what, { peer, reason }));
   }
 
   /** Runs all timers that are due. Returns true if the set of peers or routes may have changed. */
   runTimers(now: Millis): boolean {
     for (const peer of this.own.expire(now)) {
-      this.#ports.emit(event("info", "restart-window-over", { peer }));
+      this.#deps.emit(event("info", "restart-window-over", { peer }));
       this.#changed = true;
     }
     if (this.own.mayPublish(now)) this.publishOwn(now);
@@ -281,7 +281,7 @@ export class KnownMesh {
     this.#ownPatch = patch;
     this.#graph.set(record);
     this.#changed = true;
-    this.#ports.emit({ kind: "persist", writes });
+    this.#deps.emit({ kind: "persist", writes });
     this.#toPublish.add(this.#self);
     if (this.#introduce.size > 0) this.#settleBy = now + introduceMs;
     return record.bytes;
@@ -300,12 +300,12 @@ export class KnownMesh {
     this.#reachable = undefined;
     for (const peer of this.topology.settle(now, (peer) => routes.reaches(peer))) {
       this.#graph.remove(peer);
-      this.#ports.emit(event("info", "peer-collected", { peer }));
+      this.#deps.emit(event("info", "peer-collected", { peer }));
     }
     if (Array.from(this.#introduce).every((peer) => this.reachesWithout(peer))) this.own.othersLeadThere();
-    if (this.own.settleShortId(this.topology.records)) this.#ports.count("short-id-changed");
+    if (this.own.settleShortId(this.topology.records)) this.#deps.count("short-id-changed");
     this.#view = this.#deriveView();
-    this.#ports.emit({ kind: "topology-changed", view: this.#view });
+    this.#deps.emit({ kind: "topology-changed", view: this.#view });
     this.#publish();
     if (this.#rememberAt === never) this.#rememberAt = now + rememberMs;
   }
@@ -324,10 +324,10 @@ export class KnownMesh {
       this.#toPublish.add(this.#self).add(peer);
     }
     if (patch && this.#toPublish.size === 1 && this.#toPublish.delete(this.#self))
-      for (const payload of deltasOf([], [patch.bytes])) this.#ports.emit({ kind: "publish", payload });
+      for (const payload of deltasOf([], [patch.bytes])) this.#deps.emit({ kind: "publish", payload });
     const records = [...this.#toPublish].flatMap((peer) => this.topology.records.get(peer)?.bytes ?? []);
     this.#toPublish.clear();
-    for (const payload of deltasOf(records)) this.#ports.emit({ kind: "publish", payload });
+    for (const payload of deltasOf(records)) this.#deps.emit({ kind: "publish", payload });
   }
 
   #remember(): void {
@@ -346,7 +346,7 @@ export class KnownMesh {
       this.#remembered.set(key, record);
       writes.push({ key: rememberedPrefix + key, value: record.bytes, mayWait: true });
     }
-    if (writes.length > 0) this.#ports.emit({ kind: "persist", writes });
+    if (writes.length > 0) this.#deps.emit({ kind: "persist", writes });
   }
 
   #deriveRoutes(): Routes {

@@ -7,7 +7,7 @@ import type { DialTarget } from "../base/dial-target.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { RefusalCode } from "../crypto/refusal.ts";
 import type { GossipRoutes } from "../gossip/gossip-types.ts";
@@ -60,7 +60,7 @@ export type MeshInput =
   | { readonly kind: "topology"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** First boot, or a ring that we adopted, decided the mesh id (16 bytes), range and mode. Sent in every handshake from now on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array; readonly range?: string; readonly mode?: string }
-  /** `MeshPorts.members` may answer otherwise from now on. */
+  /** `MeshDeps.members` may answer otherwise from now on. */
   | { readonly kind: "members-changed" }
   /** The addresses of this host's interfaces. Sent to all neighbours. */
   | { readonly kind: "own-addresses"; readonly addresses: readonly string[] }
@@ -152,7 +152,7 @@ export interface MeshMembers {
   refusalProof(peer: PeerKey, credentials?: Uint8Array): Uint8Array;
 }
 
-export interface MeshPorts {
+export interface MeshDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;

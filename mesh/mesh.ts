@@ -25,7 +25,7 @@ import { StoredTargets } from "./connections/stored-targets.ts";
 import { Fence } from "./fence.ts";
 import { KnownMesh } from "./known-mesh.ts";
 import { connectionStatuses, ownStatus } from "./mesh-status.ts";
-import type { MeshInput, MeshOptions, MeshOutput, MeshPorts, MeshStatus, TopologyView } from "./mesh-types.ts";
+import type { MeshDeps, MeshInput, MeshOptions, MeshOutput, MeshStatus, TopologyView } from "./mesh-types.ts";
 import { throughMapping } from "./peer-endpoints.ts";
 import { alternativesMax, gossipBytesMax } from "./wire.ts";
 
@@ -33,7 +33,7 @@ import { alternativesMax, gossipBytesMax } from "./wire.ts";
 const starvedMs = 1_000;
 
 export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
-  readonly #ports: MeshPorts;
+  readonly #deps: MeshDeps;
   readonly #options: MeshOptions;
   readonly #admission: PeerAdmission;
   readonly #neighbours: Neighbours;
@@ -54,15 +54,15 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   #makerWakeAt: Millis | undefined;
   #now: Millis = 0;
 
-  constructor(ports: MeshPorts, options: MeshOptions) {
+  constructor(deps: MeshDeps, options: MeshOptions) {
     assert(options.bootNonce.length === 8, "the boot nonce has 8 bytes");
-    this.#ports = ports;
+    this.#deps = deps;
     this.#options = options;
-    this.#admission = new PeerAdmission(ports, options, () => this.#known.reachableRecords());
+    this.#admission = new PeerAdmission(deps, options, () => this.#known.reachableRecords());
     this.#neighbours = this.#makeNeighbours();
     this.#known = this.#makeKnownMesh();
     this.#maker = new ConnectionMaker(
-      { random: ports.random, known: this.#known, secrets: ports.secrets },
+      { random: deps.random, known: this.#known, secrets: deps.secrets },
       {
         self: options.identity.key,
         defaultPort: options.port,
@@ -70,7 +70,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         hasProxy: options.hasProxy,
       },
     );
-    this.#targets = new StoredTargets(ports, this.#maker);
+    this.#targets = new StoredTargets(deps, this.#maker);
     this.#limit = new ConnectionLimit(
       { neighbours: this.#neighbours, maker: this.#maker, known: this.#known },
       { self: options.identity.key, connectionLimit: options.connectionLimit, discovery: options.discovery },
@@ -151,7 +151,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   status(): MeshStatus {
     return {
-      ...ownStatus(this.#options, this.#ports.secrets().length > 0, this.#admission.meshId),
+      ...ownStatus(this.#options, this.#deps.secrets().length > 0, this.#admission.meshId),
       shortId: this.#known.own.shortId,
       roundTripMs: this.roundTripMs(),
       sparse: this.#limit.isSparse,
@@ -171,10 +171,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   #makeNeighbours(): Neighbours {
-    const { crypto, random } = this.#ports;
+    const { crypto, random } = this.#deps;
     const handshakeLimit = new HandshakeLimit(defaultHandshakeLimits);
     const forwardedLimit = new HandshakeLimit(defaultHandshakeLimits);
-    const ports = {
+    const deps = {
       crypto,
       random,
       handshakeLimit,
@@ -182,7 +182,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       admission: this.#admission,
       listener: this.#neighbourListener(),
     };
-    return new Neighbours(ports, defaultConnectionLimits);
+    return new Neighbours(deps, defaultConnectionLimits);
   }
 
   #neighbourListener(): NeighbourListener {
@@ -213,14 +213,14 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   #makeKnownMesh(): KnownMesh {
-    const ports = {
-      ...this.#ports,
+    const deps = {
+      ...this.#deps,
       emit: (output: MeshOutput) => void this.#outputs.push(output),
       count: (what: string) => this.#count(what),
       fence: this.#fence,
       twinHeard: () => this.#twinSeen([], "the other host keeps replacing this host's record"),
     };
-    return new KnownMesh(ports, this.#options, this.#neighbours.active);
+    return new KnownMesh(deps, this.#options, this.#neighbours.active);
   }
 
   #start(now: Millis): void {
@@ -332,7 +332,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       this.#credentialsShown(connection, hello.credentials);
       const message =
         refusal === "invitation-expired" && hello.credentials
-          ? this.#ports.members?.expiryText(hello.credentials)
+          ? this.#deps.members?.expiryText(hello.credentials)
           : undefined;
       return { code: refusal, message, ...this.#proofAgainst(remote.key, hello.credentials) };
     }
@@ -346,17 +346,17 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   #proofAgainst(peer: PeerKey, credentials?: Uint8Array): Pick<Refusal, "proof"> {
-    const proof = this.#ports.members?.refusalProof(peer, credentials) ?? new Uint8Array(0);
+    const proof = this.#deps.members?.refusalProof(peer, credentials) ?? new Uint8Array(0);
     return proof.length > 0 ? { proof } : {};
   }
 
   /** Disconnects and forgets hosts that are no longer members. Other hosts may have become members. */
   #dropStrangers(): void {
-    const isMember = (peer: PeerKey) => this.#ports.members?.isMember(peer) ?? true;
+    const isMember = (peer: PeerKey) => this.#deps.members?.isMember(peer) ?? true;
     for (const connection of Array.from(this.#neighbours.connections)) {
       const peer = connection.remote?.key;
       if (peer === undefined || isMember(peer)) continue;
-      const code = this.#ports.members?.whyRefuse(peer, new Uint8Array(0)) ?? "not-a-member";
+      const code = this.#deps.members?.whyRefuse(peer, new Uint8Array(0)) ?? "not-a-member";
       this.#neighbours.drop(this.#now, connection, code, this.#proofAgainst(peer).proof);
     }
     this.#known.dropStrangers();

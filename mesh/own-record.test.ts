@@ -11,9 +11,9 @@ const nothingDurable = { get: () => undefined, keys: () => [] };
 function launched(): OwnRecord {
   const [identity] = identities;
   if (identity === undefined) throw new Error("no identity");
-  const ports = { crypto: standInCrypto, random: seededRandom(1), durable: nothingDurable };
+  const deps = { crypto: standInCrypto, random: seededRandom(1), durable: nothingDurable };
   const own = new OwnRecord(
-    { ...ports, fence: new Fence() },
+    { ...deps, fence: new Fence() },
     { identity, nickname: "h1", port: 6783, restartWindowMs: 120_000 },
   );
   own.publish(0);
@@ -30,17 +30,17 @@ describe("our own record", () => {
       return standInCrypto.sign(...of);
     };
     const durable = new Map<string, Uint8Array>();
-    const ports = {
+    const deps = {
       crypto: { ...standInCrypto, sign },
       random: seededRandom(1),
       durable: { get: (key: string) => durable.get(key), keys: () => [] },
     };
     const options = { identity, nickname: "h1", port: 6783, restartWindowMs: 120_000 };
-    const own = new OwnRecord({ ...ports, fence: new Fence() }, options);
+    const own = new OwnRecord({ ...deps, fence: new Fence() }, options);
     own.linkUp(keyOf(3), "10.0.0.3:6783", true);
     for (const { key, value } of own.publish(0).writes) if (value) durable.set(key, value);
     expect(signatures).toBe(1);
-    expect([...new OwnRecord({ ...ports, fence: new Fence() }, options).linkedPeers]).toEqual([keyOf(3)]);
+    expect([...new OwnRecord({ ...deps, fence: new Fence() }, options).linkedPeers]).toEqual([keyOf(3)]);
   });
 });
 

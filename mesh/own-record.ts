@@ -16,7 +16,7 @@ import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import { printable } from "../base/printable.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Fence } from "./fence.ts";
 import { type Link, type LinkId, linkIdOf } from "./packed-links.ts";
@@ -77,14 +77,14 @@ export class OwnRecord {
   readonly #fence: Fence;
 
   constructor(
-    ports: { readonly crypto: Crypto; readonly random: Random; readonly durable: DurableState; readonly fence: Fence },
+    deps: { readonly crypto: Crypto; readonly random: Random; readonly durable: DurableState; readonly fence: Fence },
     options: OwnRecordOptions,
   ) {
-    this.#crypto = ports.crypto;
-    this.#random = ports.random;
-    this.#fence = ports.fence;
+    this.#crypto = deps.crypto;
+    this.#random = deps.random;
+    this.#fence = deps.fence;
     this.#options = options;
-    const past = this.#restore(ports.durable);
+    const past = this.#restore(deps.durable);
     this.#shortId = past?.shortId ?? this.#drawShortId(() => false);
     if (!past) return;
     this.#incarnation = past.incarnation + 1;

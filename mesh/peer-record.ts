@@ -13,7 +13,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { keyBytes, type PeerKey, type PeerName, peerNameOfKeyHash } from "../base/peer-name.ts";
 import { isPrintable } from "../base/printable.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import { digestEntry } from "../gossip/record-digest.ts";
 import {
   type Envelope,

@@ -86,9 +86,9 @@ describe("packed links", () => {
 
 /** The owner's publications while its links change: each step toggles some, or changes their address. */
 function publications(steps: readonly (readonly number[])[]) {
-  const ports = { crypto, random: seededRandom(1), durable: { get: () => undefined, keys: () => [] } };
+  const deps = { crypto, random: seededRandom(1), durable: { get: () => undefined, keys: () => [] } };
   const own = new OwnRecord(
-    { ...ports, fence: new Fence() },
+    { ...deps, fence: new Fence() },
     {
       identity: owner as NonNullable<typeof owner>,
       nickname: "h1",

@@ -1,9 +1,9 @@
 /**
- * Decodes and verifies the records and patches of other peers. It is a port so that a large simulation can share one
+ * Decodes and verifies the records and patches of other peers. It is injected so that a large simulation can share one
  * caching reader among its routers (test/scale), instead of decoding and storing the same bytes for each.
  */
 import type { Result } from "../base/error.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import { decodeRecord, type KeyOfId, type PeerRecord, verifyRecord } from "./peer-record.ts";
 import { decodePatch, patched, type RecordPatch } from "./record-patch.ts";
 

@@ -11,7 +11,7 @@
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { authorOf } from "../gossip/signed-record.ts";

@@ -1,5 +1,5 @@
 /**
- * Creates the state machines of a router and connects them. No other file knows which options and ports each one takes.
+ * Creates the state machines of a router and connects them. No other file knows which options and dependencies each one takes.
  */
 import { formatCidr } from "../base/address.ts";
 import { keyBytes, type PeerKey, type PeerName } from "../base/peer-name.ts";
@@ -13,7 +13,7 @@ import { Ipam } from "../ipam-crdt/ipam.ts";
 import { Members } from "../mesh/members/members.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
-import type { RouterOptions, RouterPorts } from "./core-types.ts";
+import type { RouterDeps, RouterOptions } from "./core-types.ts";
 
 export interface Machines {
   readonly self: PeerKey;
@@ -27,8 +27,8 @@ export interface Machines {
   readonly datapath: DatapathControl;
 }
 
-export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines {
-  const { crypto, random, durable, secrets, records } = ports;
+export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
+  const { crypto, random, durable, secrets, records } = deps;
   const { nickname, bootNonce, port, targets, discovery, connectionLimit, restartWindowMs } = options;
   const identity = identityOf(crypto, options.identitySeed);
   const open = options.membership === undefined && secrets().length === 0;
@@ -90,8 +90,8 @@ export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines
     {
       crypto,
       durable,
-      validate: ports.validateValue,
-      authors: { ...authorsOf(members), confinementOf: confinements(members, ports) },
+      validate: deps.validateValue,
+      authors: { ...authorsOf(members), confinementOf: confinements(members, deps) },
     },
     identity,
   );
@@ -114,7 +114,7 @@ export function machinesOf(ports: RouterPorts, options: RouterOptions): Machines
 }
 
 /** One function for each list of networks, because the shared values remember their verdicts by it. */
-function confinements(members: Members, { isWithinNetworks }: RouterPorts): (host: PeerKey) => Confinement | undefined {
+function confinements(members: Members, { isWithinNetworks }: RouterDeps): (host: PeerKey) => Confinement | undefined {
   const known = new WeakMap<readonly GrantedNetwork[], Confinement>();
   return (host) => {
     const { networks } = members.termsOf(host);

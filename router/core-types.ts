@@ -4,31 +4,31 @@ import type { Cidr } from "../base/address.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
-import type { Crypto } from "../crypto/crypto-port.ts";
+import type { Crypto } from "../crypto/crypto.ts";
 import type { DatapathInput, DatapathOutput } from "../datapath/datapath-types.ts";
 import type { FastPathOptions } from "../datapath/fast-path-types.ts";
 import type { FromProcess, ToProcess } from "../datapath/process-messages.ts";
 import type { DataSuite } from "../datapath/suite.ts";
-import type { SharedValuesInput, SharedValuesOutput, SharedValuesPorts } from "../gossip/shared-values.ts";
+import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../gossip/shared-values.ts";
 import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { MeshMode } from "../ipam-crdt/genesis.ts";
 import type { IpamInit, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
-import type { MeshInput, MeshOutput, MeshPorts } from "../mesh/mesh-types.ts";
+import type { MeshDeps, MeshInput, MeshOutput } from "../mesh/mesh-types.ts";
 
 export type { IpamInit } from "../ipam-crdt/ipam-types.ts";
 
-export interface RouterPorts {
+export interface RouterDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** See `MeshPorts`. The mesh is encrypted if there are any at launch. */
-  readonly secrets: MeshPorts["secrets"];
-  /** See `MeshPorts`. */
-  readonly records?: MeshPorts["records"];
-  /** See `SharedValuesPorts`. */
-  readonly validateValue?: SharedValuesPorts["validate"];
+  /** See `MeshDeps`. The mesh is encrypted if there are any at launch. */
+  readonly secrets: MeshDeps["secrets"];
+  /** See `MeshDeps`. */
+  readonly records?: MeshDeps["records"];
+  /** See `SharedValuesDeps`. */
+  readonly validateValue?: SharedValuesDeps["validate"];
   /** See `shared-values.ts`. Absent: confined hosts share nothing. */
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
 }

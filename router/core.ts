@@ -35,7 +35,7 @@ import {
   replyAtOnce,
 } from "./core-messages.ts";
 import { type OverlayInput, overlayOf, type PeersInput, peersOf, samePeers } from "./core-overlay.ts";
-import type { RouterInput, RouterOptions, RouterOutput, RouterPorts, RouterRequest } from "./core-types.ts";
+import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core-types.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 
 export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterStatus> {
@@ -75,8 +75,8 @@ const overlayPacing = { leastMs: 250, leastPerPeerMs: 10, mostMs: 250, mostPerPe
 const ownershipPacing = { leastMs: 20, mostMs: 250 };
 
 /** A router as it was when `ports.durable` was last synced; feed it `wake` first. */
-export function createRouterCore(ports: RouterPorts, options: RouterOptions): RouterCore {
-  return new Core(machinesOf(ports, options));
+export function createRouterCore(deps: RouterDeps, options: RouterOptions): RouterCore {
+  return new Core(machinesOf(deps, options));
 }
 
 class Core implements RouterCore {

@@ -21,7 +21,7 @@ export interface ProcessEvents {
   closed(reason: string): void;
 }
 
-export interface SupervisionPorts {
+export interface SupervisionDeps {
   /**
    * The required flags. A process with other flags is replaced, which interrupts traffic for a moment; only the MTU can
    * be changed while it runs.
@@ -67,12 +67,12 @@ const settledMs = 10_000;
 const checkEveryMs = 10_000;
 const silentChecksMax = 4;
 
-export function superviseDatapath(ports: SupervisionPorts): DatapathSupervision {
-  return new Supervision(ports);
+export function superviseDatapath(deps: SupervisionDeps): DatapathSupervision {
+  return new Supervision(deps);
 }
 
 class Supervision implements DatapathSupervision {
-  readonly #ports: SupervisionPorts;
+  readonly #deps: SupervisionDeps;
   #connection: ProcessConnection | undefined;
   #underlayMtu: number;
   #addresses: readonly string[] = [];
@@ -83,9 +83,9 @@ class Supervision implements DatapathSupervision {
   #watchdog: NodeJS.Timeout | undefined;
   #silentChecks = 0;
 
-  constructor(ports: SupervisionPorts) {
-    this.#ports = ports;
-    this.#underlayMtu = ports.wanted.underlayMtu;
+  constructor(deps: SupervisionDeps) {
+    this.#deps = deps;
+    this.#underlayMtu = deps.wanted.underlayMtu;
   }
 
   async start(): Promise<void> {
@@ -95,7 +95,7 @@ class Supervision implements DatapathSupervision {
 
   #killIfSilent(): void {
     if (this.#connection === undefined || ++this.#silentChecks !== silentChecksMax) return;
-    this.#ports.event(event("error", "datapath-hangs", { killed: this.#ports.kill() }));
+    this.#deps.event(event("error", "datapath-hangs", { killed: this.#deps.kill() }));
   }
 
   send(message: ToProcess): void {
@@ -104,7 +104,7 @@ class Supervision implements DatapathSupervision {
 
   setUnderlay(mtu: number, addresses: readonly string[]): void {
     if (mtu === this.#underlayMtu && addresses.join() === this.#addresses.join()) return;
-    if (mtu !== this.#underlayMtu) this.#ports.event(event("info", "underlay-mtu", { before: this.#underlayMtu, mtu }));
+    if (mtu !== this.#underlayMtu) this.#deps.event(event("info", "underlay-mtu", { before: this.#underlayMtu, mtu }));
     this.#underlayMtu = mtu;
     this.#addresses = addresses.slice(0, addressesMax);
     this.#tellUnderlay();
@@ -129,7 +129,7 @@ class Supervision implements DatapathSupervision {
   async #open(): Promise<void> {
     const upSince = performance.now();
     let isDown = false;
-    const { connection, started } = await this.#ports.open({
+    const { connection, started } = await this.#deps.open({
       message: (message) => {
         if (isDown || this.#ended) return;
         this.#silentChecks = 0;
@@ -137,7 +137,7 @@ class Supervision implements DatapathSupervision {
           if (!this.#isAsWanted(message)) return this.#replace(message);
           this.#tellUnderlay();
         }
-        this.#ports.feed({ kind: "process", message });
+        this.#deps.feed({ kind: "process", message });
       },
       closed: (reason) => {
         if (isDown) return;
@@ -150,35 +150,35 @@ class Supervision implements DatapathSupervision {
     if (this.#ended) return connection.close();
     this.#connection = connection;
     this.#silentChecks = 0;
-    this.#ports.event(event("info", started ? "datapath-started" : "datapath-found"));
-    this.#ports.feed({ kind: "process-up" });
+    this.#deps.event(event("info", started ? "datapath-started" : "datapath-found"));
+    this.#deps.feed({ kind: "process-up" });
   }
 
   #isAsWanted({ port, fastPath }: State): boolean {
-    const { wanted } = this.#ports;
+    const { wanted } = this.#deps;
     return port === wanted.port && fastPath === wanted.fastPath;
   }
 
   /** Stops the process. Its connection ends, and the next attempt starts another. */
   #replace({ port, fastPath }: State): void {
-    const { wanted } = this.#ports;
+    const { wanted } = this.#deps;
     const facts = {
       port,
       portWanted: wanted.port,
       fastPath,
       fastPathWanted: wanted.fastPath,
     };
-    this.#ports.event(event("warn", "datapath-replaced", facts));
+    this.#deps.event(event("warn", "datapath-replaced", facts));
     this.#connection?.send({ kind: "stop" });
   }
 
   #lost(reason: string, livedMs: number): void {
     if (this.#connection !== undefined) {
       this.#connection = undefined;
-      this.#ports.feed({ kind: "process-down" });
+      this.#deps.feed({ kind: "process-down" });
     }
     if (livedMs >= settledMs) this.#retryMs = retryMsFirst;
-    this.#ports.event(event("warn", "datapath-lost", { reason, retryMs: this.#retryMs }));
+    this.#deps.event(event("warn", "datapath-lost", { reason, retryMs: this.#retryMs }));
     this.#retryLater();
   }
 
@@ -186,7 +186,7 @@ class Supervision implements DatapathSupervision {
     this.#timer = setTimeout(() => {
       if (this.#ended) return;
       this.#open().catch((error: Error) => {
-        this.#ports.event(event("error", "datapath-not-started", { reason: error.message, retryMs: this.#retryMs }));
+        this.#deps.event(event("error", "datapath-not-started", { reason: error.message, retryMs: this.#retryMs }));
         this.#retryLater();
       });
     }, this.#retryMs);

@@ -26,7 +26,7 @@ export const transportKinds = ["dial", "resolve", "write", "close"] as const;
 /** The machine that is driven. `Status` is `RouterStatus` in the product. */
 export type DrivenCore<Status> = Machine<RouterInput, RouterOutput, Status>;
 
-export interface DrivePorts {
+export interface DriveDeps {
   /** Monotonic milliseconds. */
   now(): Millis;
   /** Durable when it returns. An exception ends the router: nothing may leave that is not durable. */
@@ -72,8 +72,8 @@ const requestTimeoutMs: Millis = 55_000;
 /** Node's timers hold 31 bits; waking for nothing once an hour costs nothing. */
 const sleepMsMax = 3_600_000;
 
-export function drive<Status>(core: DrivenCore<Status>, ports: DrivePorts): Drive<Status> {
-  return new Driver(core, ports);
+export function drive<Status>(core: DrivenCore<Status>, deps: DriveDeps): Drive<Status> {
+  return new Driver(core, deps);
 }
 
 interface Waiting {
@@ -83,7 +83,7 @@ interface Waiting {
 
 class Driver<Status> implements Drive<Status> {
   readonly #core: DrivenCore<Status>;
-  readonly #ports: DrivePorts;
+  readonly #deps: DriveDeps;
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Map<Output["kind"], readonly ((output: Output) => void)[]>();
   readonly #last: RememberedInput[] = [];
@@ -96,9 +96,9 @@ class Driver<Status> implements Drive<Status> {
   #timerAt: Millis = never;
   #nextRequest = 1;
 
-  constructor(core: DrivenCore<Status>, ports: DrivePorts) {
+  constructor(core: DrivenCore<Status>, deps: DriveDeps) {
     this.#core = core;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   on<Kind extends Output["kind"]>(kinds: Kind | readonly Kind[], listener: Listener<Kind>): void {
@@ -129,7 +129,7 @@ class Driver<Status> implements Drive<Status> {
       );
     }
     const request = this.#nextRequest++;
-    const askedAt = this.#ports.now();
+    const askedAt = this.#deps.now();
     return new Promise<Granted>((resolve, reject) => {
       const giveUp = (error: Error) => {
         const isAnswered = this.#held.some((output) => output.kind === "reply" && output.request === request);
@@ -149,7 +149,7 @@ class Driver<Status> implements Drive<Status> {
       this.#waiting.set(request, {
         resolve: (reply) => {
           settled();
-          if (body.kind === "allocate") this.#ports.allocated(this.#ports.now() - askedAt);
+          if (body.kind === "allocate") this.#deps.allocated(this.#deps.now() - askedAt);
           resolve(reply);
         },
         reject: (error) => {
@@ -178,17 +178,17 @@ class Driver<Status> implements Drive<Status> {
     if (this.#ended) return;
     this.#works.push(work);
     if (this.#works.length > 1) return;
-    let now = this.#ports.now();
+    let now = this.#deps.now();
     for (let at = 0; at < this.#works.length && !this.#ended; at++) {
       try {
         this.#works[at]?.(now);
       } catch (error) {
         this.end();
-        this.#ports.crash(error, this.#last);
+        this.#deps.crash(error, this.#last);
       }
       const since = now;
-      now = this.#ports.now();
-      this.#ports.took(now - since);
+      now = this.#deps.now();
+      this.#deps.took(now - since);
     }
     this.#works = [];
     this.#setTimer(now);
@@ -212,7 +212,7 @@ class Driver<Status> implements Drive<Status> {
   #release(): void {
     const outputs = this.#held;
     this.#held = [];
-    this.#ports.persist(outputs.flatMap((output) => (output.kind === "persist" ? output.writes : [])));
+    this.#deps.persist(outputs.flatMap((output) => (output.kind === "persist" ? output.writes : [])));
     for (const output of outputs) if (output.kind !== "persist") this.#carryOut(output);
   }
 

@@ -6,7 +6,7 @@
  */
 import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
-import { type Crypto, kemCiphertextBytes } from "../crypto/crypto-port.ts";
+import { type Crypto, kemCiphertextBytes } from "../crypto/crypto.ts";
 import { Handshake, type HandshakeOutput } from "../crypto/handshake.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { realCrypto, stretchPassword } from "../crypto/primitives.ts";

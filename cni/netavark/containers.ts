@@ -41,7 +41,7 @@ function setArpRetries(netns: string, name: string, everyMs: Millis, count: numb
   return writeSysctls({ [`${folder}/retrans_time_ms`]: `${everyMs}`, [`${folder}/mcast_solicit`]: `${count}` }, netns);
 }
 
-interface Ports {
+interface Deps {
   readonly overlay: Pick<Overlay, "attachments" | "describe">;
   readonly names: Pick<HostNames, "setHealth">;
   event(event: EventOutput): void;
@@ -56,7 +56,7 @@ interface Watched {
 
 export class PodmanContainers {
   readonly name = "podman";
-  readonly #ports: Ports;
+  readonly #deps: Deps;
   readonly #byContainer = queuesByName();
   readonly #limited = atMost(readsAtOnce);
   readonly #watched = new Map<string, Watched>();
@@ -67,8 +67,8 @@ export class PodmanContainers {
   #eventsTrouble: string | undefined;
   #isClosed = false;
 
-  constructor(ports: Ports) {
-    this.#ports = ports;
+  constructor(deps: Deps) {
+    this.#deps = deps;
   }
 
   begin(attached: readonly Attachment[]): void {
@@ -112,14 +112,14 @@ export class PodmanContainers {
     const before = this.#retries.get(id);
     clearTimeout(before?.timer);
     if (trouble !== undefined && trouble !== before?.trouble)
-      this.#ports.event(event("warn", "container-settings-missing", { reason: trouble }));
+      this.#deps.event(event("warn", "container-settings-missing", { reason: trouble }));
     const timer = setTimeout(() => this.reconcile(id, Math.min(2 * afterMs, retryMsMax)), afterMs).unref();
     this.#retries.set(id, { timer, trouble });
   }
 
   /** False: its labels could not be applied, which `describe` has reported. */
   async #apply(id: string): Promise<boolean> {
-    const { overlay, names } = this.#ports;
+    const { overlay, names } = this.#deps;
     const attachments = (await overlay.attachments()).filter((one) => one.containerId === id && one.tag === podmanTag);
     if (attachments.length === 0) {
       this.#unwatch(id);

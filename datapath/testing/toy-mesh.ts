@@ -5,7 +5,7 @@
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { DatapathControl } from "../control.ts";

@@ -4,7 +4,7 @@ import { type Cidr, formatIpv4, parseAddressWithPrefix } from "../../base/addres
 import type { EventOutput } from "../../base/machine.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { type AdoptionPorts, adoptionOf, claimBorne } from "./adoption.ts";
+import { type AdoptionDeps, adoptionOf, claimBorne } from "./adoption.ts";
 
 const settled = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
@@ -19,7 +19,7 @@ function world() {
   const allocations: IpamStatus["allocations"][number][] = [];
   const claims: string[] = [];
   const events: EventOutput[] = [];
-  const ports = {
+  const deps = {
     request: async ({ owner, address }: { owner: IpamStatus["allocations"][number]["owner"]; address: Cidr }) => {
       claims.push(owner.container);
       const reason = refuse.get(owner.container);
@@ -28,8 +28,8 @@ function world() {
     },
     ipam: () => ({ allocations }),
     event: (event: EventOutput) => events.push(event),
-  } as unknown as AdoptionPorts;
-  return { refuse, allocations, claims, events, adoption: adoptionOf(ports) };
+  } as unknown as AdoptionDeps;
+  return { refuse, allocations, claims, events, adoption: adoptionOf(deps) };
 }
 
 test("what is refused is said once, and claimed again until it is the container's", async () => {
@@ -65,7 +65,7 @@ test("what is detached while its claim waits is not claimed afterwards", async (
     },
     ipam: () => ({ allocations: [] }),
     event: () => expect.unreachable(),
-  } as unknown as AdoptionPorts);
+  } as unknown as AdoptionDeps);
   adoption.look([bears("a", "10.32.0.5/12"), bears("b", "10.32.0.6/12")]);
   expect(signals.length, "one does not wait for the other").toBe(2);
   adoption.forget({ container: "a", interface: "ethwe" });
@@ -99,9 +99,9 @@ test("before a container is attached again, what it bears and does not hold is c
     if (address === foreign) throw new Error("it is another's");
     return { ok: true, addresses: [held] };
   };
-  const ports = { request } as unknown as AdoptionPorts;
-  await claimBorne(ports, { container: "a", interface: "ethwe" }, [held, lost, foreign]);
+  const deps = { request } as unknown as AdoptionDeps;
+  await claimBorne(deps, { container: "a", interface: "ethwe" }, [held, lost, foreign]);
   expect(asked).toEqual(["lookup", "claim 10.32.0.6", "claim 10.32.0.7"]);
-  await claimBorne(ports, { container: "new", interface: "ethwe" }, []);
+  await claimBorne(deps, { container: "new", interface: "ethwe" }, []);
   expect(asked.length).toBe(3);
 });

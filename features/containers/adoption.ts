@@ -15,7 +15,7 @@ import type { Attachment } from "../../host/attachment.ts";
 import type { AddressOwner, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { RequestIpam } from "../feature.ts";
 
-export interface AdoptionPorts {
+export interface AdoptionDeps {
   readonly request: RequestIpam;
   ipam(): IpamStatus;
   event(event: EventOutput): void;
@@ -46,7 +46,7 @@ interface Wanted {
   reason: string;
 }
 
-export function adoptionOf(ports: AdoptionPorts): Adoption {
+export function adoptionOf(deps: AdoptionDeps): Adoption {
   const wanted = new Map<string, Wanted>();
   const queue: Wanted[] = [];
   let workers = 0;
@@ -60,14 +60,14 @@ export function adoptionOf(ports: AdoptionPorts): Adoption {
   async function claim(one: Wanted): Promise<void> {
     const { owner, address, withdrawal } = one;
     try {
-      await ports.request({ kind: "claim", owner, address }, claimTimeoutMs, withdrawal.signal);
+      await deps.request({ kind: "claim", owner, address }, claimTimeoutMs, withdrawal.signal);
       wanted.delete(nameOf(owner, address));
     } catch (error) {
       if (withdrawal.signal.aborted) return;
       const reason = (error as Error).message;
       if (reason !== one.reason) {
         const facts = { container: owner.container, address: formatCidr(address), reason };
-        ports.event(event("warn", "claim-refused", facts));
+        deps.event(event("warn", "claim-refused", facts));
       }
       one.reason = reason;
     }
@@ -76,7 +76,7 @@ export function adoptionOf(ports: AdoptionPorts): Adoption {
 
   return {
     look(attached) {
-      const missing = missingIn(attached, ports.ipam().allocations);
+      const missing = missingIn(attached, deps.ipam().allocations);
       for (const [name, { isClaimed }] of wanted) if (!missing.has(name) && !isClaimed) wanted.delete(name);
       for (const [name, found] of missing) {
         const one = wanted.get(name) ?? { ...found, withdrawal: new AbortController(), isClaimed: false, reason: "" };
@@ -115,7 +115,7 @@ export function adoptionOf(ports: AdoptionPorts): Adoption {
  * address as well. A refused claim is retried at the next reconciliation.
  */
 export async function claimBorne(
-  { request }: Pick<AdoptionPorts, "request">,
+  { request }: Pick<AdoptionDeps, "request">,
   owner: AddressOwner,
   borne: readonly Cidr[],
   signal?: AbortSignal,

@@ -65,7 +65,7 @@ import { hostOwner, hostsPrefix, isDockers, isHostExposed, isKept, ownerBy } fro
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 import type { Settings } from "./settings.ts";
 
-export interface AttachPorts extends FeatureContext {
+export interface AttachDeps extends FeatureContext {
   readonly networks: Networks;
   readonly machines: Pick<VirtualMachines, "admit" | "interfaces">;
 }
@@ -134,13 +134,13 @@ const changesAtOnce = 6;
 /** Each release is a request, and the router accepts 1,024 at a time. */
 const releasesAtOnce = 256;
 
-export function containersOf(ports: AttachPorts, options: AttachOptions): Containers {
+export function containersOf(deps: AttachDeps, options: AttachOptions): Containers {
   const oneAtATime = queuesByName();
   /** By the container's id, because its interfaces share one description. Always taken before `oneAtATime`. */
   const byDescription = queuesByName();
   const inKernel = atMost(changesAtOnce);
   const missingSince = new Map<string, Millis>();
-  const adoption = adoptionOf(ports);
+  const adoption = adoptionOf(deps);
   /** The IPv6 addresses that we last tried to give to each attached owner. */
   const ipv6Tried = new Map<string, string>();
   /** The attachments at the last reading of the kernel. */
@@ -166,23 +166,23 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       // Policies must apply to the new addresses first.
       await prepare(request, undefined);
       await attachContainer(request);
-      ports.event(event("info", "ipv6-given", { container: containerId, interface: name }));
+      deps.event(event("info", "ipv6-given", { container: containerId, interface: name }));
     }).catch((error: Error) => {
-      ports.event(event("info", "ipv6-not-given", { container: containerId, interface: name, reason: error.message }));
+      deps.event(event("info", "ipv6-not-given", { container: containerId, interface: name, reason: error.message }));
     });
   }
 
   /** Before an interface is created: the host's devices fit the mesh's mode, and all rules for the container are in force. */
   const prepare: AttachHooks["beforeAttach"] = async (container, signal) => {
-    await ports.datapath.changedOver();
-    await ports.hooks.beforeAttach(container, signal);
+    await deps.datapath.changedOver();
+    await deps.hooks.beforeAttach(container, signal);
     assertProtected();
   };
 
-  const described = new DescribedInterfaces(ports, prepare);
+  const described = new DescribedInterfaces(deps, prepare);
 
   function join(joining: Joining, signal?: AbortSignal): Promise<Attachment> {
-    return ports.networks.during(joining.network ?? defaultNetworkName, (network) => joinTo(network, joining, signal));
+    return deps.networks.during(joining.network ?? defaultNetworkName, (network) => joinTo(network, joining, signal));
   }
 
   async function joinTo(network: Network, joining: Joining, signal: AbortSignal | undefined): Promise<Attachment> {
@@ -191,16 +191,16 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const owner: AddressOwner = { container: id, interface: joining.interface };
     const isAbandoned = () => signal?.aborted === true;
     return oneAtATime(id, async () => {
-      const known = await heldBy(ports.request, owner);
+      const known = await heldBy(deps.request, owner);
       // Most containers are new, so avoid asking the kernel about them.
       const isKnown = known.length > 0 || swept.some((one) => isOf(one, owner));
       const name = { containerId: id, interface: owner.interface };
       const existing = isKnown ? await findAttachment(name) : undefined;
       if (existing !== undefined) assertSameNetwork(existing, network);
-      else for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
+      else for (const requested of addressRequests) assertOutsideOthers(network, requested, deps.networks.usedHere());
       const isMachine = existing === undefined ? joining.machine !== undefined : existing.isMachine === true;
-      if (existing !== undefined && !isMachine) await claimBorne(ports, owner, existing.addresses, signal);
-      const before = existing === undefined ? known : await heldBy(ports.request, owner);
+      if (existing !== undefined && !isMachine) await claimBorne(deps, owner, existing.addresses, signal);
+      const before = existing === undefined ? known : await heldBy(deps.request, owner);
       const present = distinct([...(existing?.addresses ?? []), ...before]);
       assertRoomForAddresses(
         owner.container,
@@ -209,7 +209,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         joining.extras?.allowed ?? existing?.allowed,
         network.number,
       );
-      const wanted = isMachine ? [] : await addressesFor(ports.request, { owner, before }, addressRequests, signal);
+      const wanted = isMachine ? [] : await addressesFor(deps.request, { owner, before }, addressRequests, signal);
       try {
         // A caller that went away would never learn of the attachment.
         if (isAbandoned()) throw apiError("API_TIMEOUT", "the caller went away");
@@ -217,7 +217,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         const [first = { kind: "default" }] = addressRequests;
         const subnet = first.kind === "subnet" ? first.subnet : network.subnet;
         const shared =
-          pod && !existing ? await ports.machines.admit({ ...name, pod, subnet }, first, signal) : undefined;
+          pod && !existing ? await deps.machines.admit({ ...name, pod, subnet }, first, signal) : undefined;
         const addresses = shared ? [shared] : distinct([...(existing?.addresses ?? []), ...wanted]);
         const request = {
           tag: existing?.tag,
@@ -227,15 +227,15 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
           ...joining.extras,
           allowed: joining.extras?.allowed ?? existing?.allowed,
           // Chosen here, because the container's link-local address follows from it.
-          mac: joining.extras?.mac ?? existing?.mac ?? macFor(ports.ipam(), addresses),
+          mac: joining.extras?.mac ?? existing?.mac ?? macFor(deps.ipam(), addresses),
           ...(isMachine && { isMachine }),
           netns,
           ...name,
           mtu: joining.mtu ?? options.mtu,
           network: network.number,
-          ...placeOf(ports.ipam(), addresses, joining.ipv6),
+          ...placeOf(deps.ipam(), addresses, joining.ipv6),
         };
-        assertOwnMacs(ports.ipam(), request);
+        assertOwnMacs(deps.ipam(), request);
         if (request.isPending) await described.close([name]);
         await prepare(request, signal);
         const attachment = await inKernel(() => attachContainer(request));
@@ -246,10 +246,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         }
         return attachment;
       } catch (error) {
-        if (existing === undefined) ports.hooks.afterDetach(name);
+        if (existing === undefined) deps.hooks.afterDetach(name);
         if (existing === undefined) await described.forget(owner).catch(() => {});
         await giveBack(
-          ports.request,
+          deps.request,
           owner,
           wanted.filter((cidr) => !before.some((kept) => kept.address === cidr.address)),
         );
@@ -264,11 +264,11 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const gone = owners.map((owner) => ({ containerId: owner.container, interface: owner.interface }));
     await inKernel(() => detachContainers(gone));
     // Without a wait in between, so that each feature computes its rules once.
-    for (const one of gone) ports.hooks.afterDetach(one);
+    for (const one of gone) deps.hooks.afterDetach(one);
     for (const owner of owners) {
       await described.forget(owner);
       // Only a runtime's id means the same container later.
-      if (!isRuntimeId(owner.container)) forgetDescription(ports.store, owner.container);
+      if (!isRuntimeId(owner.container)) forgetDescription(deps.store, owner.container);
     }
     departures++;
     const names = new Set(owners.map(nameOf));
@@ -277,12 +277,12 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
 
   async function unplug(owner: AddressOwner): Promise<void> {
     await unplugAll([owner]);
-    await ports.networks.prune();
+    await deps.networks.prune();
   }
 
   async function remove(owner: AddressOwner): Promise<void> {
     await unplug(owner);
-    await ports.request({ kind: "release", owner, address: undefined });
+    await deps.request({ kind: "release", owner, address: undefined });
   }
 
   /** Each waits for `releaseMissing` in its container's turn. */
@@ -294,9 +294,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       if (!(await isInContainer(owner.container, owner.interface))) gone.push(owner);
     if (gone.length === 0) return;
     await unplugAll(gone);
-    await Promise.all(gone.map((owner) => ports.request({ kind: "release", owner, address: undefined })));
+    await Promise.all(gone.map((owner) => deps.request({ kind: "release", owner, address: undefined })));
     for (const owner of gone)
-      ports.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
+      deps.event(event("info", "container-gone", { container: owner.container, interface: owner.interface }));
   });
 
   /** Makes an interface of `weave attach`, or changes one. */
@@ -308,7 +308,7 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
   ) {
     const { id, netns } = container;
     const changes = changesOf(request);
-    const description = container.labels && (await describe(ports.store, container, changes));
+    const description = container.labels && (await describe(deps.store, container, changes));
     const settings = description ? settingsIn(description) : changes;
     const routes = network.number === defaultNetwork ? settings.routes : undefined;
     const labelled = description
@@ -319,19 +319,19 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     const addressRequests = addressRequestsOf(request.addresses ?? []);
     const joining = { id, netns, interface: name, network: network.name, addressRequests, mtu: request.mtu, extras };
     const attachment = await join(joining, signal);
-    if (description) storeDescription(ports.store, description, await listAttached());
+    if (description) storeDescription(deps.store, description, await listAttached());
     const labelNames = request.names === undefined ? (settings.names ?? []) : [];
     const warnings = [
-      ...(await ports.hooks.afterAttach(container, attachment, request.names)),
-      ...(labelNames.length === 0 ? [] : await ports.hooks.afterAttach(container, attachment, labelNames, [])),
+      ...(await deps.hooks.afterAttach(container, attachment, request.names)),
+      ...(labelNames.length === 0 ? [] : await deps.hooks.afterAttach(container, attachment, labelNames, [])),
     ];
     return { attachment, warnings };
   }
 
   function view(attachment: Attachment): ContainerView {
-    const description = descriptionOf(ports.store, attachment);
+    const description = descriptionOf(deps.store, attachment);
     return {
-      ...viewOf(attachment, ports.networks),
+      ...viewOf(attachment, deps.networks),
       ...(description && { id: description.id, name: description.name }),
       interface: described.nameInside(attachment),
     };
@@ -343,14 +343,14 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
 
     async attach(request, signal) {
       const container = await resolveContainer(request.container);
-      const network = await networkMeant(ports.networks, container, request);
+      const network = await networkMeant(deps.networks, container, request);
       // Refuses routes that are wrong, or on a separate network.
       routesOf({ ...request, network: network.name });
-      const existing = await interfaceToChange(ports.store, container, network, request);
+      const existing = await interfaceToChange(deps.store, container, network, request);
       const { attachment, warnings } = await (existing === undefined
         ? byDescription(container.id, () => attachInterface(container, network, request, signal))
         : containers.describe(ownerBy(existing.attachment), existing.container, changesOf(request)));
-      return { ...view(attachment), warnings: [...warnings, ...routingWarnings(attachment, ports.ipam())] };
+      return { ...view(attachment), warnings: [...warnings, ...routingWarnings(attachment, deps.ipam())] };
     },
 
     join,
@@ -359,8 +359,8 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
     holdRoutes: (attachment) => described.holdRoutes(attachment),
 
     async detach(text, interfaceName, networkName) {
-      const network = networkName === undefined ? undefined : ports.networks.get(networkName);
-      const id = text.startsWith(hostsPrefix) ? text : await idOf(text, await listAttached(), ports.ipam());
+      const network = networkName === undefined ? undefined : deps.networks.get(networkName);
+      const id = text.startsWith(hostsPrefix) ? text : await idOf(text, await listAttached(), deps.ipam());
       if (id.startsWith(hostsPrefix)) {
         const reason = `${id} is this host, not a container; weave hide removes its addresses`;
         throw apiError("EXPOSE_REFUSED", reason, { container: id });
@@ -375,18 +375,18 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
         const isMeant = (container: string, name: string) =>
           container === id && (interfaceName === undefined || name === interfaceName) && isOnNetwork(name);
         const interfaces = own.map((one) => one.interface).filter((name) => isMeant(id, name));
-        const owned = ports.ipam().allocations.filter(({ owner }) => isMeant(owner.container, owner.interface));
+        const owned = deps.ipam().allocations.filter(({ owner }) => isMeant(owner.container, owner.interface));
         const names = new Set([...interfaces, ...owned.map(({ owner }) => owner.interface)]);
         for (const name of names) await remove({ container: id, interface: name });
         if (names.size === 0) throw notAttached(text, interfaceName, networkName);
         if (!(await listAttached()).some((one) => identityOf(one) === identityOf({ containerId: id })))
-          forgetDescription(ports.store, id);
+          forgetDescription(deps.store, id);
         const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));
         return { id, interface: [...names].join(","), released };
       });
     },
 
-    takeMac: (owner, mac) => oneAtATime(owner.container, () => takeMac({ ...ports, prepare }, owner, mac)),
+    takeMac: (owner, mac) => oneAtATime(owner.container, () => takeMac({ ...deps, prepare }, owner, mac)),
     leave: (owner) => oneAtATime(owner.container, () => remove(owner)),
     unplug: (owner) => oneAtATime(owner.container, () => unplug(owner)),
     releaseIfGone: (owner) =>
@@ -397,9 +397,9 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
 
     async list() {
       const attached = await listAttached();
-      const gone = ports.ipam().allocations.filter(({ owner }) => !attached.some((one) => isOf(one, owner)));
-      const listed = gone.filter(({ owner }) => owner.container !== hostOwner.container || isHostExposed(ports.store));
-      return [...attached.map(view), ...listed.map((one) => viewOfHeld(one, options.mac, ports.networks))];
+      const gone = deps.ipam().allocations.filter(({ owner }) => !attached.some((one) => isOf(one, owner)));
+      const listed = gone.filter(({ owner }) => owner.container !== hostOwner.container || isHostExposed(deps.store));
+      return [...attached.map(view), ...listed.map((one) => viewOfHeld(one, options.mac, deps.networks))];
     },
 
     async begin(attached) {
@@ -422,10 +422,10 @@ export function containersOf(ports: AttachPorts, options: AttachOptions): Contai
       adoption.look(attached);
       const here = new Set(attached.map((one) => nameOf({ container: one.containerId, interface: one.interface })));
       for (const name of ipv6Tried.keys()) if (!here.has(name)) ipv6Tried.delete(name);
-      const { ipv6Prefix, mode } = ports.ipam();
+      const { ipv6Prefix, mode } = deps.ipam();
       if (mode === "bridged") for (const attachment of attached) await giveIpv6(attachment, ipv6Prefix);
-      const now = ports.clock.now();
-      const owners = [...ports.ipam().allocations.map(({ owner }) => owner), ...ports.machines.interfaces()];
+      const now = deps.clock.now();
+      const owners = [...deps.ipam().allocations.map(({ owner }) => owner), ...deps.machines.interfaces()];
       // An interface that Docker brought back while no router was there is not in its container.
       const inside = new Set(attached.filter(({ waits }) => !waits).map((one) => nameOf(ownerBy(one))));
       const gone = owners.filter((owner) => !isKept(owner) && !inside.has(nameOf(owner)));

@@ -33,7 +33,7 @@ export function assertOwnMacs(
   }
 }
 
-interface OtherMacPorts {
+interface OtherMacDeps {
   /** Policies know it by the link-local address that follows from the MAC. */
   prepare(container: Attachment, signal: undefined): Promise<void>;
   ipam(): Mesh;
@@ -42,7 +42,7 @@ interface OtherMacPorts {
 
 /** The runtime gave the interface another MAC than weave did. Call it in the container's turn. @throws CONTAINER_UNKNOWN, MAC_TAKEN */
 export async function takeMac(
-  ports: OtherMacPorts,
+  deps: OtherMacDeps,
   { container, interface: name }: AddressOwner,
   mac: string,
 ): Promise<void> {
@@ -55,9 +55,9 @@ export async function takeMac(
     const text = `${container} and ${other} have the same MAC ${mac}: give one of them another`;
     throw apiError("MAC_TAKEN", text, { container, mac });
   }
-  assertOwnMacs(ports.ipam(), { ...own, mac });
+  assertOwnMacs(deps.ipam(), { ...own, mac });
   // Before it may send with that MAC, as when it is attached.
-  await ports.prepare({ ...own, mac }, undefined);
+  await deps.prepare({ ...own, mac }, undefined);
   await changeMac(own, mac);
-  ports.event(event("info", "mac-changed", { container, interface: name, mac }));
+  deps.event(event("info", "mac-changed", { container, interface: name, mac }));
 }

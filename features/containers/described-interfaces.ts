@@ -36,7 +36,7 @@ export interface Described {
 }
 
 export class DescribedInterfaces {
-  readonly #ports: FeatureContext;
+  readonly #deps: FeatureContext;
   readonly #prepare: AttachHooks["beforeAttach"];
   readonly #closed: ClosedPorts;
   /** By port, a sentence about settings that are not in force. */
@@ -45,10 +45,10 @@ export class DescribedInterfaces {
   readonly #names = new Map<string, string>();
 
   /** `prepare`: brings all rules for an interface into force. */
-  constructor(ports: FeatureContext, prepare: AttachHooks["beforeAttach"]) {
-    this.#ports = ports;
+  constructor(deps: FeatureContext, prepare: AttachHooks["beforeAttach"]) {
+    this.#deps = deps;
     this.#prepare = prepare;
-    this.#closed = new ClosedPorts(ports.kernel);
+    this.#closed = new ClosedPorts(deps.kernel);
   }
 
   /** Closes the ports of these interfaces. They need not exist yet. */
@@ -74,7 +74,7 @@ export class DescribedInterfaces {
 
   /** For a container that Docker starts although its labels are unknown: it may be any of those that have routes. */
   holdRoutes({ hostInterface }: Attachment): Promise<void> {
-    const routes = allDescriptions(this.#ports.store).flatMap((one) => settingsIn(one).routes ?? []);
+    const routes = allDescriptions(this.#deps.store).flatMap((one) => settingsIn(one).routes ?? []);
     return this.#closed.hold(hostInterface, routes.flatMap(destinationsOf));
   }
 
@@ -93,14 +93,14 @@ export class DescribedInterfaces {
       if (changes === undefined)
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
       // It is not among the containers that the others wait for.
-      if (descriptionOf(this.#ports.store, { containerId: container.id }) === undefined)
+      if (descriptionOf(this.#deps.store, { containerId: container.id }) === undefined)
         await this.#closed.release(before.hostInterface);
       throw error;
     }
   }
 
   async #apply(before: Attachment, container: Reported | Container, changes: Settings | undefined): Promise<Described> {
-    const { store, hooks, attached } = this.#ports;
+    const { store, hooks, attached } = this.#deps;
     const port = before.hostInterface;
     const description = await describe(store, container, changes);
     const { allowed = before.allowed, routes = [], names = [] } = settingsIn(description);
@@ -152,11 +152,11 @@ export class DescribedInterfaces {
     const all = await interfacesIn(netns);
     const name = all.find((one) => one.attachment.hostInterface === before.hostInterface)?.name;
     if (name === undefined) {
-      const container = containerName(this.#ports.store, before);
+      const container = containerName(this.#deps.store, before);
       throw apiError("CONTAINER_UNKNOWN", `the interface has left ${container}`, { container });
     }
     this.#names.set(before.hostInterface, name);
-    const { gateway } = placeOf(this.#ports.ipam(), [], undefined);
+    const { gateway } = placeOf(this.#deps.ipam(), [], undefined);
     // A Docker that starts gives every container a way out, because the labels are not known yet.
     const mayFallBack = !(before.isPending && isDockers({ container: before.containerId }));
     // Other routes to the host are those of a CNI configuration.
@@ -166,7 +166,7 @@ export class DescribedInterfaces {
   }
 
   #report({ hostInterface: port }: Attachment, reason: string): void {
-    if (this.#troubles.get(port) !== reason) this.#ports.event(event("warn", "container-settings-missing", { reason }));
+    if (this.#troubles.get(port) !== reason) this.#deps.event(event("warn", "container-settings-missing", { reason }));
     this.#troubles.set(port, reason);
   }
 }

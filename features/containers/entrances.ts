@@ -29,7 +29,7 @@ import {
 import { forwardFrom, forwardingOf } from "./forwarding-interfaces.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix, isHostExposed } from "./owners.ts";
 
-type EntrancesPorts = FeatureContext & {
+type EntrancesDeps = FeatureContext & {
   readonly networks: Pick<Networks, "here">;
   readonly policy: { readonly isOfKubernetes: boolean };
 };
@@ -45,7 +45,7 @@ const protection = "the guard of its entrances to the mesh";
 export class Entrances {
   readonly name = "entrances";
   readonly tasks: readonly Task[] = [{ everyMs: 2_000, run: () => this.#followKubernetes() }];
-  readonly #ports: EntrancesPorts;
+  readonly #deps: EntrancesDeps;
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
   /** The networks to which this host forwards. Subnet routes set it. */
@@ -56,8 +56,8 @@ export class Entrances {
   /** As of the last `apply`. */
   #isNode = false;
 
-  constructor(ports: EntrancesPorts, origins: readonly string[], servesDns: boolean) {
-    this.#ports = ports;
+  constructor(deps: EntrancesDeps, origins: readonly string[], servesDns: boolean) {
+    this.#deps = deps;
     this.#origins = origins;
     this.#servesDns = servesDns;
   }
@@ -68,7 +68,7 @@ export class Entrances {
   }
 
   begin(): Promise<void> {
-    this.#ports.kernel.watch(({ host, settings }) =>
+    this.#deps.kernel.watch(({ host, settings }) =>
       this.#isForwarding && (host || settings) ? this.apply() : undefined,
     );
     return this.apply();
@@ -76,22 +76,22 @@ export class Entrances {
 
   /** Without `--kubernetes`, a host becomes a node when it gets a cluster's objects. */
   async #followKubernetes(): Promise<void> {
-    if (this.#isNode !== this.#ports.policy.isOfKubernetes) await this.apply();
+    if (this.#isNode !== this.#deps.policy.isOfKubernetes) await this.apply();
   }
 
   /** Call it before a bridge gets an address, and after it lost one. @throws HOST_NFTABLES_REFUSED */
   readonly apply = sharedTurns(async () => {
-    this.#isNode = this.#ports.policy.isOfKubernetes;
-    const ipam = this.#ports.ipam();
+    this.#isNode = this.#deps.policy.isOfKubernetes;
+    const ipam = this.#deps.ipam();
     const own = ipam.allocations.filter(
       ({ owner }) => owner.container.startsWith(hostsPrefix) && networkOfBridge(owner.interface) !== undefined,
     );
     if (own.length === 0 || ipam.mode === "routed") return this.#removeUnlessAddressed();
-    const { range = this.#ports.settings().range, ipv6Prefix } = ipam;
+    const { range = this.#deps.settings().range, ipv6Prefix } = ipam;
     const delegated = ipam.allocations.flatMap((one) =>
       one.owner.container.startsWith(cniPrefix) ? one.addresses : [],
     );
-    const hidden = isHostExposed(this.#ports.store)
+    const hidden = isHostExposed(this.#deps.store)
       ? []
       : own.filter(({ owner }) => owner.container === hostOwner.container);
     const textsOf = (held: typeof own) =>
@@ -123,7 +123,7 @@ export class Entrances {
   /** The bridges' routes are in the main table, which a VPN's rule may hide. */
   #keepFromVpns(networks: readonly string[]): Promise<void> {
     const routingRules = networks.map((to) => ({ ...mainTableRule(bridgesPriority, to), isOnlyBeforeCatchAll: true }));
-    return this.#ports.kernel.set("routes to the bridges", { claims: { ruleTables: [mainTable] }, routingRules });
+    return this.#deps.kernel.set("routes to the bridges", { claims: { ruleTables: [mainTable] }, routingRules });
   }
 
   async #declare(guard: Omit<EntranceGuard, "opened" | "openedBridges">): Promise<void> {
@@ -140,19 +140,19 @@ export class Entrances {
         const bridges = opened.length === 0 ? [] : await listLinks("bridge");
         const openedBridges = bridges.map(({ name }) => name).filter((name) => opened.includes(name));
         const tables = entranceRules({ ...guard, opened, openedBridges });
-        await this.#ports.kernel.set(this.name, { protection, tables, sysctls });
+        await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
       },
     );
   }
 
   warnings(): readonly string[] {
-    if (this.#origins.length === 0 || this.#ports.ipam().mode !== "routed") return [];
+    if (this.#origins.length === 0 || this.#deps.ipam().mode !== "routed") return [];
     return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
   }
 
   /** The interfaces and networks that may connect to the containers of a bridge. */
   originsOf(bridge: string): readonly string[] {
-    const stored = jsonIn(this.#ports.store.get(keyPrefix + bridge));
+    const stored = jsonIn(this.#deps.store.get(keyPrefix + bridge));
     const named = Array.isArray(stored) ? stored.map(String).filter(isOrigin) : [];
     return [...new Set([...(bridge === overlayBridge ? this.#origins : []), ...named])];
   }
@@ -160,15 +160,15 @@ export class Entrances {
   /** Replaces the stored origins of a bridge; `apply` puts them in force. */
   setOrigins(bridge: string, origins: readonly string[]): void {
     const value = origins.length === 0 ? undefined : utf8Encode(JSON.stringify(origins));
-    this.#ports.store.write([{ key: keyPrefix + bridge, value }]);
+    this.#deps.store.write([{ key: keyPrefix + bridge, value }]);
   }
 
   /** A router that lost its state does not know the addresses that the bridges still have. */
   async #removeUnlessAddressed(): Promise<void> {
-    const networks = (await hasTable(entrancesTable)) ? this.#ports.networks.here() : [];
+    const networks = (await hasTable(entrancesTable)) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [entrancesTable, markingTable].map((table) => ({ ...table, chains: [] }));
-    await forwardFrom([], () => this.#ports.kernel.set(this.name, { tables }));
+    await forwardFrom([], () => this.#deps.kernel.set(this.name, { tables }));
   }
 }
 

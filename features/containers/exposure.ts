@@ -34,7 +34,7 @@ import { type HostAddress, hostLabel } from "./host-address.ts";
 import { exposedKey, exposedOwner, gatewayOwner, hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 import { assertOutsideOthers, requestIn } from "./placement.ts";
 
-interface ExposurePorts extends FeatureContext {
+interface ExposureDeps extends FeatureContext {
   readonly networks: Networks;
   readonly entrances: Pick<Entrances, "apply" | "isNode" | "originsOf" | "setOrigins">;
   readonly hostAddress: Pick<HostAddress, "take" | "reconcile" | "releaseIfUnused">;
@@ -89,7 +89,7 @@ export interface ExposureOptions {
   readonly mac: string;
 }
 
-export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Exposure {
+export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposure {
   /** For a packet that it forwards, Linux sends neighbour solicitations from a link-local address or not at all. */
   const linkLocal = `${linkLocalOfMac(options.mac)}/64`;
   /** Subnets of CNI containers whose traffic leaves with the host's address, by their text. */
@@ -108,9 +108,9 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   let withGateway = new Set<number>();
 
   const held = (): readonly Held[] =>
-    ports.ipam().allocations.flatMap(({ owner, addresses }) => {
+    deps.ipam().allocations.flatMap(({ owner, addresses }) => {
       const isOpen = isOwn({ owner })
-        ? isHostExposed(ports.store)
+        ? isHostExposed(deps.store)
         : [exposedOwner, gatewayOwner].includes(owner.container);
       const network = isOpen ? networkOfBridge(owner.interface) : undefined;
       return network === undefined ? [] : addresses.map((cidr) => ({ owner, network, cidr }));
@@ -119,7 +119,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   const exposed = () => held().filter((one) => !isGateway(one));
 
   async function ipv6For(addresses: readonly Cidr[]): Promise<readonly string[]> {
-    const prefix = ports.ipam().ipv6Prefix;
+    const prefix = deps.ipam().ipv6Prefix;
     if (prefix === undefined || !(await forwardsIpv6(options.mtu))) return [];
     return addresses.map((cidr) => ipv6Of(prefix, cidr));
   }
@@ -129,14 +129,14 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     hasIpv6 = await forwardsIpv6(options.mtu);
     const before = declared;
     const next = new Map<string, readonly string[]>();
-    const here = wanted.filter(({ network }) => ports.networks.here().includes(network));
+    const here = wanted.filter(({ network }) => deps.networks.here().includes(network));
     for (const [network, own] of Map.groupBy(here, (one) => one.network)) {
       const ipv4 = own.filter((one) => !isOwn(one)).map(({ cidr }) => cidr);
       const ipv6 = await ipv6For(own.map(({ cidr }) => cidr));
       next.set(bridgeOf(network), [...ipv4.map(formatCidr), ...(ipv6.length === 0 ? [] : [linkLocal, ...ipv6])]);
     }
     const addresses = [...next].flatMap(([device, all]) => all.map((address) => ({ device, address })));
-    await ports.kernel.set("gateway", gatewayState(addresses, here.some(isGateway)));
+    await deps.kernel.set("gateway", gatewayState(addresses, here.some(isGateway)));
     for (const [bridge, all] of next) {
       if (all.every((address) => before.get(bridge)?.includes(address))) continue;
       await announceAddresses(bridge);
@@ -153,7 +153,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
         .filter(isGateway)
         .flatMap(({ network }) => (network === defaultNetwork ? [] : [network])),
     );
-    await ports.entrances.apply();
+    await deps.entrances.apply();
     await declare(held());
     await translate();
     isApplied = true;
@@ -162,7 +162,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
   async function translate(): Promise<void> {
     const entering = distinctSubnets(exposed().map(({ cidr }) => cidr));
     const leaving = distinctSubnets([...entering, ...masqueraded.values()]);
-    const { isNode } = ports.entrances;
+    const { isNode } = deps.entrances;
     const isNeeded = leaving.length > 0 || isNode;
     if (!isNeeded && !translates) return;
     translates = isNeeded;
@@ -171,41 +171,41 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       ipv6: (await ipv6For([subnet]))[0],
     });
     const table = translationTable(anyBridge, {
-      range: await translated(ports.settings().range),
+      range: await translated(deps.settings().range),
       leaving: await Promise.all(leaving.map(translated)),
       entering: await Promise.all(entering.map(translated)),
       isNode,
     });
-    await ports.kernel.set("address translation", { tables: [table] });
+    await deps.kernel.set("address translation", { tables: [table] });
   }
 
   /** In a routed mesh the guard keeps containers from reaching or routing by the host (datapath/kernel/routed-rules.ts). */
-  const isRouted = () => ports.ipam().mode === "routed";
+  const isRouted = () => deps.ipam().mode === "routed";
 
   function assertBridged(): void {
-    if (ports.settings().isRouted)
+    if (deps.settings().isRouted)
       throw apiError("EXPOSE_REFUSED", "a host cannot have an address on a routed mesh (--mode routed)");
   }
 
   /** Opens the host's own address if the request means it, or else takes another one. */
   async function open(network: Network, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {
-    const own = hostAddressIn(ports.ipam());
+    const own = hostAddressIn(deps.ipam());
     const meansOwn = requested.kind === "default" || (own !== undefined && means(requested, own, network));
     if (network.number !== defaultNetwork || !meansOwn)
       return take(ownerIn(network.number, exposedOwner), requested, signal);
     assertBridged();
-    const address = await ports.hostAddress.take();
+    const address = await deps.hostAddress.take();
     if (signal?.aborted === true) throw apiError("API_TIMEOUT", "the caller went away");
-    ports.store.write([{ key: exposedKey, value: Uint8Array.of(1) }]);
+    deps.store.write([{ key: exposedKey, value: Uint8Array.of(1) }]);
     return address;
   }
 
   async function take(owner: AddressOwner, requested: AddressRequest, signal: AbortSignal | undefined): Promise<Cidr> {
     assertBridged();
-    if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, ports.settings().range);
-    const [address] = await granted(ports.request, owner, requested, signal);
+    if (requested.kind === "exact") await assertUnusedElsewhere(requested.address, deps.settings().range);
+    const [address] = await granted(deps.request, owner, requested, signal);
     // The host sends from the address of a subnet that the bridge got first.
-    await ports.hostAddress.reconcile();
+    await deps.hostAddress.reconcile();
     return address as Cidr;
   }
 
@@ -218,7 +218,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     return { ipv4, ipv6: (await ipv6For([ipv4]))[0] };
   }
 
-  const notBegun = ({ message }: Error) => ports.event(event("warn", "exposure-not-begun", { reason: message }));
+  const notBegun = ({ message }: Error) => deps.event(event("warn", "exposure-not-begun", { reason: message }));
 
   async function restore(attached: readonly Attachment[]): Promise<void> {
     if (isRouted()) return;
@@ -227,26 +227,26 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       for (const subnet of distinctSubnets(addresses)) masqueraded.set(formatCidr(subnet), subnet);
     }
     for (const network of new Set(exposed().map((one) => one.network)))
-      await hold(ports.networks.find(network)).catch(notBegun);
-    for (const network of ports.networks.here()) await claimGateways(network);
+      await hold(deps.networks.find(network)).catch(notBegun);
+    for (const network of deps.networks.here()) await claimGateways(network);
     await inTurn(apply);
   }
 
   async function hold(network: Network | undefined): Promise<void> {
-    if (network !== undefined) await ports.networks.hold(network.name, holderOf(network));
+    if (network !== undefined) await deps.networks.hold(network.name, holderOf(network));
   }
 
   async function releaseIfHidden(network: Network | undefined): Promise<void> {
     if (network === undefined || exposed().some((one) => one.network === network.number)) return;
-    await ports.networks.release(holderOf(network));
+    await deps.networks.release(holderOf(network));
   }
 
   async function releaseOrphanedGateways(): Promise<void> {
     for (const network of withGateway) {
-      if (ports.networks.find(network) !== undefined || ports.networks.here().includes(network)) continue;
+      if (deps.networks.find(network) !== undefined || deps.networks.here().includes(network)) continue;
       withGateway.delete(network);
       ready.clear();
-      await ports.request({ kind: "release", owner: ownerIn(network, gatewayOwner), address: undefined });
+      await deps.request({ kind: "release", owner: ownerIn(network, gatewayOwner), address: undefined });
     }
   }
 
@@ -256,12 +256,12 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     for (const found of await listAddresses(bridgeOf(network))) {
       const address = parseAddressWithPrefix(found.address);
       if (address === undefined || found.label === hostLabel) continue;
-      if (known.has(formatCidr(address)) || !cidrContains(ports.settings().range, address.address)) continue;
-      ports
+      if (known.has(formatCidr(address)) || !cidrContains(deps.settings().range, address.address)) continue;
+      deps
         .request({ kind: "claim", owner: ownerIn(network, gatewayOwner), address }, claimTimeoutMs)
         .then(() => inTurn(apply).catch(notBegun))
         .catch((error: Error) =>
-          ports.event(
+          deps.event(
             event("warn", "claim-refused", {
               container: gatewayOwner,
               address: formatCidr(address),
@@ -279,21 +279,21 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
     await inTurn(apply);
   }
 
-  ports.networks.watch(() => inTurn(apply));
+  deps.networks.watch(() => inTurn(apply));
 
   return {
     name: "exposure",
 
     update: () =>
       void releaseOrphanedGateways().catch(({ message }: Error) =>
-        ports.event(event("warn", "gateway-not-released", { reason: message })),
+        deps.event(event("warn", "gateway-not-released", { reason: message })),
       ),
 
     async expose({ addresses: texts, network: name, from }, signal) {
       assertOrigins(from ?? []);
-      const network = ports.networks.get(name ?? defaultNetworkName);
+      const network = deps.networks.get(name ?? defaultNetworkName);
       const addressRequests = addressRequestsOf(texts).map((requested) => requestIn(network, requested));
-      for (const requested of addressRequests) assertOutsideOthers(network, requested, ports.networks.usedHere());
+      for (const requested of addressRequests) assertOutsideOthers(network, requested, deps.networks.usedHere());
       const taken: Cidr[] = [];
       await hold(network);
       try {
@@ -301,38 +301,38 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
       } finally {
         await releaseIfHidden(network);
       }
-      if (from !== undefined) ports.entrances.setOrigins(bridgeOf(network.number), from);
+      if (from !== undefined) deps.entrances.setOrigins(bridgeOf(network.number), from);
       await inTurn(apply);
-      await ports.allowForwarding();
-      return { addresses: taken, from: ports.entrances.originsOf(bridgeOf(network.number)) };
+      await deps.allowForwarding();
+      return { addresses: taken, from: deps.entrances.originsOf(bridgeOf(network.number)) };
     },
 
     async hide(texts, name) {
       const addressRequests = texts.length === 0 ? undefined : addressRequestsOf(texts);
-      const only = name === undefined ? undefined : ports.networks.get(name);
-      const meant = only ?? ports.networks.get(defaultNetworkName);
+      const only = name === undefined ? undefined : deps.networks.get(name);
+      const meant = only ?? deps.networks.get(defaultNetworkName);
       const isMeant = (cidr: Cidr) => addressRequests?.some((requested) => means(requested, cidr, meant)) ?? true;
       const hidden = exposed().filter(({ network, cidr }) => network === (only?.number ?? network) && isMeant(cidr));
       await inTurn(async () => {
         const isHidden = ({ cidr }: Held) => hidden.some((one) => one.cidr.address === cidr.address);
         await declare(held().filter((one) => !isHidden(one)));
         for (const { owner, network, cidr } of hidden) {
-          if (ports.networks.here().includes(network)) await closeWithoutAddress(owner.interface);
-          if (isOwn({ owner })) ports.store.write([{ key: exposedKey, value: undefined }]);
-          else await ports.request({ kind: "release", owner, address: cidr.address });
-          if (!exposed().some((one) => one.network === network)) ports.entrances.setOrigins(owner.interface, []);
+          if (deps.networks.here().includes(network)) await closeWithoutAddress(owner.interface);
+          if (isOwn({ owner })) deps.store.write([{ key: exposedKey, value: undefined }]);
+          else await deps.request({ kind: "release", owner, address: cidr.address });
+          if (!exposed().some((one) => one.network === network)) deps.entrances.setOrigins(owner.interface, []);
         }
         await apply();
-        await ports.hostAddress.releaseIfUnused();
+        await deps.hostAddress.releaseIfUnused();
         // Without an address on the bridge, the host is no longer a gateway.
         for (const bridge of new Set(hidden.map(({ owner }) => owner.interface))) await passFirewalls(bridge);
       });
-      for (const { network } of hidden) await releaseIfHidden(ports.networks.find(network));
+      for (const { network } of hidden) await releaseIfHidden(deps.networks.find(network));
       return hidden.map(({ cidr }) => cidr);
     },
 
     async gateway(requested, masquerade, name) {
-      const network = ports.networks.get(name ?? defaultNetworkName);
+      const network = deps.networks.get(name ?? defaultNetworkName);
       // `settingsChanged` may be a moment late.
       const withIpv6 = await forwardsIpv6(options.mtu);
       const key = JSON.stringify([requested, masquerade, withIpv6, network.number, network.subnet]);
@@ -350,7 +350,7 @@ export function exposureOf(ports: ExposurePorts, options: ExposureOptions): Expo
 
     async begin(attached) {
       await restore(attached).catch(notBegun);
-      ports.kernel.watch(settingsChanged);
+      deps.kernel.watch(settingsChanged);
     },
   };
 }

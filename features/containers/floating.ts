@@ -31,7 +31,7 @@ const reconcileEveryMs = 5_000;
 export class FloatingAddresses {
   readonly name = "floating addresses";
   readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: () => this.#reconcile() }];
-  readonly #ports: FeatureContext;
+  readonly #deps: FeatureContext;
   /** The containers that may use further addresses, by interface. */
   readonly #containers = new Map<string, Container>();
   readonly #inTurn = oneAtATime();
@@ -40,8 +40,8 @@ export class FloatingAddresses {
   #borrowed: string | undefined;
   #failure: string | undefined;
 
-  constructor(ports: FeatureContext) {
-    this.#ports = ports;
+  constructor(deps: FeatureContext) {
+    this.#deps = deps;
   }
 
   begin(attached: readonly Attachment[]): void {
@@ -52,7 +52,7 @@ export class FloatingAddresses {
   async beforeAttach(container: Container, signal?: AbortSignal): Promise<void> {
     if (!container.allowed?.length) return this.afterDetach(container);
     await this.#inTurn(async () => {
-      const own = floatingIn(container, this.#ports.ipam());
+      const own = floatingIn(container, this.#deps.ipam());
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
         const text = `this host's containers would have more than ${floatingMax} floating addresses. Allow fewer`;
         throw apiError("API_REQUEST_INVALID", text, { field: "allowedAddresses" });
@@ -81,14 +81,14 @@ export class FloatingAddresses {
   }
 
   #wanted(): readonly Ipv4[] {
-    const ipam = this.#ports.ipam();
+    const ipam = this.#deps.ipam();
     const all = [...this.#containers.values()].flatMap((container) => floatingIn(container, ipam));
     return [...new Set(all)].toSorted((a, b) => a - b);
   }
 
   /** Also takes over a reservation that ended with its host. */
   async #reconcile(): Promise<void> {
-    const users = this.#ports.addressUsers();
+    const users = this.#deps.addressUsers();
     if (users === undefined || (users.floating.size + this.#containers.size === 0 && this.#borrowed === "")) return;
     await this.#inTurn(async () => {
       await this.#borrow();
@@ -98,19 +98,19 @@ export class FloatingAddresses {
         this.#failure = undefined;
       } catch (error) {
         const reason = (error as Error).message;
-        if (reason !== this.#failure) this.#ports.event(event("warn", "floating-address-not-reserved", { reason }));
+        if (reason !== this.#failure) this.#deps.event(event("warn", "floating-address-not-reserved", { reason }));
         this.#failure = reason;
       }
     });
   }
 
   async #reserve(addresses: readonly Ipv4[], signal?: AbortSignal): Promise<void> {
-    const missing = addresses.filter((address) => this.#ports.addressUsers()?.floating.has(address) !== true);
+    const missing = addresses.filter((address) => this.#deps.addressUsers()?.floating.has(address) !== true);
     if (missing.length === 0) return;
     // A caller of the API may have reserved an address for its container itself.
-    const kept = this.#ports.ipam().allocations.flatMap((one) => (isKept(one.owner) ? one.addresses : []));
+    const kept = this.#deps.ipam().allocations.flatMap((one) => (isKept(one.owner) ? one.addresses : []));
     const claim = (address: Ipv4) => () =>
-      this.#ports.request(
+      this.#deps.request(
         { kind: "claim", owner: floatingOwner, address: { address, prefixLength: 32 }, move: "expect" },
         undefined,
         signal,
@@ -121,15 +121,15 @@ export class FloatingAddresses {
 
   async #borrow(): Promise<void> {
     const addresses = this.#wanted();
-    if (addresses.join() !== this.#borrowed) await this.#ports.request({ kind: "borrow", addresses });
+    if (addresses.join() !== this.#borrowed) await this.#deps.request({ kind: "borrow", addresses });
     this.#borrowed = addresses.join();
   }
 
   async #releaseUnused(): Promise<void> {
-    const { request } = this.#ports;
+    const { request } = this.#deps;
     const wanted = new Set(this.#wanted());
     for (const { address } of await heldBy(request, floatingOwner)) {
-      if (wanted.has(address) || this.#ports.addressUsers()?.floating.get(address)?.length !== 0) continue;
+      if (wanted.has(address) || this.#deps.addressUsers()?.floating.get(address)?.length !== 0) continue;
       await request({ kind: "release", owner: floatingOwner, address });
     }
   }

@@ -31,7 +31,7 @@ import type { Entrances } from "./entrances.ts";
 import { announceAddresses } from "./gateway.ts";
 import { hostAddressIn, hostOwner, isHostExposed } from "./owners.ts";
 
-type HostAddressPorts = FeatureContext & {
+type HostAddressDeps = FeatureContext & {
   readonly entrances: Pick<Entrances, "apply">;
   readonly networks: Pick<Networks, "separate">;
 };
@@ -51,7 +51,7 @@ export class HostAddress {
   readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
   /** Subnet routes set it. */
   isNeededByRoutes = false;
-  readonly #ports: HostAddressPorts;
+  readonly #deps: HostAddressDeps;
   readonly #isAutomatic: boolean;
   #isRunning = false;
   /** Running calls of `take`. Their callers record that they need the address only afterwards. */
@@ -61,8 +61,8 @@ export class HostAddress {
   #failure: { readonly reason: string; readonly at: Millis } | undefined;
 
   /** `isAutomatic`: false if the host takes the address only for `weave expose` and for routes. */
-  constructor(ports: HostAddressPorts, isAutomatic: boolean) {
-    this.#ports = ports;
+  constructor(deps: HostAddressDeps, isAutomatic: boolean) {
+    this.#deps = deps;
     this.#isAutomatic = isAutomatic;
   }
 
@@ -110,8 +110,8 @@ export class HostAddress {
 
   /** Takes the address if the host should have one and the mesh has a ring. Reports a failure, and tries again later. */
   readonly reconcile = sharedTurns(async () => {
-    const { clock } = this.#ports;
-    const { mode, state } = this.#ports.ipam();
+    const { clock } = this.#deps;
+    const { mode, state } = this.#deps.ipam();
     if (!this.#isRunning || mode !== "bridged" || state === "left") return;
     try {
       if (this.#held() !== undefined) await this.#ensure();
@@ -123,7 +123,7 @@ export class HostAddress {
     } catch (error) {
       const reason = (error as Error).message;
       if (this.#isRunning && reason !== this.#failure?.reason)
-        this.#ports.event(event("warn", "host-address-missing", { reason }));
+        this.#deps.event(event("warn", "host-address-missing", { reason }));
       this.#failure = { reason, at: clock.now() };
     }
   });
@@ -131,7 +131,7 @@ export class HostAddress {
   /** Gives the address up if nothing needs it. */
   async releaseIfUnused(): Promise<void> {
     if (this.#held() === undefined || this.#takers > 0 || this.#isWanted()) return;
-    await this.#ports.request({ kind: "release", owner: hostOwner, address: undefined });
+    await this.#deps.request({ kind: "release", owner: hostOwner, address: undefined });
     await this.#declare();
   }
 
@@ -141,21 +141,21 @@ export class HostAddress {
   }
 
   #held(): Cidr | undefined {
-    return hostAddressIn(this.#ports.ipam());
+    return hostAddressIn(this.#deps.ipam());
   }
 
   #isWanted(): boolean {
-    const isAllowed = this.#ports.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
-    return isAllowed && (this.#isAutomatic || this.isNeededByRoutes || isHostExposed(this.#ports.store));
+    const isAllowed = this.#deps.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
+    return isAllowed && (this.#isAutomatic || this.isNeededByRoutes || isHostExposed(this.#deps.store));
   }
 
   /** The route to the range would cut the host off from machines outside the mesh that use the same addresses. */
   async #assertOutsideUnderlay(): Promise<void> {
-    const { range } = this.#ports.settings();
+    const { range } = this.#deps.settings();
     const outside = (await listAddresses()).filter(({ device }) => !device.startsWith(overlayBridge));
     const used = [
       ...outside.map(({ address }) => ipOf(address)),
-      ...this.#ports.underlayPeers(),
+      ...this.#deps.underlayPeers(),
       ...serversIn(resolvConf),
     ];
     const inside = used.flatMap((text) => parseIpv4(text) ?? []).find((address) => cidrContains(range, address));
@@ -168,16 +168,16 @@ export class HostAddress {
 
   /** A router that lost its state first claims the address that the bridge has. If all claims fail, any address will do. */
   readonly #allocate = sharedTurns(async () => {
-    const { request, self, networks } = this.#ports;
-    const subnet = this.#ports.settings().defaultSubnet;
+    const { request, self, networks } = this.#deps;
+    const subnet = this.#deps.settings().defaultSubnet;
     const former = (await listAddresses(overlayBridge))
       .flatMap(({ label, address }) => (label === hostLabel && parseAddressWithPrefix(address)) || [])
       .filter(({ address }) => cidrContains(subnet, address));
-    const used = new Set(this.#ports.ipam().usedAddresses());
+    const used = new Set(this.#deps.ipam().usedAddresses());
     const free = preferredAddresses(self, subnet).filter(
       ({ address }) => !used.has(address) && !networks.separate().some((one) => cidrContains(one.subnet, address)),
     );
-    const hasRing = this.#ports.ipam().range !== undefined;
+    const hasRing = this.#deps.ipam().range !== undefined;
     for (const address of hasRing ? [...former, ...free.slice(0, claimsMax)] : [])
       if (this.#held() === undefined)
         await request({ kind: "claim", owner: hostOwner, address }, claimMs).catch(() => {});
@@ -186,12 +186,12 @@ export class HostAddress {
 
   /** The guard comes before the address, and goes after it. */
   readonly #declare = sharedTurns(async () => {
-    const { entrances, kernel } = this.#ports;
+    const { entrances, kernel } = this.#deps;
     const address = this.#held();
     const text = address === undefined ? "" : formatCidr(address);
     if (text === this.#declared || !this.#isRunning) return;
     if (address !== undefined) await entrances.apply();
-    await kernel.set(this.name, stateOf(address, this.#ports.settings().range));
+    await kernel.set(this.name, stateOf(address, this.#deps.settings().range));
     await (address === undefined ? entrances.apply() : announceAddresses(overlayBridge));
     this.#declared = text;
   });

@@ -29,7 +29,7 @@ import {
 } from "./migration-targets.ts";
 import { isMachine, machineOwner } from "./owners.ts";
 
-interface VirtualMachinesPorts extends FeatureContext {
+interface VirtualMachinesDeps extends FeatureContext {
   readonly policy: {
     /** Waits for the pod's object; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
     podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined>;
@@ -49,7 +49,7 @@ const expectEveryMs: Millis = 10_000;
 export class VirtualMachines {
   readonly name = "virtual machines";
   readonly tasks: readonly Task[] = [{ everyMs: lookEveryMs, run: () => this.#follow() }];
-  readonly #ports: VirtualMachinesPorts;
+  readonly #deps: VirtualMachinesDeps;
   readonly #inTurn = oneAtATime();
   /** By the name of the port. */
   readonly #here = new Map<string, Interface & Pick<Attachment, "pod"> & { readonly address: Cidr }>();
@@ -64,8 +64,8 @@ export class VirtualMachines {
   #offered = "";
   #refusal = "";
 
-  constructor(ports: VirtualMachinesPorts) {
-    this.#ports = ports;
+  constructor(deps: VirtualMachinesDeps) {
+    this.#deps = deps;
   }
 
   async begin(attached: readonly Attachment[]): Promise<void> {
@@ -90,9 +90,9 @@ export class VirtualMachines {
 
   /** Undefined: the pod runs no machine that can move. In a routed mesh none can. @throws POLICY_POD_UNKNOWN */
   async podOf(uid: string, signal: AbortSignal): Promise<MachinePod | undefined> {
-    const object = await this.#ports.policy.podObject(uid, signal);
+    const object = await this.#deps.policy.podObject(uid, signal);
     const [pod] = object === undefined ? [] : machinePodOf(object);
-    return pod !== undefined && this.#ports.ipam().mode === "routed" ? undefined : pod;
+    return pod !== undefined && this.#deps.ipam().mode === "routed" ? undefined : pod;
   }
 
   /**
@@ -104,9 +104,9 @@ export class VirtualMachines {
     requested: AddressRequest,
     signal: AbortSignal | undefined,
   ): Promise<Cidr> {
-    const { request } = this.#ports;
+    const { request } = this.#deps;
     const owner = machineOwner(pod.machine);
-    const [reported] = (this.#ports.policy.machinePods() ?? [])
+    const [reported] = (this.#deps.policy.machinePods() ?? [])
       .flatMap(machinePodOf)
       .filter(({ machine, tag }) => machine === pod.machine && tag !== pod.tag)
       .flatMap(({ addresses }) => addresses.map(ipv4Of))
@@ -142,10 +142,10 @@ export class VirtualMachines {
     await this.#forgetGonePorts();
     if (this.#here.size === 0 && !this.#mayHold) return;
     const arrived = this.#targets.size > 0 ? await listMigrationPorts("arrived") : new Set();
-    const { request } = this.#ports;
-    const { allocations } = this.#ports.ipam();
+    const { request } = this.#deps;
+    const { allocations } = this.#deps.ipam();
     this.#mayHold = this.#here.size + this.#claiming.size > 0 || allocations.some(({ owner }) => isMachine(owner));
-    const pods = this.#ports.policy.machinePods();
+    const pods = this.#deps.policy.machinePods();
     if (pods === undefined) return;
     const ports = Array.from(this.#here, ([name, { pod, address }]) => {
       return { name, pod, address, isTarget: this.#targets.has(name), hasArrived: arrived.has(name) };
@@ -169,11 +169,11 @@ export class VirtualMachines {
   async #take(claim: MachineClaim): Promise<void> {
     const facts = { container: claim.owner.container, address: formatCidr(claim.address) };
     try {
-      await this.#ports.request({ kind: "claim", ...claim }, undefined, this.#closed.signal);
-      this.#ports.event(event("info", "machine-arrived", facts));
+      await this.#deps.request({ kind: "claim", ...claim }, undefined, this.#closed.signal);
+      this.#deps.event(event("info", "machine-arrived", facts));
     } catch (error) {
       const reason = (error as Error).message;
-      if (reason !== this.#refusal) this.#ports.event(event("warn", "claim-refused", { ...facts, reason }));
+      if (reason !== this.#refusal) this.#deps.event(event("warn", "claim-refused", { ...facts, reason }));
       this.#refusal = reason;
       await sleep(lookEveryMs, undefined, { ref: false });
     }
@@ -181,7 +181,7 @@ export class VirtualMachines {
 
   /** A refusal is normal: a source's port outlasts its pod's object. */
   async #expect(claim: MachineClaim): Promise<void> {
-    await this.#ports.request({ kind: "claim", ...claim }, undefined, this.#closed.signal).catch(() => {});
+    await this.#deps.request({ kind: "claim", ...claim }, undefined, this.#closed.signal).catch(() => {});
     await sleep(expectEveryMs, undefined, { ref: false });
   }
 
@@ -206,9 +206,9 @@ export class VirtualMachines {
   }
 
   #declare(): Promise<void> {
-    const gateway = { mac: this.#ports.mac, ranges: rangesOf(this.#ports.ipam()) };
+    const gateway = { mac: this.#deps.mac, ranges: rangesOf(this.#deps.ipam()) };
     const isNeeded = this.#targets.size + this.#arrived.size > 0;
-    return this.#ports.kernel.set(this.name, {
+    return this.#deps.kernel.set(this.name, {
       tables: [isNeeded ? migrationTable(this.#targets, gateway) : noMigrations],
     });
   }

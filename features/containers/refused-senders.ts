@@ -81,11 +81,11 @@ function remedy({ containerId, runtimeId, interface: name, tag, network }: Attac
 export class RefusedSenders {
   readonly name = "refused senders";
   readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: () => this.#look() }];
-  readonly #ports: Pick<FeatureContext, "event" | "store">;
+  readonly #deps: Pick<FeatureContext, "event" | "store">;
   #told: ReadonlySet<string> = new Set();
 
-  constructor(ports: Pick<FeatureContext, "event" | "store">) {
-    this.#ports = ports;
+  constructor(deps: Pick<FeatureContext, "event" | "store">) {
+    this.#deps = deps;
   }
 
   /** Only logs the refusals. */
@@ -98,12 +98,12 @@ export class RefusedSenders {
     const refusals =
       refused.length === 0
         ? []
-        : refusalsAmong(await listAttached(), refused, (one) => descriptionOf(this.#ports.store, one));
+        : refusalsAmong(await listAttached(), refused, (one) => descriptionOf(this.#deps.store, one));
     for (const { container, interface: name, mac, address, text } of refusals)
       if (!this.#told.has(text))
-        this.#ports.event(
+        this.#deps.event(
           event("warn", "sender-refused", {
-            container: containerName(this.#ports.store, { containerId: container }),
+            container: containerName(this.#deps.store, { containerId: container }),
             interface: name,
             mac,
             address,

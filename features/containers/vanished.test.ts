@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest";
 import { detachContainers } from "../../host/attach.ts";
 import { sharedTurns } from "../../host/turns.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
-import { type AttachPorts, containersOf, goneAfterMs } from "./attach.ts";
+import { type AttachDeps, containersOf, goneAfterMs } from "./attach.ts";
 
 vi.mock("../../host/attach.ts", () => ({ detachContainers: vi.fn(() => nextTurn()) }));
 vi.mock("../../host/attachment.ts", async (original) => ({
@@ -16,7 +16,7 @@ test("300 vanished containers cost two changes of the rules, and one that came b
   const held = new Set(Array.from({ length: 301 }, (_, at) => `c${at}`));
   const computeRules = vi.fn(async () => {});
   let now = 0;
-  const ports = {
+  const deps = {
     ipam: () => ({
       allocations: Array.from(held, (container) => ({ owner: { container, interface: "eth0" }, addresses: [] })),
     }),
@@ -26,8 +26,8 @@ test("300 vanished containers cost two changes of the rules, and one that came b
     clock: { now: () => now },
     store: new Map(),
     event: () => {},
-  } as unknown as AttachPorts;
-  const containers = containersOf(ports, { mtu: 1_400, mac: "" });
+  } as unknown as AttachDeps;
+  const containers = containersOf(deps, { mtu: 1_400, mac: "" });
   await containers.sweep({ interfaces: false });
   expect(held.size).toBe(301);
   now += goneAfterMs;

@@ -4,15 +4,15 @@ import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
-import { HostNames, type NamesPorts } from "./host-names.ts";
+import { HostNames, type NamesDeps } from "./host-names.ts";
 import { namePages } from "./registration-pages.ts";
 
 const self = "a".repeat(64) as PeerKey;
 
 function namesOn(
   told: Map<string, Uint8Array | undefined>,
-  addressOwners: () => ReturnType<NamesPorts["ipam"]>["addressOwners"] = () => undefined,
-  isAdmin: NamesPorts["isAdmin"] = () => true,
+  addressOwners: () => ReturnType<NamesDeps["ipam"]>["addressOwners"] = () => undefined,
+  isAdmin: NamesDeps["isAdmin"] = () => true,
 ): HostNames {
   const options = { domain: "weave.internal", ttl: 1, listenAt: [] };
   return new HostNames(options, {

@@ -45,7 +45,7 @@ export interface NamesOptions {
   readonly listenAt: readonly string[];
 }
 
-export interface NamesPorts
+export interface NamesDeps
   extends Pick<FeatureContext, "self" | "values" | "share" | "host" | "check" | "isAdmin" | "attached" | "event"> {
   /** The mesh's addresses; undefined before the mesh has a ring. */
   ipam(): {
@@ -57,7 +57,7 @@ export interface NamesPorts
   readonly networks: Pick<Networks, "usedHere" | "find">;
 }
 
-type AddressOwners = ReturnType<NamesPorts["ipam"]>["addressOwners"];
+type AddressOwners = ReturnType<NamesDeps["ipam"]>["addressOwners"];
 
 /** Names that a host shares. */
 interface HostPages {
@@ -77,7 +77,7 @@ export class HostNames {
   readonly name = "names";
   readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: (changed) => this.#look(changed) }];
   readonly #options: NamesOptions;
-  readonly #ports: NamesPorts;
+  readonly #deps: NamesDeps;
   readonly #service: NameService;
   readonly #own = new RegistrationPages();
   /** Owners that got a name after the current listing of containers began. */
@@ -100,13 +100,13 @@ export class HostNames {
   #failures = "";
   #started: Promise<void> | undefined;
 
-  constructor(options: NamesOptions, ports: NamesPorts) {
+  constructor(options: NamesOptions, deps: NamesDeps) {
     this.#options = options;
-    this.#ports = ports;
-    this.#approvals = nameApprovals.on(ports);
-    this.#stored = new Map([...ports.values.all()].filter(([name]) => namePages.keyOf(name)?.host === ports.self));
+    this.#deps = deps;
+    this.#approvals = nameApprovals.on(deps);
+    this.#stored = new Map([...deps.values.all()].filter(([name]) => namePages.keyOf(name)?.host === deps.self));
     this.#service = new NameService(options, (pages) =>
-      ports.check([...new Set(pages.flatMap((page) => namePages.keyOf(page)?.host ?? []))]),
+      deps.check([...new Set(pages.flatMap((page) => namePages.keyOf(page)?.host ?? []))]),
     );
   }
 
@@ -118,7 +118,7 @@ export class HostNames {
   /** Starts with the attached containers, and withdraws the names of all others. */
   async begin(attached: readonly Attachment[]): Promise<void> {
     for (const one of attached) this.#saw(one.containerId, addressesOn(one));
-    this.update(Array.from(this.#ports.values.all(), ([name]) => name));
+    this.update(Array.from(this.#deps.values.all(), ([name]) => name));
     // A refused page must not stop the launch. The periodic task tries it again, and reports the failure.
     await this.recall().catch(ignoring("ROUTER_FENCED")).catch(ignoring("SHARED_VALUES_FULL"));
     await this.keep(async () => attached);
@@ -144,7 +144,7 @@ export class HostNames {
     return isNamed || this.#fresh.size > 0;
   }
 
-  readonly #keepAttached = sharedTurns(() => this.keep(this.#ports.attached));
+  readonly #keepAttached = sharedTurns(() => this.keep(this.#deps.attached));
 
   /** The task would miss a container that is attached again at once, and leave it its former names. It retries after a failure. */
   afterDetach({ containerId }: Pick<Attachment, "containerId">): void {
@@ -153,14 +153,14 @@ export class HostNames {
 
   /** Gives each container's networks to the name server. Without separate networks it does not ask the kernel. */
   readonly readClients = sharedTurns(async () => {
-    const { ipv6Prefix } = this.#ports.ipam();
-    const subnets = this.#ports.networks
+    const { ipv6Prefix } = this.#deps.ipam();
+    const subnets = this.#deps.networks
       .usedHere()
       .flatMap(({ number, name, subnet }) => [
         { network: number, name, range: formatCidr(subnet) },
         ...(ipv6Prefix === undefined ? [] : [{ network: number, name, range: ipv6Of(ipv6Prefix, subnet) }]),
       ]);
-    this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await this.#ports.attached(), subnets));
+    this.#service.setClients(subnets.length === 0 ? noClients : clientsOf(await this.#deps.attached(), subnets));
   });
 
   /** The network that an address is on. Addresses outside the mesh count as the default network's. */
@@ -176,7 +176,7 @@ export class HostNames {
     const changed = [...this.#toRecall];
     this.#toRecall.clear();
     for (const name of changed) {
-      const value = this.#ports.values.get(name);
+      const value = this.#deps.values.get(name);
       const stored = this.#stored.get(name);
       this.#stored.delete(name);
       if (stored === undefined && isSame(value, this.#shared.get(name))) continue;
@@ -260,9 +260,9 @@ export class HostNames {
     const [first = ""] = addresses;
     const known = [...this.#own.values()].find((one) => one.owner === owner && one.addresses.includes(first));
     const name = given ?? known?.name ?? nameFor(nickname, this.#options.domain);
-    const { addressOwners } = this.#ports.ipam();
+    const { addressOwners } = this.#deps.ipam();
     // Most containers cannot reach an address outside the mesh.
-    if (given === undefined && !addresses.every((one) => addressOwners?.isOwner(this.#ports.self, one)))
+    if (given === undefined && !addresses.every((one) => addressOwners?.isOwner(this.#deps.self, one)))
       return known?.name;
     const refusal = this.refusalOf({ name, addresses });
     if (refusal !== undefined) throw refusal;
@@ -286,7 +286,7 @@ export class HostNames {
 
   /** Names of this host's containers that other hosts ignore. */
   warnings(): readonly string[] {
-    const [{ self }, { domain }] = [this.#ports, this.#options];
+    const [{ self }, { domain }] = [this.#deps, this.#options];
     const publisher = this.#publisher(self, undefined);
     const ignored = [...this.#own.values()].filter(
       (one) => !one.name.endsWith(`.${domain}`) && !countsOutside(one, domain, publisher),
@@ -313,9 +313,9 @@ export class HostNames {
 
   /** Why DNS servers would ignore this name of this host, or one of its addresses; undefined: they would not. */
   refusalOf(registration: Pick<Registration, "name" | "addresses">): Error | undefined {
-    const { self } = this.#ports;
-    const publisher = this.#publisher(self, this.#ports.ipam().addressOwners);
-    return refusalOf(registration, publisher, this.#ports.host(self)?.name ?? "HOST");
+    const { self } = this.#deps;
+    const publisher = this.#publisher(self, this.#deps.ipam().addressOwners);
+    return refusalOf(registration, publisher, this.#deps.host(self)?.name ?? "HOST");
   }
 
   /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
@@ -386,16 +386,16 @@ export class HostNames {
 
   /** Reads these values, which changed. */
   update(names: Iterable<string>): void {
-    const { addressOwners } = this.#ports.ipam();
+    const { addressOwners } = this.#deps.ipam();
     const changed = [...names];
     const approved = new Set(this.#approvals.update(changed).map(({ host }) => host));
     for (const name of changed) {
       const host = namePages.keyOf(name)?.host;
       if (host === undefined) continue;
-      if (host === this.#ports.self) this.#toRecall.add(name);
+      if (host === this.#deps.self) this.#toRecall.add(name);
       const known = this.#hosts.get(host) ?? { pages: new Map(), isAway: undefined, isAdmin: false };
       this.#hosts.set(host, known);
-      known.pages.set(name, namePages.read(this.#ports.values.get(name)) ?? []);
+      known.pages.set(name, namePages.read(this.#deps.values.get(name)) ?? []);
       this.#serve(host, known, [name], addressOwners);
     }
     for (const host of approved) {
@@ -408,7 +408,7 @@ export class HostNames {
 
   /** Checks which addresses have new owners, and which hosts joined or left. */
   ownersChanged(): void {
-    const { addressOwners } = this.#ports.ipam();
+    const { addressOwners } = this.#deps.ipam();
     const hasNewOwners = addressOwners !== this.#addressOwners;
     this.#addressOwners = addressOwners;
     for (const [host, known] of this.#hosts)
@@ -426,8 +426,8 @@ export class HostNames {
 
   /** Sends the changed pages to the name server, or all pages of a host that joined, left, or changed its role. */
   #serve(host: PeerKey, known: HostPages, changed: Iterable<string>, owners: AddressOwners): void {
-    const isAway = this.#ports.host(host)?.isAway;
-    const isAdmin = this.#ports.isAdmin(host);
+    const isAway = this.#deps.host(host)?.isAway;
+    const isAdmin = this.#deps.isAdmin(host);
     const pages = isAway === known.isAway && isAdmin === known.isAdmin ? changed : [...known.pages.keys()];
     known.isAway = isAway;
     known.isAdmin = isAdmin;
@@ -445,7 +445,7 @@ export class HostNames {
   #publisher(host: PeerKey, owners: AddressOwners): Publisher {
     return {
       owns: (address) => owners?.isOwner(host, address),
-      isApproved: (name) => this.#ports.isAdmin(host) || this.#approvals.get(approvalKey(host, name)) !== undefined,
+      isApproved: (name) => this.#deps.isAdmin(host) || this.#approvals.get(approvalKey(host, name)) !== undefined,
     };
   }
 
@@ -455,7 +455,7 @@ export class HostNames {
   }
 
   async #listen(): Promise<void> {
-    const { range, ipv6Prefix } = this.#ports.ipam();
+    const { range, ipv6Prefix } = this.#deps.ipam();
     const ranges = [range && formatCidr(range), ipv6Prefix && formatIpv6Prefix(ipv6Prefix)].flatMap((one) => one ?? []);
     await this.#service.listen(this.#options.listenAt, ranges);
   }
@@ -478,7 +478,7 @@ export class HostNames {
   viewOf({ network, owner, name, addresses, services, alias, unhealthy }: Registration): RegisteredName {
     const registration = { owner, name, addresses, services, ...(alias && { alias }), ...(unhealthy && { unhealthy }) };
     if (network === defaultNetwork) return registration;
-    return { ...registration, network: this.#ports.networks.find(network)?.name ?? String(network) };
+    return { ...registration, network: this.#deps.networks.find(network)?.name ?? String(network) };
   }
 
   status(): NamesView {
@@ -508,7 +508,7 @@ export class HostNames {
   }
 
   #hostView(key: PeerKey): { readonly name: string; readonly nickname: string } {
-    const { name = "", nickname = "" } = this.#ports.host(key) ?? {};
+    const { name = "", nickname = "" } = this.#deps.host(key) ?? {};
     return { name, nickname };
   }
 
@@ -536,7 +536,7 @@ export class HostNames {
     const sharing = this.#sharing.then(async () => {
       let failure: Error | undefined;
       for (const [page, value] of pages)
-        await this.#sharePage(namePages.nameOf({ host: this.#ports.self, id: String(page) }), value).catch(
+        await this.#sharePage(namePages.nameOf({ host: this.#deps.self, id: String(page) }), value).catch(
           (error: Error) => {
             // The next call tries it again. The other pages may withdraw names, and must not wait for that.
             this.#own.recall(page);
@@ -552,7 +552,7 @@ export class HostNames {
   async #sharePage(name: string, value: Uint8Array | undefined): Promise<void> {
     if (!isShareable(name, value)) throw invalid("", "this host's names and addresses exceed the limit of 128 KiB");
     this.#shared.set(name, value);
-    if (!isSame(this.#ports.values.get(name), value)) await this.#ports.share(name, value);
+    if (!isSame(this.#deps.values.get(name), value)) await this.#deps.share(name, value);
   }
 
   #warn(): void {
@@ -561,7 +561,7 @@ export class HostNames {
     if (told === this.#failures) return;
     this.#failures = told;
     for (const [address, reason] of Object.entries(failures))
-      this.#ports.event(event("warn", "names-not-served", { address, reason }));
+      this.#deps.event(event("warn", "names-not-served", { address, reason }));
   }
 }
 

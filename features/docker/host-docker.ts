@@ -21,7 +21,7 @@ import { readDockerDns, redirectDockerDns, removeDockerDns } from "./docker-dns.
 import { containerOnMesh, containersOnMesh } from "./names.ts";
 import { DockerNetworkKeeper } from "./network.ts";
 import { DockerNetworkNames, type NamesStore } from "./network-names.ts";
-import { DockerResolvers, type ResolverPorts } from "./resolvers.ts";
+import { DockerResolvers, type ResolverDeps } from "./resolvers.ts";
 
 export interface DockerOptions {
   /** The router's API. */
@@ -31,8 +31,8 @@ export interface DockerOptions {
   readonly store: NamesStore;
 }
 
-export interface DockerPorts {
-  readonly names: ResolverPorts;
+export interface DockerDeps {
+  readonly names: ResolverDeps;
   /** The subnet of the network `weave`, as `10.32.0.0/12`; undefined: a routed mesh has no such network. */
   subnet(): string | undefined;
   /** Creates a separate network of the mesh, unless it exists. */
@@ -69,7 +69,7 @@ export class HostDocker {
   ];
   readonly networks: DockerNetworkNames;
   readonly #options: DockerOptions;
-  readonly #ports: DockerPorts;
+  readonly #deps: DockerDeps;
   /** Undefined: this host runs no DNS server. */
   readonly #resolvers: DockerResolvers | undefined;
   readonly #network = new DockerNetworkKeeper();
@@ -85,11 +85,11 @@ export class HostDocker {
   #redirected = "";
   #isClosed = false;
 
-  constructor(options: DockerOptions, ports: DockerPorts) {
+  constructor(options: DockerOptions, deps: DockerDeps) {
     this.networks = new DockerNetworkNames(options.store);
     this.#options = options;
-    this.#ports = ports;
-    this.#resolvers = options.domain === undefined ? undefined : new DockerResolvers(ports.names);
+    this.#deps = deps;
+    this.#resolvers = options.domain === undefined ? undefined : new DockerResolvers(deps.names);
   }
 
   async begin(attached: readonly Attachment[]): Promise<void> {
@@ -133,13 +133,13 @@ export class HostDocker {
     await this.#resolvers?.reconcile(interfaces || ports);
     if (this.#unfollow === undefined && !(await this.#follow())) return;
     for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
-    const subnet = this.#ports.subnet();
+    const subnet = this.#deps.subnet();
     const before = this.#network.trouble;
     if (subnet !== undefined && !this.#isClosed && (await this.#network.keep(subnet, this.#options.socket)))
-      this.#ports.event(event("info", "docker-network-created", { subnet }));
+      this.#deps.event(event("info", "docker-network-created", { subnet }));
     const reason = this.#network.trouble;
     if (reason !== undefined && reason !== before)
-      this.#ports.event(event("warn", "docker-network-missing", { reason }));
+      this.#deps.event(event("warn", "docker-network-missing", { reason }));
   }
 
   /** False: no Docker answers. */
@@ -168,11 +168,11 @@ export class HostDocker {
       const { container, oldName } = fieldsAt(actor, "Attributes");
       if (happened["Action"] === "create" || happened["Action"] === "destroy") {
         if (happened["Type"] === "container" && happened["Action"] === "destroy")
-          this.#ports.forget(String(actor["ID"]));
+          this.#deps.forget(String(actor["ID"]));
         if (happened["Type"] !== "network") return;
         if (happened["Action"] === "destroy") this.#network.doubt();
         await this.#networkChanged(actor["ID"]);
-        return this.#ports.allowForwarding();
+        return this.#deps.allowForwarding();
       }
       // The container may have a bridge that is new.
       await this.#redirect();
@@ -189,10 +189,10 @@ export class HostDocker {
   /** Creates the mesh's network for a new one of Docker, so that `weave network ls` shows it before its first container starts. */
   async #networkChanged(id: unknown): Promise<void> {
     const { name, subnet } = (await this.networks.read()).find((one) => one.id === id) ?? {};
-    if (name === undefined || (subnet !== undefined && formatCidr(subnet) === this.#ports.subnet())) return;
-    await this.#ports
+    if (name === undefined || (subnet !== undefined && formatCidr(subnet) === this.#deps.subnet())) return;
+    await this.#deps
       .createNetwork(name, subnet)
-      .catch(({ message: reason }: Error) => this.#ports.event(event("warn", "docker-network-missing", { reason })));
+      .catch(({ message: reason }: Error) => this.#deps.event(event("warn", "docker-network-missing", { reason })));
   }
 
   /** After a failure the next check subscribes again, and reads all containers. */
@@ -200,7 +200,7 @@ export class HostDocker {
     try {
       await work();
     } catch (error) {
-      this.#ports.event(event("warn", "docker-names-missing", { reason: (error as Error).message }));
+      this.#deps.event(event("warn", "docker-names-missing", { reason: (error as Error).message }));
       setTimeout(this.#unfollow ?? (() => {}), sweepMs).unref();
     }
   }
@@ -211,9 +211,9 @@ export class HostDocker {
       if (container === undefined || this.#isClosed) return;
       // Names first: they carry the health, which the names from labels need.
       const applied = container.endpoints.map(async ({ attachment, names }) => {
-        const published = this.#ports.publish(attachment, names, former, container.isHealthy);
+        const published = this.#deps.publish(attachment, names, former, container.isHealthy);
         await published.catch(() => {});
-        if (!(await this.#ports.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
+        if (!(await this.#deps.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
         await published;
       });
       await Promise.all([...applied, this.#resolvers?.update(container)]);
@@ -249,7 +249,7 @@ export class HostDocker {
   /** Never fails: containers must start even if they cannot find names. */
   #redirect(): Promise<void> {
     const report = ({ message }: Error) =>
-      this.#ports.event(event("warn", "docker-dns-incomplete", { reason: message }));
+      this.#deps.event(event("warn", "docker-dns-incomplete", { reason: message }));
     return this.#inTurn(async () => {
       const [{ domain }, pid] = [this.#options, dockerPid()];
       if (this.#isClosed || this.#usedAt === undefined || domain === undefined || pid === undefined) return;

@@ -12,7 +12,7 @@ import { oneAtATime, queuesByName } from "../../host/turns.ts";
 import type { HostNames } from "../dns/host-names.ts";
 import { type DockerContainer, namesOnNetwork } from "./names.ts";
 
-export type ResolverPorts = Pick<HostNames, "inContainers" | "readClients">;
+export type ResolverDeps = Pick<HostNames, "inContainers" | "readClients">;
 
 interface Sandbox {
   /** The server was not there before the container's first process. */
@@ -24,7 +24,7 @@ interface Sandbox {
 }
 
 export class DockerResolvers {
-  readonly #names: ResolverPorts;
+  readonly #names: ResolverDeps;
   /** By `Attachment.sandbox`. */
   readonly #sandboxes = new Map<string, Sandbox>();
   /** The names on Docker's own networks, by the network's id, until that network changes. */
@@ -34,7 +34,7 @@ export class DockerResolvers {
   /** A sandbox was added after the last listing of interfaces. Its container may have ended before that listing. */
   #hasNew = false;
 
-  constructor(names: ResolverPorts) {
+  constructor(names: ResolverDeps) {
     this.#names = names;
   }
 

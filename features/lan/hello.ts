@@ -5,7 +5,7 @@
  */
 import { concatBytes, fromHex, toHex, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { isSigned, openRecord, type SignatureDomain, signRecord } from "../../gossip/signed-record.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";

@@ -22,7 +22,7 @@ const ratesFreshMs = 2_000;
 
 export class HostMulticast {
   readonly name = "multicast";
-  readonly #ports: FeatureContext;
+  readonly #deps: FeatureContext;
   readonly #shared: ReturnType<typeof memberships.on>;
   readonly #pacing = new Pacing(sharePacing);
   #isOn = false;
@@ -33,24 +33,24 @@ export class HostMulticast {
   readonly #pushed = new Map<number, readonly NetworkGroups[] | undefined>();
   #rates: { readonly at: number; readonly rates: readonly GroupRate[] } | undefined;
 
-  constructor(ports: FeatureContext) {
-    this.#ports = ports;
-    this.#shared = memberships.on(ports);
+  constructor(deps: FeatureContext) {
+    this.#deps = deps;
+    this.#shared = memberships.on(deps);
   }
 
   processMessage(message: FromProcess): void {
     if (message.kind === "state") this.#connected();
     else if (message.kind === "groups") this.#found(message.networks);
     else if (message.kind === "counters") this.#reconcile(message.peers);
-    else if (message.kind === "group-rates") this.#rates = { at: this.#ports.clock.now(), rates: message.rates };
+    else if (message.kind === "group-rates") this.#rates = { at: this.#deps.clock.now(), rates: message.rates };
   }
 
   update(names: ReadonlySet<string>): void {
     for (const { host } of this.#shared.update(names)) {
-      const peer = this.#ports.peers()?.get(host);
+      const peer = this.#deps.peers()?.get(host);
       if (peer === undefined) continue;
       // An older value of ours may come back from other hosts.
-      if (peer.key === this.#ports.self && this.#own !== undefined) this.#shareSoon();
+      if (peer.key === this.#deps.self && this.#own !== undefined) this.#shareSoon();
       else if (this.#pushed.has(peer.shortId)) this.#push(peer);
     }
   }
@@ -61,7 +61,7 @@ export class HostMulticast {
 
   async view(networkName: (network: number) => string): Promise<MulticastView> {
     const [groupPorts, attached] = await Promise.all([listGroupPorts(), listAttached()]);
-    const hosts = [...(this.#ports.datapath.isRouted() ? [] : (this.#ports.peers()?.values() ?? []))]
+    const hosts = [...(this.#deps.datapath.isRouted() ? [] : (this.#deps.peers()?.values() ?? []))]
       .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
       .map(({ key, name, nickname }) => ({
         name,
@@ -69,15 +69,15 @@ export class HostMulticast {
         networks: this.#shared.get({ host: key }),
       }));
     const rates =
-      this.#rates !== undefined && this.#ports.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
-    const named = attached.map((one) => ({ ...one, containerId: containerName(this.#ports.store, one) }));
+      this.#rates !== undefined && this.#deps.clock.now() - this.#rates.at < ratesFreshMs ? this.#rates.rates : [];
+    const named = attached.map((one) => ({ ...one, containerId: containerName(this.#deps.store, one) }));
     return multicastView({ hosts, groupPorts, attached: named, rates }, networkName);
   }
 
   #connected(): void {
-    this.#isOn = !this.#ports.datapath.isRouted();
+    this.#isOn = !this.#deps.datapath.isRouted();
     this.#pushed.clear();
-    if (this.#isOn) this.#ports.datapath.send({ kind: "start-multicast" });
+    if (this.#isOn) this.#deps.datapath.send({ kind: "start-multicast" });
     else this.#found(undefined);
   }
 
@@ -87,23 +87,23 @@ export class HostMulticast {
   }
 
   #shareSoon(): void {
-    const { clock } = this.#ports;
+    const { clock } = this.#deps;
     this.#cancelShare ??= clock.after(Math.max(0, this.#pacing.notBefore - clock.now()), () => this.#share());
   }
 
   #share(): void {
     this.#cancelShare = undefined;
-    const key = { host: this.#ports.self };
+    const key = { host: this.#deps.self };
     const shared = this.#shared.get(key);
-    const allowed = this.#ports.confinement();
+    const allowed = this.#deps.confinement();
     // The process also reports the default network, whose bridge every host has.
     const own = this.#own?.filter(({ network }) => allowed?.some(({ number }) => number === network) ?? true);
     // A host without a value gets all groups anyway.
     const isKnown = this.#own?.some(({ groups }) => groups !== undefined) === true;
     if (shared === undefined ? !isKnown : own !== undefined && this.#shared.has(key, own)) return;
-    this.#pacing.took(this.#ports.clock.now(), this.#ports.peers()?.size);
+    this.#pacing.took(this.#deps.clock.now(), this.#deps.peers()?.size);
     const report = ({ message }: Error) =>
-      this.#ports.event(event("warn", "multicast-groups-not-shared", { reason: message }));
+      this.#deps.event(event("warn", "multicast-groups-not-shared", { reason: message }));
     this.#shared.set(key, own).catch((error: Error) => {
       report(error);
       // An outdated list would keep new listeners from their groups. Without a list this host gets all groups.
@@ -119,7 +119,7 @@ export class HostMulticast {
     if (!this.#isOn) return;
     const hasGroups = new Map(counters.map((one) => [one.peer, one.hasGroups === true]));
     for (const shortId of this.#pushed.keys()) if (!hasGroups.has(shortId)) this.#pushed.delete(shortId);
-    for (const peer of this.#ports.peers()?.values() ?? []) {
+    for (const peer of this.#deps.peers()?.values() ?? []) {
       if (!hasGroups.has(peer.shortId) || !(peer.reachable || peer.stale)) continue;
       const pushed = this.#pushed.get(peer.shortId);
       const isCurrent = this.#pushed.has(peer.shortId) && pushed === this.#shared.get({ host: peer.key });
@@ -130,6 +130,6 @@ export class HostMulticast {
   #push({ key, shortId }: PeerView): void {
     const networks = this.#shared.get({ host: key });
     this.#pushed.set(shortId, networks);
-    this.#ports.datapath.send({ kind: "groups", peer: shortId, networks });
+    this.#deps.datapath.send({ kind: "groups", peer: shortId, networks });
   }
 }

@@ -26,7 +26,7 @@ import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
 import { isolationState } from "./network-isolation.ts";
 import { assertUsable, newNetwork, refused } from "./new-network.ts";
 
-type NetworksPorts = Pick<DatapathContext, "devices"> &
+type NetworksDeps = Pick<DatapathContext, "devices"> &
   Pick<
     FeatureContext,
     | "self"
@@ -70,7 +70,7 @@ const namedMax = 3;
 export class HostNetworks {
   readonly name = "networks";
   readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
-  readonly #ports: NetworksPorts;
+  readonly #deps: NetworksDeps;
   readonly #declarations: ReturnType<typeof declarations.on>;
   /** By holder. A symbol represents an attach that is under way. */
   readonly #holds = new Map<string | symbol, Network>();
@@ -81,9 +81,9 @@ export class HostNetworks {
   /** Until then the devices do not show which networks this host uses. */
   #hasBegun = false;
 
-  constructor(ports: NetworksPorts) {
-    this.#ports = ports;
-    this.#declarations = declarations.on(ports);
+  constructor(deps: NetworksDeps) {
+    this.#deps = deps;
+    this.#declarations = declarations.on(deps);
   }
 
   /** Removes nothing, because holders begin later. */
@@ -100,14 +100,14 @@ export class HostNetworks {
   }
 
   update(names: ReadonlySet<string>): void {
-    if (this.#read(names) && this.#hasBegun && this.#declarations.get({ host: this.#ports.self }) !== undefined)
+    if (this.#read(names) && this.#hasBegun && this.#declarations.get({ host: this.#deps.self }) !== undefined)
       this.#redeclare().catch((error: Error) => this.#report("networks-not-declared", error));
   }
 
   /** Conflicts of the networks that this host uses. */
   warnings(): readonly string[] {
     const mesh = this.#mesh();
-    const used = mesh.all.filter(({ users }) => users.includes(this.#ports.self));
+    const used = mesh.all.filter(({ users }) => users.includes(this.#deps.self));
     return used.flatMap((network) => mesh.conflictsOf(network)).slice(0, namedMax);
   }
 
@@ -118,10 +118,10 @@ export class HostNetworks {
 
   find(nameOrNumber: string | number): Network | undefined {
     if (nameOrNumber === defaultNetworkName || nameOrNumber === defaultNetwork) {
-      return { name: defaultNetworkName, number: defaultNetwork, subnet: this.#ports.settings().defaultSubnet };
+      return { name: defaultNetworkName, number: defaultNetwork, subnet: this.#deps.settings().defaultSubnet };
     }
     // The subnet in which this host gets addresses, whatever other hosts declare.
-    const granted = this.#ports
+    const granted = this.#deps
       .confinement()
       ?.find(({ name, number }) => nameOrNumber === name || nameOrNumber === number);
     if (granted !== undefined) return granted;
@@ -145,7 +145,7 @@ export class HostNetworks {
   /** The separate networks that have a bridge on this host. */
   usedHere(): readonly Network[] {
     const held = [...this.#holds.values()];
-    return this.#ports.devices
+    return this.#deps.devices
       .present()
       .flatMap((number) => held.find((one) => one.number === number) ?? this.find(number) ?? []);
   }
@@ -174,10 +174,10 @@ export class HostNetworks {
       const text = `${JSON.stringify(name)} is not a valid name for a network. Use up to 128 letters, digits and _.- and start with a letter or digit`;
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
-    if (name !== defaultNetworkName) await this.#ports.awaitRing(signal);
+    if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#inTurn(async () => {
-      const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#ports.ipam());
+      const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#deps.ipam());
       if (subnet !== undefined && !isSameSubnet(subnet, network.subnet))
         throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
       if (this.find(name) !== undefined) return network;
@@ -201,8 +201,7 @@ export class HostNetworks {
       throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
     const refusal = (reason: string) =>
       apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
-    if (this.#ports.confinement() !== undefined)
-      throw refusal("this host is confined. Run the command on another host");
+    if (this.#deps.confinement() !== undefined) throw refusal("this host is confined. Run the command on another host");
     // Their records keep its subnet, which another network must not get.
     const confined = this.#confinedTo(name);
     if (confined.length > 0)
@@ -228,13 +227,13 @@ export class HostNetworks {
     this.#assertMayUse(name);
     if (name === defaultNetworkName) return this.get(name);
     // Without the range, a declaration of 0.0.0.0/0 would pass the check.
-    if (this.find(name) !== undefined && this.#ports.ipam().range === undefined) await this.#ports.awaitRing(undefined);
+    if (this.find(name) !== undefined && this.#deps.ipam().range === undefined) await this.#deps.awaitRing(undefined);
     const wasHeld = this.#holds.has(holder);
     try {
       return await this.#inTurn(async () => {
         const network = this.get(name);
         if (!this.usedHere().some((one) => one.name === name))
-          assertUsable(network, this.#mesh(), this.#ports.ipam().range, await this.#ports.attached());
+          assertUsable(network, this.#mesh(), this.#deps.ipam().range, await this.#deps.attached());
         this.#holds.set(holder, network);
         await this.#addDevices(network.number);
         await this.#share(this.#revised());
@@ -271,7 +270,7 @@ export class HostNetworks {
 
   /** The numbers of the networks that have a bridge on this host, the default network first. */
   here(): readonly number[] {
-    return [defaultNetwork, ...this.#ports.devices.present()];
+    return [defaultNetwork, ...this.#deps.devices.present()];
   }
 
   /** `listener` is awaited between a new bridge and its first container, and after a removal. It must not hold or release. */
@@ -287,10 +286,10 @@ export class HostNetworks {
   }
 
   #mesh(): MeshNetworks {
-    const present = this.#ports.present();
+    const present = this.#deps.present();
     if (this.#view?.present === present) return this.#view.mesh;
     const byHost = new Map(this.#declarations.all().map(([{ host }, declared]) => [host, declared]));
-    this.#view = { mesh: new MeshNetworks(byHost, this.#ports.self, present), present };
+    this.#view = { mesh: new MeshNetworks(byHost, this.#deps.self, present), present };
     return this.#view.mesh;
   }
 
@@ -301,7 +300,7 @@ export class HostNetworks {
   readonly #redeclare = sharedTurns(() => this.#inTurn(() => this.#share(this.#revised())));
 
   async #share({ networks, removed }: HostDeclarations): Promise<void> {
-    const key = { host: this.#ports.self };
+    const key = { host: this.#deps.self };
     const kept = networks.slice(0, declarationsMax).toSorted((a, b) => (a.name < b.name ? -1 : 1));
     if (this.#declarations.has(key, { networks: kept, removed })) return;
     await this.#declarations.set(key, { networks: kept, removed });
@@ -309,16 +308,16 @@ export class HostNetworks {
   }
 
   #newId(): string {
-    return toHex(this.#ports.random.bytes(4));
+    return toHex(this.#deps.random.bytes(4));
   }
 
   #nicknameOf(host: PeerKey): string {
-    return this.#ports.host(host)?.nickname || host.slice(0, 12);
+    return this.#deps.host(host)?.nickname || host.slice(0, 12);
   }
 
   /** The display names of the members and open invitations that are confined to a network. */
   #confinedTo(name: string): readonly string[] {
-    const { hosts, invitations } = this.#ports.members();
+    const { hosts, invitations } = this.#deps.members();
     const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);
     return [
       ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => host.nickname || host.name),
@@ -338,14 +337,14 @@ export class HostNetworks {
 
   /** @throws NETWORK_REFUSED */
   #assertMayUse(name: string): void {
-    const granted = this.#ports.confinement();
+    const granted = this.#deps.confinement();
     if (granted === undefined || granted.some((one) => one.name === name)) return;
     throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
   }
 
   async #addDevices(number: number): Promise<void> {
     const isNew = !this.here().includes(number);
-    await this.#ports.devices.ensure(number);
+    await this.#deps.devices.ensure(number);
     if (!isNew) return;
     // Before the bridge has an address, without which the host routes nothing from it.
     await this.#isolate();
@@ -355,10 +354,10 @@ export class HostNetworks {
   async #removeUnused(): Promise<void> {
     // Before the list is read: an attach that ends meanwhile may be missing in it.
     const held = Array.from(this.#holds.values(), ({ number }) => number);
-    const used = new Set([...held, ...(await this.#ports.attached()).map(({ network }) => network)]);
-    const unused = this.#ports.devices.present().filter((number) => !used.has(number));
+    const used = new Set([...held, ...(await this.#deps.attached()).map(({ network }) => network)]);
+    const unused = this.#deps.devices.present().filter((number) => !used.has(number));
     if (unused.length === 0) return;
-    for (const number of unused) await this.#ports.devices.remove(number);
+    for (const number of unused) await this.#deps.devices.remove(number);
     await this.#isolate();
     await this.#share(this.#revised());
     await this.#notify();
@@ -373,7 +372,7 @@ export class HostNetworks {
   }
 
   #isolate(): Promise<void> {
-    return this.#ports.kernel.set("networks", isolationState(this.here(), dockerPid() !== undefined));
+    return this.#deps.kernel.set("networks", isolationState(this.here(), dockerPid() !== undefined));
   }
 
   async #notify(): Promise<void> {
@@ -386,7 +385,7 @@ export class HostNetworks {
   }
 
   #report(name: string, { message }: Error): void {
-    this.#ports.event(event("warn", name, { reason: message }));
+    this.#deps.event(event("warn", name, { reason: message }));
   }
 }
 

@@ -87,7 +87,7 @@ export class HostPolicy {
     { everyMs: recallMs, run: () => this.#recall() },
   ];
   readonly #options: PolicyOptions;
-  readonly #ports: FeatureContext;
+  readonly #deps: FeatureContext;
   /** From the Kubernetes agent, and from the mesh. */
   readonly #handedIn = new Objects();
   readonly #shared = new Objects("mesh");
@@ -106,14 +106,14 @@ export class HostPolicy {
   #cancelAlign = () => {};
   #cancelRest = () => {};
 
-  constructor(options: PolicyOptions, ports: FeatureContext, kernel = realKernel()) {
+  constructor(options: PolicyOptions, deps: FeatureContext, kernel = realKernel()) {
     this.#kernel = kernel;
     this.#options = options;
-    this.#ports = ports;
-    this.#kubernetes = new KubernetesObjects(this.#handedIn, ports.store, (told) => ports.event(told));
-    this.#mesh = new MeshObjects(this.#shared, { ...ports, addressOwners: () => ports.ipam().addressOwners });
-    this.#arrivals = new Arrivals(ports.clock);
-    this.#log = openLog(ports, kernel);
+    this.#deps = deps;
+    this.#kubernetes = new KubernetesObjects(this.#handedIn, deps.store, (told) => deps.event(told));
+    this.#mesh = new MeshObjects(this.#shared, { ...deps, addressOwners: () => deps.ipam().addressOwners });
+    this.#arrivals = new Arrivals(deps.clock);
+    this.#log = openLog(deps, kernel);
     this.#compiler = new Compiler(options.established, this.#log !== undefined);
   }
 
@@ -122,7 +122,7 @@ export class HostPolicy {
     for (const one of attached) this.#here.set(one);
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.isOfKubernetes) this.#mesh.readAll();
-    this.#ports.kernel.watch((changed) => this.#restore(changed));
+    this.#deps.kernel.watch((changed) => this.#restore(changed));
     await this.#settle().catch(() => {});
     this.#hasBegun = true;
     await this.#recall();
@@ -152,7 +152,7 @@ export class HostPolicy {
   /** Reports dropped packets, and retries after a failure. */
   async #look(): Promise<void> {
     for (const packet of this.#log?.take() ?? [])
-      this.#ports.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
+      this.#deps.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
     this.ownersChanged();
     try {
       if (this.#trouble !== undefined) await this.#settle();
@@ -166,7 +166,7 @@ export class HostPolicy {
     if (!changed.table(policyTable.name)) return;
     await this.#kernel.enforcement.doubt();
     await this.#settle();
-    if (this.#isFiltering) this.#ports.event(event("warn", "kernel-restored", { owner: this.name }));
+    if (this.#isFiltering) this.#deps.event(event("warn", "kernel-restored", { owner: this.name }));
   }
 
   /** In force when it returns. @throws HOST_COMMAND_FAILED, HOST_REQUIREMENT_MISSING */
@@ -319,12 +319,12 @@ export class HostPolicy {
       if (tag !== undefined) here.set(tag, here.get(tag)?.concat(one.texts) ?? one.texts);
     }
     this.#objects.place(here);
-    this.#handedIn.setPodRanges(rangesOf(this.#ports.ipam()));
+    this.#handedIn.setPodRanges(rangesOf(this.#deps.ipam()));
     try {
       // Rules of an earlier launch stay in force until the objects are known.
       if (this.#isKnown) await this.#writeRules();
       await this.#filterBridgedFrames();
-      if (this.#trouble !== undefined) this.#ports.event(event("info", "policy-in-force"));
+      if (this.#trouble !== undefined) this.#deps.event(event("info", "policy-in-force"));
       this.#trouble = undefined;
     } catch (error) {
       this.#fails(error as Error);
@@ -335,11 +335,11 @@ export class HostPolicy {
   async #writeRules(): Promise<void> {
     const compiled = this.#compiler.compile(this.#objects);
     await this.#kernel.enforcement.enforce(compiled.rules);
-    await this.#ports.kernel.set(this.name, {
+    await this.#deps.kernel.set(this.name, {
       tables: [groupGuard(this.#closedPorts(compiled), this.#objects.judgesHost)],
     });
     if (compiled.cut.length > 0 && compiled.cut.join() !== this.#compiled?.cut.join())
-      this.#ports.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
+      this.#deps.event(event("warn", "policy-too-long", { pods: compiled.cut.join(" ") }));
     this.#compiled = compiled;
     this.#alignLater();
   }
@@ -354,11 +354,11 @@ export class HostPolicy {
   #alignLater(): void {
     this.#cancelAlign();
     this.#cancelRest();
-    this.#cancelAlign = this.#ports.clock.after(
+    this.#cancelAlign = this.#deps.clock.after(
       alignAfterMs,
       () => void this.#kernel.enforcement.align().catch(() => {}),
     );
-    this.#cancelRest = this.#ports.clock.after(restAfterMs, this.#options.rest);
+    this.#cancelRest = this.#deps.clock.after(restAfterMs, this.#options.rest);
   }
 
   /** Some of this host's pods are isolated. */
@@ -379,7 +379,7 @@ export class HostPolicy {
 
   /** Reports the failure until a later reconciliation succeeds. */
   #fails({ message }: Error): void {
-    if (message !== this.#trouble) this.#ports.event(event("error", "policy-not-enforced", { reason: message }));
+    if (message !== this.#trouble) this.#deps.event(event("error", "policy-not-enforced", { reason: message }));
     this.#trouble = message;
   }
 
@@ -395,17 +395,17 @@ export class HostPolicy {
   /** Need not be awaited: the addresses rest for a minute before reuse. */
   #forgetConnections(addresses: readonly string[]): void {
     Promise.all(addresses.map(this.#kernel.forgetConnections)).catch((error: Error) =>
-      this.#ports.event(event("warn", "connections-not-forgotten", { reason: error.message })),
+      this.#deps.event(event("warn", "connections-not-forgotten", { reason: error.message })),
     );
   }
 }
 
 /** Undefined: the kernel counts dropped packets, and does not report them. */
-function openLog(ports: FeatureContext, kernel: PolicyKernel): DropLog | undefined {
+function openLog(deps: FeatureContext, kernel: PolicyKernel): DropLog | undefined {
   try {
     return kernel.openDropLog(dropGroup);
   } catch (error) {
-    ports.event(event("warn", "policy-drops-untold", { reason: (error as Error).message }));
+    deps.event(event("warn", "policy-drops-untold", { reason: (error as Error).message }));
     return undefined;
   }
 }

@@ -29,7 +29,7 @@ function mesh() {
   const logged: EventOutput["facts"][] = [];
   const hosts = [a, b].map((self) => {
     const objects = new Objects("mesh");
-    const ports = {
+    const deps = {
       self,
       values: { get: (name: string) => told.get(name), all: () => told.entries() },
       share: async (name: string, value: Uint8Array | undefined) => told.set(name, value),
@@ -37,7 +37,7 @@ function mesh() {
       addressOwners: () => addressOwners,
       event: ({ facts }: EventOutput) => logged.push(facts),
     };
-    return { objects, of: new MeshObjects(objects, ports), again: () => new MeshObjects(objects, ports) };
+    return { objects, of: new MeshObjects(objects, deps), again: () => new MeshObjects(objects, deps) };
   });
   const read = new Map<string, Uint8Array | undefined>();
   const known = () => {

@@ -37,14 +37,14 @@ import {
 } from "./objects/shared-values.ts";
 import { PodNames } from "./pod-names.ts";
 
-export interface MeshPorts extends Pick<FeatureContext, "self" | "values" | "share" | "present" | "event"> {
+export interface MeshDeps extends Pick<FeatureContext, "self" | "values" | "share" | "present" | "event"> {
   /** Undefined before the mesh has a ring; the same object until an address has another owner. */
   addressOwners(): Pick<AddressOwners, "isOwner"> | undefined;
 }
 
 interface MeshNow {
-  readonly present: ReturnType<MeshPorts["present"]>;
-  readonly owners: ReturnType<MeshPorts["addressOwners"]>;
+  readonly present: ReturnType<MeshDeps["present"]>;
+  readonly owners: ReturnType<MeshDeps["addressOwners"]>;
 }
 
 /** The containers that a host reports. */
@@ -60,7 +60,7 @@ const refusalsLoggedMax = 20;
 
 export class MeshObjects {
   readonly #objects: Objects;
-  readonly #ports: MeshPorts;
+  readonly #deps: MeshDeps;
   /** This host's containers, by id. */
   readonly #own = new Map<string, Container>();
   /** By id, their labels that do not count. */
@@ -81,10 +81,10 @@ export class MeshObjects {
   #isUsed = false;
   #forgetting: Promise<void> | undefined;
 
-  constructor(objects: Objects, ports: MeshPorts) {
+  constructor(objects: Objects, deps: MeshDeps) {
     this.#objects = objects;
-    this.#ports = ports;
-    this.#stored = hostContainers.read(ports.values.get(this.#ownName))?.containers ?? [];
+    this.#deps = deps;
+    this.#stored = hostContainers.read(deps.values.get(this.#ownName))?.containers ?? [];
   }
 
   get isUsed(): boolean {
@@ -97,7 +97,7 @@ export class MeshObjects {
    * withdrawn.
    */
   async recall(containers: Iterable<string>): Promise<void> {
-    const value = this.#ports.values.get(this.#ownName);
+    const value = this.#deps.values.get(this.#ownName);
     const stored = this.#stored;
     this.#stored = [];
     if (value && value === this.#heard && this.#shared !== undefined && stored.length === 0) return;
@@ -115,7 +115,7 @@ export class MeshObjects {
 
   /** Reads all values, at the start. */
   readAll(): void {
-    this.read(Array.from(this.#ports.values.all(), ([name]) => name));
+    this.read(Array.from(this.#deps.values.all(), ([name]) => name));
   }
 
   /** Reads these values, which changed; false if they are not about policy. */
@@ -130,7 +130,7 @@ export class MeshObjects {
       const host = hostContainers.keyOf(name)?.host;
       if (!(policy || cluster || namespace || host)) continue;
       this.#isUsed = true;
-      const read = objectsIn(name, host === this.#ports.self ? this.#ownValue() : this.#ports.values.get(name));
+      const read = objectsIn(name, host === this.#deps.self ? this.#ownValue() : this.#deps.values.get(name));
       refused.push(...read.refused);
       if (policy) {
         changes.policies.add(policy.id);
@@ -180,7 +180,7 @@ export class MeshObjects {
         : sharedValueOf(valueNameOf(one.policy.metadata), one.policy.spec),
     );
     for (const [at, [name, value]] of values.entries())
-      await this.#ports.share(name, value).catch((error: WeaveError) => {
+      await this.#deps.share(name, value).catch((error: WeaveError) => {
         if (at === 0) throw error;
         const text = `applied only the first ${at} of ${values.length} objects, and not ${name}: ${error.message}`;
         throw new WeaveError(error.code, text, { object: name, manifest: at });
@@ -191,8 +191,8 @@ export class MeshObjects {
   /** False when there is none. */
   async withdraw(policy: PolicyName): Promise<boolean> {
     const name = valueNameOf(policy);
-    if (this.#ports.values.get(name) === undefined) return false;
-    await this.#ports.share(name, undefined);
+    if (this.#deps.values.get(name) === undefined) return false;
+    await this.#deps.share(name, undefined);
     return true;
   }
 
@@ -248,16 +248,16 @@ export class MeshObjects {
   }
 
   uidOf(id: string): string {
-    return uidOf(this.#ports.self, id);
+    return uidOf(this.#deps.self, id);
   }
 
   get #ownName(): string {
-    return hostContainers.nameOf({ host: this.#ports.self });
+    return hostContainers.nameOf({ host: this.#deps.self });
   }
 
   /** A copy of this host can replace the shared value. Our containers keep their labels here all the same, and so their policies. */
   #ownValue(): Uint8Array | undefined {
-    const value = this.#ports.values.get(this.#ownName);
+    const value = this.#deps.values.get(this.#ownName);
     if (this.#own.size + this.#stored.length === 0) return value;
     if (value !== undefined && Buffer.from(value).toString() === this.#shared) return value;
     const all = [...this.#stored, ...(hostContainers.read(value)?.containers ?? []), ...this.#own.values()];
@@ -271,7 +271,7 @@ export class MeshObjects {
     const [name, value] = sharedValueOf(this.#ownName, containers, "the labels of all containers of this host");
     this.#shared = text;
     try {
-      await this.#ports.share(name, containers.length === 0 ? undefined : value);
+      await this.#deps.share(name, containers.length === 0 ? undefined : value);
     } catch (error) {
       // Otherwise the same labels would pass for stored at the next attempt.
       this.#shared = undefined;
@@ -280,7 +280,7 @@ export class MeshObjects {
   }
 
   #meshNow(): MeshNow {
-    return { present: this.#ports.present(), owners: this.#ports.addressOwners() };
+    return { present: this.#deps.present(), owners: this.#deps.addressOwners() };
   }
 
   #setReport(host: PeerKey, pods: readonly PodObject[], { present, owners }: MeshNow, changes: Changes): void {
@@ -325,7 +325,7 @@ export class MeshObjects {
         clusterPolicies: [...changes.clusterPolicies].filter((name) => !this.#clusterPolicies.has(name)),
       },
     });
-    for (const one of [...refused, ...unenforced].slice(0, refusalsLoggedMax)) this.#ports.event(refusalOf(one));
+    for (const one of [...refused, ...unenforced].slice(0, refusalsLoggedMax)) this.#deps.event(refusalOf(one));
   }
 }
 

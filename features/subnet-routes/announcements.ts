@@ -13,7 +13,7 @@ import { type Approval, approvalsIn, routeApprovals } from "./approval.ts";
 import { destinationText, isDefault, overlap } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 
-type AnnouncementsPorts = Pick<FeatureContext, "self" | "values" | "share">;
+type AnnouncementsDeps = Pick<FeatureContext, "self" | "values" | "share">;
 
 export interface HostRoute extends AnnouncedRoute {
   readonly host: PeerKey;
@@ -22,16 +22,16 @@ export interface HostRoute extends AnnouncedRoute {
 }
 
 export class Announcements {
-  readonly #ports: AnnouncementsPorts;
+  readonly #deps: AnnouncementsDeps;
   readonly #announced: ReturnType<typeof announcements.on>;
   readonly #approvals: ReturnType<typeof routeApprovals.on>;
   /** Each change reads this host's value and writes it again. */
   readonly #inTurn = oneAtATime();
 
-  constructor(ports: AnnouncementsPorts) {
-    this.#ports = ports;
-    this.#announced = announcements.on(ports);
-    this.#approvals = routeApprovals.on(ports);
+  constructor(deps: AnnouncementsDeps) {
+    this.#deps = deps;
+    this.#announced = announcements.on(deps);
+    this.#approvals = routeApprovals.on(deps);
   }
 
   /** Reads changed values. False: none of them is about routes. */
@@ -40,7 +40,7 @@ export class Announcements {
   }
 
   own(): Announcement {
-    return this.#announced.get({ host: this.#ports.self }) ?? { address: undefined, routes: [] };
+    return this.#announced.get({ host: this.#deps.self }) ?? { address: undefined, routes: [] };
   }
 
   /** Without routes that overlap the mesh's range. */
@@ -56,7 +56,7 @@ export class Announcements {
 
   /** The subnets of the range for which an admin lets a host's containers route. No host announces these. */
   approvedWithin(range: Cidr): readonly Approval[] {
-    return approvalsIn(this.#ports.values).filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
+    return approvalsIn(this.#deps.values).filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
   }
 
   /** The approved routes whose next hop is an address of their own host. */
@@ -80,7 +80,7 @@ export class Announcements {
       const term = routes.find(isTo(network))?.term ?? (isFirst ? 1 : 0);
       return { address, routes: [...others, { network, twoWay, term }] };
     });
-    await this.approve(this.#ports.self, network).catch(ignoring("NOT_AN_ADMIN"));
+    await this.approve(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN"));
   }
 
   /** @throws ROUTE_UNKNOWN */
@@ -90,7 +90,7 @@ export class Announcements {
       const text = `this host does not announce ${destinationText(network)}. Run the command on the host that weave route ls shows`;
       throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
     });
-    await this.revoke(this.#ports.self, network).catch(ignoring("NOT_AN_ADMIN")).catch(ignoring("ROUTE_UNKNOWN"));
+    await this.revoke(this.#deps.self, network).catch(ignoring("NOT_AN_ADMIN")).catch(ignoring("ROUTE_UNKNOWN"));
   }
 
   /** The host may announce the network later. @throws NOT_AN_ADMIN */
@@ -125,7 +125,7 @@ export class Announcements {
 
   #change(changed: (own: Announcement) => Announcement): Promise<void> {
     return this.#inTurn(async () => {
-      await this.#announced.set({ host: this.#ports.self }, changed(this.own()));
+      await this.#announced.set({ host: this.#deps.self }, changed(this.own()));
     });
   }
 }

@@ -2,11 +2,11 @@
 import type { Entrances } from "../containers/entrances.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { routesHandlers } from "./handlers.ts";
-import { MeshRoutes, type MeshRoutesPorts, routesKernel } from "./mesh-routes.ts";
+import { MeshRoutes, type MeshRoutesDeps, routesKernel } from "./mesh-routes.ts";
 
 export function routesFeature(
   context: FeatureContext,
-  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> } & Pick<MeshRoutesPorts, "hostAddress">,
+  others: { readonly entrances: Pick<Entrances, "apply" | "routes"> } & Pick<MeshRoutesDeps, "hostAddress">,
   machine = routesKernel,
 ): MeshRoutes & Feature {
   const routes = new MeshRoutes({ ...context, ...others, machine });

@@ -34,7 +34,7 @@ export const routesKernel = {
 };
 export type RoutesKernel = typeof routesKernel;
 
-export interface MeshRoutesPorts extends FeatureContext {
+export interface MeshRoutesDeps extends FeatureContext {
   /** Its guard reads `destinations`. */
   readonly entrances: { apply(): Promise<void> };
   readonly hostAddress: Pick<HostAddress, "take" | "isNeededByRoutes">;
@@ -65,7 +65,7 @@ export class MeshRoutes {
     },
   ];
   readonly announcements: Announcements;
-  readonly #ports: MeshRoutesPorts;
+  readonly #deps: MeshRoutesDeps;
   readonly #probes: Probes;
   #cancelProbe: (() => void) | undefined;
   /** The addresses of containers that use routes, by interface. */
@@ -85,17 +85,17 @@ export class MeshRoutes {
   #claimRounds: ReadonlyMap<string, number> = new Map();
   #failure: string | undefined;
 
-  constructor(ports: MeshRoutesPorts) {
-    this.#ports = ports;
-    this.#probes = new Probes(ports.machine.probe);
-    this.announcements = new Announcements(ports);
+  constructor(deps: MeshRoutesDeps) {
+    this.#deps = deps;
+    this.#probes = new Probes(deps.machine.probe);
+    this.announcements = new Announcements(deps);
   }
 
   /** Brings the kernel up to date. @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED, the errors of an allocation */
   readonly apply = sharedTurns(async () => {
-    const { range, mode } = this.#ports.ipam();
+    const { range, mode } = this.#deps.ipam();
     if (!this.#isRunning || range === undefined) return;
-    this.#isUsed ??= await this.#ports.machine.hasRouteGuard();
+    this.#isUsed ??= await this.#deps.machine.hasRouteGuard();
     await (mode === "routed" ? this.#applyRouted(range) : this.#applyBridged(range));
     this.#failure = undefined;
   });
@@ -103,7 +103,7 @@ export class MeshRoutes {
   /** The same, but reports a failure. The task tries again. */
   follow(): Promise<void> {
     return this.apply().catch(({ message }: Error) => {
-      if (message !== this.#failure) this.#ports.event(event("warn", "routes-not-applied", { reason: message }));
+      if (message !== this.#failure) this.#deps.event(event("warn", "routes-not-applied", { reason: message }));
       this.#failure = message;
       this.#applied = undefined;
     });
@@ -114,7 +114,7 @@ export class MeshRoutes {
     for (const container of attached) this.#note(container);
     this.#isRunning = true;
     void this.follow();
-    this.#ports.kernel.watch((changed) => this.#hostChanged(changed));
+    this.#deps.kernel.watch((changed) => this.#hostChanged(changed));
   }
 
   /** The plan depends on the host's own networks. */
@@ -152,17 +152,17 @@ export class MeshRoutes {
   }
 
   elections(): readonly Election[] {
-    return elect(this.announcements.candidates(this.#ports.ipam()), (candidate) => this.answers(candidate));
+    return elect(this.announcements.candidates(this.#deps.ipam()), (candidate) => this.answers(candidate));
   }
 
   answers({ host, address }: Pick<Candidate, "host" | "address">): boolean {
-    return host === this.#ports.self || this.#probes.answers(address);
+    return host === this.#deps.self || this.#probes.answers(address);
   }
 
   /** The addresses to which this host forwards. */
   async destinations(): Promise<Destinations> {
     const { routes } = this.announcements.own();
-    const { range } = this.#ports.ipam();
+    const { range } = this.#deps.ipam();
     if (routes.length === 0 || range === undefined) return { announced: [], twoWay: [], sites: [] };
     const place = { range, ...(await this.#surroundings()) };
     const twoWay = routes.filter((route) => route.twoWay);
@@ -190,16 +190,16 @@ export class MeshRoutes {
   async #applyBridged(range: Cidr): Promise<void> {
     const own = this.announcements.own();
     const isNeeded = own.routes.length + this.elections().length + this.#containers.size > 0;
-    const isAllowed = this.#ports.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
-    this.#ports.hostAddress.isNeededByRoutes = isNeeded;
+    const isAllowed = this.#deps.confinement()?.some(({ number }) => number === defaultNetwork) ?? true;
+    this.#deps.hostAddress.isNeededByRoutes = isNeeded;
     if (!isNeeded || !isAllowed) return this.#removeBridged();
     this.#isUsed = true;
-    const { address } = await this.#ports.hostAddress.take();
+    const { address } = await this.#deps.hostAddress.take();
     const surroundings = await this.#surroundings();
     const elections = this.elections();
     const plan = planOf({
       ...surroundings,
-      self: this.#ports.self,
+      self: this.#deps.self,
       range,
       address,
       own: own.routes,
@@ -207,8 +207,8 @@ export class MeshRoutes {
       containers: [...this.#containers.values()].flat(),
     });
     await this.#change(plan, async () => {
-      await this.#ports.entrances.apply();
-      await this.#ports.machine.setGatewayRoutes(this.#ports.kernel, plan);
+      await this.#deps.entrances.apply();
+      await this.#deps.machine.setGatewayRoutes(this.#deps.kernel, plan);
     });
     await this.#useAddress(address);
     this.#reportGateways(elections);
@@ -219,9 +219,9 @@ export class MeshRoutes {
   async #removeBridged(): Promise<void> {
     if (this.#isUsed !== true) return;
     this.#applied = undefined;
-    await this.#ports.machine.removeGatewayRoutes(this.#ports.kernel);
+    await this.#deps.machine.removeGatewayRoutes(this.#deps.kernel);
     this.#address = undefined;
-    await this.#ports.entrances.apply();
+    await this.#deps.entrances.apply();
     this.#reportGateways([]);
     this.#networks = undefined;
     this.#peers = undefined;
@@ -235,7 +235,7 @@ export class MeshRoutes {
     this.#isUsed = true;
     const forwarded = forwardedBy(routes, { range, ...(await this.#surroundings()) });
     // The control port, and those of the fast path and the tunnels. Containers must not reach them.
-    const hostPorts = [0, 1, 2].map((offset) => this.#ports.port + offset).filter((port) => port <= 65_535);
+    const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
       if (routes.length > 0) await setRouteGuard(routedRouteGuard(forwarded, formatCidr(range), hostPorts));
       await setOutsideNetworks(forwarded);
@@ -255,31 +255,31 @@ export class MeshRoutes {
   }
 
   async #surroundings(): Promise<Surroundings> {
-    this.#networks ??= await this.#ports.machine.ownNetworks();
-    this.#peers ??= [...new Set(this.#ports.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
+    this.#networks ??= await this.#deps.machine.ownNetworks();
+    this.#peers ??= [...new Set(this.#deps.underlayPeers())].toSorted().flatMap((text) => parseIpv4(text) ?? []);
     return { networks: this.#networks, peers: this.#peers };
   }
 
   async #useAddress(address: Ipv4): Promise<void> {
-    if (address !== this.#address) await this.#ports.allowForwarding();
+    if (address !== this.#address) await this.#deps.allowForwarding();
     this.#address = address;
   }
 
   #hearsPeers(): boolean {
-    return this.#ports.datapath.status().peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs);
+    return this.#deps.datapath.status().peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs);
   }
 
   #reportGateways(elections: readonly Election[]): void {
     const gateways = new Map(elections.map(({ network, gateway }) => [destinationText(network), gateway.host]));
     for (const [network, host] of gateways) {
       if (this.#gateways.get(network) === host) continue;
-      this.#ports.event(event("info", "route-gateway", { network, peer: this.#ports.host(host)?.name ?? host }));
+      this.#deps.event(event("info", "route-gateway", { network, peer: this.#deps.host(host)?.name ?? host }));
     }
     this.#gateways = gateways;
   }
 
   #probeLater(): void {
-    if (this.#isRunning) this.#cancelProbe ??= this.#ports.clock.after(probeEveryMs, () => this.#probe());
+    if (this.#isRunning) this.#cancelProbe ??= this.#deps.clock.after(probeEveryMs, () => this.#probe());
   }
 
   /** One round. Only networks with several gateways need probes; without any, the rounds end until the next change. */
@@ -288,8 +288,8 @@ export class MeshRoutes {
     const contested = () => this.elections().filter(({ candidates }) => candidates.length > 1);
     const gateways = new Map<Ipv4, { isPresent: boolean }>();
     for (const { host, address } of contested().flatMap(({ candidates }) => candidates)) {
-      if (host === this.#ports.self || gateways.size >= probedMax) continue;
-      gateways.set(address, { isPresent: this.#ports.host(host)?.isAway === false });
+      if (host === this.#deps.self || gateways.size >= probedMax) continue;
+      gateways.set(address, { isPresent: this.#deps.host(host)?.isAway === false });
     }
     this.#probes.send(gateways);
     if (gateways.size === 0) return;
@@ -303,11 +303,7 @@ export class MeshRoutes {
   /** A host that hears no other host may be the one that failed. It claims nothing, so that the gateway stays. */
   #claim(elections: readonly Election[]): void {
     const claims = elections.flatMap((election) => {
-      const term = termToClaim(
-        election,
-        this.#ports.self,
-        (host) => this.#ports.peers()?.get(host)?.reachable === true,
-      );
+      const term = termToClaim(election, this.#deps.self, (host) => this.#deps.peers()?.get(host)?.reachable === true);
       return term === undefined ? [] : [{ network: election.network, term }];
     });
     const rounds = new Map<string, number>();
@@ -316,7 +312,7 @@ export class MeshRoutes {
       if (count < claimAfterRounds) rounds.set(formatCidr(network), count);
       else
         this.announcements.setTerm(network, term).catch(({ message }: Error) => {
-          this.#ports.event(event("warn", "route-not-claimed", { network: destinationText(network), reason: message }));
+          this.#deps.event(event("warn", "route-not-claimed", { network: destinationText(network), reason: message }));
         });
     }
     this.#claimRounds = rounds;

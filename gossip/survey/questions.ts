@@ -12,7 +12,7 @@ import { event } from "../../base/machine.ts";
 import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { peerNameOf } from "../../crypto/identity.ts";
 import { type Description, outlineOf } from "./description.ts";
 import type { SurveyOutput } from "./survey-types.ts";
@@ -31,7 +31,7 @@ const ageMsPerHost: Millis = (2 * beatMs) / asksPerBeat;
 const keptMs: Millis = 600_000;
 const keptBytesMax = 16 * 1024 * 1024;
 
-interface Ports {
+interface Deps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly roundTripMs: () => Millis;
@@ -55,7 +55,7 @@ export class Questions {
   asked = 0;
   /** The latest last. */
   readonly kept = new Map<PeerKey, Kept>();
-  readonly #ports: Ports;
+  readonly #deps: Deps;
   #present: ReadonlySet<PeerKey> = new Set();
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
   #keptUntil: Millis = Number.NEGATIVE_INFINITY;
@@ -65,8 +65,8 @@ export class Questions {
   /** The last one to each host that is present. */
   #questions = new Map<PeerKey, Question>();
 
-  constructor(ports: Ports) {
-    this.#ports = ports;
+  constructor(deps: Deps) {
+    this.#deps = deps;
   }
 
   peers(present: ReadonlySet<PeerKey>): void {
@@ -100,7 +100,7 @@ export class Questions {
 
   /** Undefined: the answer was not requested, or is not valid. */
   answered(now: Millis, source: PeerKey, answer: Answer): readonly SurveyOutput[] | undefined {
-    const { crypto } = this.#ports;
+    const { crypto } = this.#deps;
     const { nonce, description: bytes } = answer;
     const question = this.#questions.get(source);
     if (question?.nonce === undefined || !bytesEqual(question.nonce, nonce)) return undefined;
@@ -128,9 +128,9 @@ export class Questions {
     );
     const next = due.toSorted((a, b) => askedAt(a) - askedAt(b)).slice(0, asksPerBeat);
     return next.map((to) => {
-      const nonce = this.#ports.random.bytes(nonceBytes);
+      const nonce = this.#deps.random.bytes(nonceBytes);
       const waitMs = this.#owed.delete(to) ? 0 : this.#waitMsOf(to, now);
-      this.#questions.set(to, { at: now, nonce, againAt: now + waitMs + patienceMs + this.#ports.roundTripMs() });
+      this.#questions.set(to, { at: now, nonce, againAt: now + waitMs + patienceMs + this.#deps.roundTripMs() });
       this.asked++;
       return { kind: "unicast", to, payload: encodeMessage({ kind: "question", nonce, waitMs }) };
     });

@@ -10,14 +10,14 @@ import type { Machine } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { Answers } from "./answers.ts";
 import { Questions } from "./questions.ts";
 import type { SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
 import { decodeMessage } from "./wire.ts";
 
-interface SurveyPorts {
+interface SurveyDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   /** True for all hosts of a mesh without admins. */
@@ -32,7 +32,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   readonly #answers: Answers;
   #refused = 0;
 
-  constructor({ crypto, random, isAdmin, roundTripMs = () => 0 }: SurveyPorts, identity: Identity) {
+  constructor({ crypto, random, isAdmin, roundTripMs = () => 0 }: SurveyDeps, identity: Identity) {
     this.#identity = identity;
     this.#questions = new Questions({ crypto, random, roundTripMs });
     this.#answers = new Answers(identity.name, isAdmin);

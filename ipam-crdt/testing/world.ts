@@ -8,7 +8,7 @@ import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import type { MeshMode } from "../genesis.ts";
 import { Ipam } from "../ipam.ts";

@@ -39,7 +39,7 @@ const spacingMs: Millis = 250;
 /** How often to choose without any change: a peer that was replaced may be available now. */
 const chooseEachMs: Millis = 5_000;
 
-export interface ConnectionLimitPorts {
+export interface ConnectionLimitDeps {
   readonly neighbours: Neighbours;
   readonly maker: ConnectionMaker;
   readonly known: {
@@ -56,7 +56,7 @@ export interface ConnectionLimitOptions {
 }
 
 export class ConnectionLimit {
-  readonly #ports: ConnectionLimitPorts;
+  readonly #deps: ConnectionLimitDeps;
   readonly #options: ConnectionLimitOptions;
   readonly #chooser: ConnectionChoice | undefined;
   #choice: Choice = { needed: new Set(), tried: new Set() };
@@ -66,8 +66,8 @@ export class ConnectionLimit {
   #chooseAt: Millis = never;
   #dropNotBefore: Millis = 0;
 
-  constructor(ports: ConnectionLimitPorts, options: ConnectionLimitOptions) {
-    this.#ports = ports;
+  constructor(deps: ConnectionLimitDeps, options: ConnectionLimitOptions) {
+    this.#deps = deps;
     this.#options = options;
     const { connectionLimit, discovery, self } = options;
     if (connectionLimit > 0 && discovery) this.#chooser = new ConnectionChoice(self, connectionLimit);
@@ -88,7 +88,7 @@ export class ConnectionLimit {
 
   /** `changed`: known or reachable peers may have changed. */
   wake(now: Millis, changed: boolean): void {
-    const { maker, known } = this.#ports;
+    const { maker, known } = this.#deps;
     if (!changed && this.#chooseAt > now) return;
     if (changed) maker.tryUnreached(now);
     if (!this.#chooser) {
@@ -114,7 +114,7 @@ export class ConnectionLimit {
   /** Whether there is no room for the authenticated `peer`, which dialled us. */
   isFullFor(connection: Connection, peer: PeerKey): boolean {
     const { connectionLimit } = this.#options;
-    const { neighbours, maker, known } = this.#ports;
+    const { neighbours, maker, known } = this.#deps;
     if (connectionLimit === 0 || connection.outbound) return false;
     const others = neighbours.acceptedPeersBut(peer);
     if (others < connectionLimit || this.#choice.tried.has(peer) || maker.isTarget(peer)) return false;
@@ -130,7 +130,7 @@ export class ConnectionLimit {
   room(): number {
     const { connectionLimit } = this.#options;
     if (connectionLimit === 0) return Number.POSITIVE_INFINITY;
-    const { neighbours, maker } = this.#ports;
+    const { neighbours, maker } = this.#deps;
     let targets = 0;
     for (const peer of neighbours.active.keys()) if (maker.isTarget(peer)) targets++;
     return connectionLimit + headroomFor(connectionLimit) - (neighbours.count - targets);
@@ -144,9 +144,7 @@ export class ConnectionLimit {
 
   /** The mesh is sparse, and we have enough neighbours to be a part of it. */
   get #isWellConnected(): boolean {
-    return (
-      this.isSparse && this.#ports.neighbours.active.size >= Math.min(connectedFrom, this.#options.connectionLimit)
-    );
+    return this.isSparse && this.#deps.neighbours.active.size >= Math.min(connectedFrom, this.#options.connectionLimit);
   }
 
   /**
@@ -156,7 +154,7 @@ export class ConnectionLimit {
   #triedNow(): ReadonlySet<PeerKey> {
     const { tried, needed } = this.#choice;
     if (!this.isSparse || this.#isWellConnected) return tried;
-    const hopeful = [...needed].filter((peer) => !this.#ports.maker.hasFailed(peer));
+    const hopeful = [...needed].filter((peer) => !this.#deps.maker.hasFailed(peer));
     const later = new Set(hopeful.slice(connectedFrom + 1));
     return new Set([...tried].filter((peer) => !later.has(peer)));
   }
@@ -167,14 +165,14 @@ export class ConnectionLimit {
   }
 
   #sendNeeds(now: Millis): void {
-    for (const [peer, connection] of this.#ports.neighbours.active) {
+    for (const [peer, connection] of this.#deps.neighbours.active) {
       const need = this.#needOf(peer);
-      if (need !== connection.ourNeed) this.#ports.neighbours.sendNeed(now, connection, need);
+      if (need !== connection.ourNeed) this.#deps.neighbours.sendNeed(now, connection, need);
     }
   }
 
   #needOf(peer: PeerKey): Need {
-    const { maker, known } = this.#ports;
+    const { maker, known } = this.#deps;
     if (!this.isSparse) return "wanted";
     if (maker.isTarget(peer)) return "named";
     return this.#choice.needed.has(peer) || !known.reaches(peer) ? "wanted" : "none";
@@ -182,7 +180,7 @@ export class ConnectionLimit {
 
   /** Above the limit, closes connections that we do not need, beginning with those that their peers need least. */
   #dropExcess(now: Millis): void {
-    const { neighbours, known } = this.#ports;
+    const { neighbours, known } = this.#deps;
     const excess = neighbours.active.size - this.#options.connectionLimit;
     if (!this.isSparse || excess <= 0) return;
     this.#chooseAt = Math.min(this.#chooseAt, Math.max(now + dropEveryMs, this.#dropNotBefore));

@@ -13,8 +13,8 @@ const refused: ConnectionEnd = { code: "unreachable", message: "refused", byRemo
 
 function makerOf(located: readonly Endpoint[] = [], reaches = () => false): ConnectionMaker {
   const known = { locate: () => located, wasLinked: () => false, reaches };
-  const ports = { random: seededRandom(1), known, secrets: () => [] };
-  return new ConnectionMaker(ports, { self: keyOf(0), defaultPort: 6783, discovery: true });
+  const deps = { random: seededRandom(1), known, secrets: () => [] };
+  return new ConnectionMaker(deps, { self: keyOf(0), defaultPort: 6783, discovery: true });
 }
 
 let nextConnection = 1;

@@ -72,7 +72,7 @@ export class ConnectionMaker {
   readonly #unknownPeerDials: UnknownPeerDials;
 
   constructor(
-    ports: { readonly random: Random; readonly known: PeerLocator; readonly secrets: () => readonly unknown[] },
+    deps: { readonly random: Random; readonly known: PeerLocator; readonly secrets: () => readonly unknown[] },
     options: {
       readonly self: PeerKey;
       readonly defaultPort: number;
@@ -80,10 +80,10 @@ export class ConnectionMaker {
       readonly hasProxy?: boolean | undefined;
     },
   ) {
-    this.#random = ports.random;
-    this.#secrets = ports.secrets;
-    this.#unknownPeerDials = new UnknownPeerDials(ports.random);
-    this.#known = ports.known;
+    this.#random = deps.random;
+    this.#secrets = deps.secrets;
+    this.#unknownPeerDials = new UnknownPeerDials(deps.random);
+    this.#known = deps.known;
     this.#referrals = new Referrals(options.defaultPort);
     this.#self = options.self;
     this.#defaultPort = options.defaultPort;

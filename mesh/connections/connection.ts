@@ -15,7 +15,7 @@ import { printable } from "../../base/printable.ts";
 import type { Millis } from "../../base/time.ts";
 import { never } from "../../base/time.ts";
 import { tunnelLink } from "../../base/tunnel-link.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import {
   type Handshake,
   type HandshakeOutput,
@@ -96,7 +96,7 @@ const dummyAddress = "192.0.0.8";
 
 export type ConnectionState = "connecting" | "handshaking" | "authenticated" | "active" | "ended";
 
-interface ConnectionPorts {
+interface ConnectionDeps {
   readonly crypto: Crypto;
   readonly handshake: Handshake;
   readonly clock: WallClock;
@@ -158,7 +158,7 @@ export class Connection {
   #announced: Extract<Control, { kind: "records" }> | undefined;
 
   constructor(
-    ports: ConnectionPorts,
+    deps: ConnectionDeps,
     options: Pick<Connection, "id" | "outbound" | "ownNonce"> & {
       readonly remote: DialTarget;
       readonly dialMs: Millis;
@@ -166,11 +166,11 @@ export class Connection {
     limits: ConnectionLimits,
     now: Millis,
   ) {
-    this.#crypto = ports.crypto;
-    this.#handshake = ports.handshake;
-    this.#clock = ports.clock;
+    this.#crypto = deps.crypto;
+    this.#handshake = deps.handshake;
+    this.#clock = deps.clock;
     this.#heartbeat = new Heartbeat(options.outbound);
-    this.#slowestMs = ports.slowestMs;
+    this.#slowestMs = deps.slowestMs;
     this.#limits = limits;
     this.id = options.id;
     this.outbound = options.outbound;

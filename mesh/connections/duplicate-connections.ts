@@ -29,7 +29,7 @@ interface Probe {
   readonly answered: Set<Connection>;
 }
 
-export interface DuplicatePorts {
+export interface DuplicateDeps {
   /** Handles the events that a method of the connection returned. */
   run(now: Millis, connection: Connection, events: Iterable<ConnectionEvent>): void;
   accept(now: Millis, connection: Connection): void;
@@ -37,11 +37,11 @@ export interface DuplicatePorts {
 }
 
 export class DuplicateConnections {
-  readonly #ports: DuplicatePorts;
+  readonly #deps: DuplicateDeps;
   readonly #probes = new Map<PeerKey, Probe>();
 
-  constructor(ports: DuplicatePorts) {
-    this.#ports = ports;
+  constructor(deps: DuplicateDeps) {
+    this.#deps = deps;
   }
 
   wakeAt(): Millis {
@@ -67,14 +67,14 @@ export class DuplicateConnections {
       return;
     }
     if (earlierLaunch) {
-      this.#ports.run(now, earlierLaunch, earlierLaunch.close("lost", "the peer restarted"));
-      this.#ports.accept(now, fresh);
+      this.#deps.run(now, earlierLaunch, earlierLaunch.close("lost", "the peer restarted"));
+      this.#deps.accept(now, fresh);
       return;
     }
     const survivor = others.find((other) => compareNonces(other, fresh) < 0);
-    if (!survivor) this.#ports.accept(now, fresh);
+    if (!survivor) this.#deps.accept(now, fresh);
     else if (survivor.state === "active" && now - survivor.activeSince >= crossingMs) this.#probe(now, survivor, fresh);
-    else this.#ports.run(now, fresh, fresh.close("duplicate-connection"));
+    else this.#deps.run(now, fresh, fresh.close("duplicate-connection"));
   }
 
   /** The peer accepted a connection that we have not accepted. If it had the old one it would have refused this one. */
@@ -105,7 +105,7 @@ export class DuplicateConnections {
     if (!answered.has(old)) return;
     if (sameLaunch(old, fresh)) {
       this.#probes.delete(peer);
-      this.#ports.run(now, fresh, fresh.close("duplicate-connection"));
+      this.#deps.run(now, fresh, fresh.close("duplicate-connection"));
     } else if (answered.has(fresh)) {
       this.#probes.delete(peer);
       this.#foundTwins(now, peer, old, fresh);
@@ -120,10 +120,10 @@ export class DuplicateConnections {
     const peer = (fresh.remote as { key: PeerKey }).key;
     if (this.#probes.has(peer)) {
       const why = "another connection of the same identity is being examined";
-      this.#ports.run(now, fresh, fresh.close("rate-limited", why));
+      this.#deps.run(now, fresh, fresh.close("rate-limited", why));
       return;
     }
-    this.#ports.run(now, old, [old.ping(now)]);
+    this.#deps.run(now, old, [old.ping(now)]);
     this.#probes.set(peer, {
       old,
       fresh,
@@ -131,7 +131,7 @@ export class DuplicateConnections {
       until: now + answerMs + Math.max(old.marginMs, fresh.marginMs),
       answered: new Set(),
     });
-    if (!sameLaunch(old, fresh)) this.#ports.run(now, fresh, [fresh.ping(now)]);
+    if (!sameLaunch(old, fresh)) this.#deps.run(now, fresh, [fresh.ping(now)]);
   }
 
   #timedOut(now: Millis, probe: Probe): void {
@@ -139,7 +139,7 @@ export class DuplicateConnections {
     const isFreshAlive = sameLaunch(old, fresh) || answered.has(fresh);
     if (isFreshAlive && !answered.has(old)) this.#replace(now, probe);
     // `ended` then removes the probe.
-    else this.#ports.run(now, fresh, fresh.close("lost", "it does not answer"));
+    else this.#deps.run(now, fresh, fresh.close("lost", "it does not answer"));
   }
 
   /** The old connection did not answer, or ended. */
@@ -147,14 +147,14 @@ export class DuplicateConnections {
     const peer = fresh.remote?.key;
     if (peer !== undefined) this.#probes.delete(peer);
     const accept = () => {
-      if (fresh.state === "authenticated") this.#ports.accept(now, fresh);
+      if (fresh.state === "authenticated") this.#deps.accept(now, fresh);
     };
     if (sameLaunch(old, fresh)) {
       // Accept first, so that the peer stays a neighbour throughout.
       accept();
-      this.#ports.run(now, old, old.close("lost", "the peer made another connection"));
+      this.#deps.run(now, old, old.close("lost", "the peer made another connection"));
     } else {
-      this.#ports.run(now, old, old.close("lost", "the peer restarted"));
+      this.#deps.run(now, old, old.close("lost", "the peer restarted"));
       accept();
     }
   }
@@ -166,9 +166,9 @@ export class DuplicateConnections {
       [old, fresh.remote],
       [fresh, old.remote],
     ] as const)
-      if (twin) this.#ports.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);
-    this.#ports.twinsFound(peer, [firstAddress, secondAddress]);
-    this.#ports.run(now, fresh, fresh.close("cloned-identity"));
+      if (twin) this.#deps.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);
+    this.#deps.twinsFound(peer, [firstAddress, secondAddress]);
+    this.#deps.run(now, fresh, fresh.close("cloned-identity"));
   }
 }
 

@@ -9,7 +9,7 @@ import { type DialTarget, isTunnel } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { ConnectionId, MeshOutput, TunnelCode } from "../mesh-types.ts";
 import type { Need } from "../wire.ts";
@@ -30,7 +30,7 @@ import { WallClock } from "./wall-clock.ts";
 /** Limits how long a neighbour that lies can make this host wait. */
 const roundTripMsMax: Millis = 15_000;
 
-export interface NeighbourPorts {
+export interface NeighbourDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly handshakeLimit: HandshakeLimit;
@@ -73,7 +73,7 @@ export interface Refusal {
 }
 
 export class Neighbours {
-  readonly #ports: NeighbourPorts;
+  readonly #deps: NeighbourDeps;
   readonly #listener: NeighbourListener;
   readonly #limits: ConnectionLimits;
   readonly #connections = new Map<ConnectionId, Connection>();
@@ -89,9 +89,9 @@ export class Neighbours {
   /** A lower bound of the earliest deadline. Most are extended before they pass, so the exact one is computed lazily. */
   #earliest: Millis = never;
 
-  constructor(ports: NeighbourPorts, limits: ConnectionLimits) {
-    this.#ports = ports;
-    this.#listener = ports.listener;
+  constructor(deps: NeighbourDeps, limits: ConnectionLimits) {
+    this.#deps = deps;
+    this.#listener = deps.listener;
     this.#limits = limits;
     this.#duplicates = new DuplicateConnections({
       run: (now, connection, events) => this.#run(now, connection, events),
@@ -140,7 +140,7 @@ export class Neighbours {
   }
 
   accepted(now: Millis, id: ConnectionId, remote: Endpoint, local: Endpoint): void {
-    if (!this.#admit(now, id, this.#ports.handshakeLimit, remote.host)) {
+    if (!this.#admit(now, id, this.#deps.handshakeLimit, remote.host)) {
       this.#listener.output({ kind: "close", connection: id });
       return;
     }
@@ -288,21 +288,21 @@ export class Neighbours {
     connection.forwardedFor = isBelieved ? client : front;
     if (!isBelieved) return;
     this.#finishHalfOpen(connection);
-    this.#ports.handshakeLimit.refund(front);
-    if (!this.#admit(now, connection.id, this.#ports.forwardedLimit, client)) this.drop(now, connection, "lost");
+    this.#deps.handshakeLimit.refund(front);
+    if (!this.#admit(now, connection.id, this.#deps.forwardedLimit, client)) this.drop(now, connection, "lost");
   }
 
   #add(now: Millis, id: ConnectionId, outbound: boolean, remote: DialTarget, secret = 0, dialMs = 0): Connection {
-    const ownNonce = this.#ports.random.bytes(8);
+    const ownNonce = this.#deps.random.bytes(8);
     const [address] = this.#ownAddresses;
     const facts = {
       connectionNonce: ownNonce,
       ...(isTunnel(remote) && { tunnelled: true }),
       ...(address && { address }),
     };
-    const handshake = this.#ports.admission.handshake(outbound, facts, secret);
-    const ports = { crypto: this.#ports.crypto, handshake, clock: this.clock, slowestMs: this.#slowestMs };
-    const connection = new Connection(ports, { id, outbound, remote, ownNonce, dialMs }, this.#limits, now);
+    const handshake = this.#deps.admission.handshake(outbound, facts, secret);
+    const deps = { crypto: this.#deps.crypto, handshake, clock: this.clock, slowestMs: this.#slowestMs };
+    const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs }, this.#limits, now);
     this.#connections.set(id, connection);
     return connection;
   }
@@ -333,7 +333,7 @@ export class Neighbours {
           this.#listener.output({ kind: "tcp-fallback", peer, records: event.bytes });
         return;
       case "fence":
-        if (this.#ports.admission.bootNonces.provesTwin(event.twin))
+        if (this.#deps.admission.bootNonces.provesTwin(event.twin))
           this.#listener.fenced([event.firstAddress, event.secondAddress]);
         else this.#listener.count("fence-without-proof");
         return;

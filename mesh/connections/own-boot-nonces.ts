@@ -5,7 +5,7 @@
  */
 import { bytesEqual, concatBytes } from "../../base/bytes.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { isSignedBy, type SignedPayload } from "../../crypto/handshake.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { decodeHello } from "../wire.ts";

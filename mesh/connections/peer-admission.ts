@@ -7,7 +7,7 @@ import { bytesEqual } from "../../base/bytes.ts";
 import { printable } from "../../base/printable.ts";
 import { Handshake, type RemoteIdentity } from "../../crypto/handshake.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
-import type { MeshOptions, MeshPorts } from "../mesh-types.ts";
+import type { MeshDeps, MeshOptions } from "../mesh-types.ts";
 import type { PeerRecord } from "../peer-record.ts";
 import {
   encodeHello,
@@ -19,10 +19,10 @@ import {
 } from "../wire.ts";
 import { OwnBootNonces } from "./own-boot-nonces.ts";
 
-type AdmissionPorts = Pick<MeshPorts, "crypto" | "random" | "durable" | "secrets" | "members">;
+type AdmissionDeps = Pick<MeshDeps, "crypto" | "random" | "durable" | "secrets" | "members">;
 
 export class PeerAdmission {
-  readonly #ports: AdmissionPorts;
+  readonly #deps: AdmissionDeps;
   readonly #options: MeshOptions;
   readonly #reachable: () => readonly PeerRecord[];
   readonly bootNonces: OwnBootNonces;
@@ -33,11 +33,11 @@ export class PeerAdmission {
   #mode: string | undefined;
 
   /** `reachable`: the records of all reachable peers, without ours. */
-  constructor(ports: AdmissionPorts, options: MeshOptions, reachable: () => readonly PeerRecord[]) {
-    this.#ports = ports;
+  constructor(deps: AdmissionDeps, options: MeshOptions, reachable: () => readonly PeerRecord[]) {
+    this.#deps = deps;
     this.#options = options;
     this.#reachable = reachable;
-    this.bootNonces = new OwnBootNonces(ports, options);
+    this.bootNonces = new OwnBootNonces(deps, options);
     this.#mode = options.mode;
   }
 
@@ -54,10 +54,10 @@ export class PeerAdmission {
     facts: Pick<Hello, "connectionNonce" | "tunnelled" | "address">,
     secret: number,
   ): Handshake {
-    const secrets = this.#ports.secrets();
+    const secrets = this.#deps.secrets();
     const first = secret % Math.max(1, secrets.length);
     const { identity, nickname, bootNonce, port, rangeText, rangeExplicit } = this.#options;
-    return new Handshake(this.#ports, {
+    return new Handshake(this.#deps, {
       role: outbound ? "dialer" : "listener",
       identity,
       secrets: outbound ? secrets.slice(first, first + 1) : secrets,
@@ -73,7 +73,7 @@ export class PeerAdmission {
         rangeExplicit,
         ...(this.#mode !== undefined && { mode: this.#mode }),
         mesh: this.#summary(),
-        ...(this.#ports.members && { credentials: this.#ports.members.credentials() }),
+        ...(this.#deps.members && { credentials: this.#deps.members.credentials() }),
       }),
     });
   }
@@ -91,7 +91,7 @@ export class PeerAdmission {
   whyRefuse(remote: RemoteIdentity, hello: Hello): RefusalCode | undefined {
     const { identity, bootNonce, rangeExplicit, rangeText } = this.#options;
     if (remote.key === identity.key) return bytesEqual(hello.bootNonce, bootNonce) ? "self" : "cloned-identity";
-    const isNoMember = this.#ports.members?.whyRefuse(remote.key, hello.credentials ?? new Uint8Array(0));
+    const isNoMember = this.#deps.members?.whyRefuse(remote.key, hello.credentials ?? new Uint8Array(0));
     if (isNoMember) return isNoMember;
     if (remote.name === identity.name || isNameTaken(this.#reachable(), remote)) return "duplicate-name";
     const [isFounded, isTheirsFounded] = [this.meshId.length > 0, remote.meshId.length > 0];

@@ -5,7 +5,7 @@
 import type { DurableState, PersistOutput } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
-import type { MeshPorts } from "../mesh-types.ts";
+import type { MeshDeps } from "../mesh-types.ts";
 import { decodeTargetList, encodeTargetList } from "../wire.ts";
 import type { ConnectionMaker } from "./connection-maker.ts";
 
@@ -15,19 +15,19 @@ const ejectedKey = "mesh/ejected-targets";
 const none = new Uint8Array(0);
 
 export class StoredTargets {
-  readonly #ports: Pick<MeshPorts, "durable" | "members">;
+  readonly #deps: Pick<MeshDeps, "durable" | "members">;
   readonly #maker: ConnectionMaker;
   ejected: ReadonlySet<string>;
 
-  constructor(ports: Pick<MeshPorts, "durable" | "members">, maker: ConnectionMaker) {
-    this.#ports = ports;
+  constructor(deps: Pick<MeshDeps, "durable" | "members">, maker: ConnectionMaker) {
+    this.#deps = deps;
     this.#maker = maker;
-    this.ejected = new Set(listAt(ports.durable, ejectedKey));
+    this.ejected = new Set(listAt(deps.durable, ejectedKey));
   }
 
   /** `given`: the targets of this launch. */
   start(now: Millis, given: readonly string[]): void {
-    for (const target of [...given, ...listAt(this.#ports.durable, targetsKey)]) this.#maker.addTarget(now, target);
+    for (const target of [...given, ...listAt(this.#deps.durable, targetsKey)]) this.#maker.addTarget(now, target);
   }
 
   connect(now: Millis, targets: readonly string[], replace: boolean): readonly PersistOutput[] {
@@ -43,7 +43,7 @@ export class StoredTargets {
 
   /** Call it when members changed, and when a host answered at a target. */
   review(): readonly PersistOutput[] {
-    const isEjected = (peer: PeerKey) => this.#ports.members?.whyRefuse(peer, none) === "ejected";
+    const isEjected = (peer: PeerKey) => this.#deps.members?.whyRefuse(peer, none) === "ejected";
     const ejected = this.#maker.destinations.flatMap(({ target, peer }) =>
       target !== undefined && (peer === undefined ? this.ejected.has(target) : isEjected(peer)) ? [target] : [],
     );

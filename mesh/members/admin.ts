@@ -1,6 +1,6 @@
 /** The actions of an admin, and of a user with the recovery phrase. Each one checks its request and signs statements. */
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";

@@ -12,7 +12,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { keyBytes, type PeerKey, parsePeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { Changes } from "../../gossip/record-changes.ts";
 import { type RecordChanges, RecordSet } from "../../gossip/record-set.ts";
@@ -37,7 +37,7 @@ import {
   type Statement,
 } from "./statement.ts";
 
-export interface MembersPorts {
+export interface MembersDeps {
   readonly crypto: Crypto;
   readonly durable: DurableState;
   /** A neighbour's clock minus ours; undefined: unknown. */
@@ -90,10 +90,10 @@ export class ClosedMesh {
   /** The newest of each admin. */
   readonly #dismissals = new Map<PeerKey, Dismissal>();
 
-  constructor(ports: MembersPorts, identity: Identity, recoveryKey: PeerKey) {
-    this.#crypto = ports.crypto;
+  constructor(deps: MembersDeps, identity: Identity, recoveryKey: PeerKey) {
+    this.#crypto = deps.crypto;
     this.recoveryKey = recoveryKey;
-    this.records = new RecordSet(membersKind(recoveryKey), { ...ports, identity }, keyBytes(recoveryKey));
+    this.records = new RecordSet(membersKind(recoveryKey), { ...deps, identity }, keyBytes(recoveryKey));
     // Each key has one author, so a version from the future harms only its author. Hosts with a wrong clock take it too.
     this.records.setTime(versionMax);
     this.membership.update(this.records.records());

@@ -8,7 +8,7 @@ import { formatCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { formatToken, invitationKeys, tokenSecretBytes } from "./invitation.ts";
 import type { MembersRequest, MembersStatus, NamedPeer } from "./members-types.ts";
 import { newRecoveryPhrase, recoveryKeyOf } from "./recovery-phrase.ts";

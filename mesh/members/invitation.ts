@@ -7,7 +7,7 @@ import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.t
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
 import { isPrintable } from "../../base/printable.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 
 export interface Token {

@@ -13,7 +13,7 @@ import { encodeRecords, payloadsOf } from "../../gossip/signed-record.ts";
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
-import { ClosedMesh, closedMeshOf, handshakeSecretOf, type MembersPorts, previousKeyOf } from "./closed-mesh.ts";
+import { ClosedMesh, closedMeshOf, handshakeSecretOf, type MembersDeps, previousKeyOf } from "./closed-mesh.ts";
 import {
   type AdmissionRequest,
   decodeAdmissionRequest,
@@ -58,7 +58,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.#otherKeySeenAt = this.#now;
     },
   );
-  readonly #ports: MembersPorts;
+  readonly #deps: MembersDeps;
   readonly #options: MembersOptions;
   readonly #self: PeerKey;
   readonly #events: MemberEvents;
@@ -78,17 +78,17 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #wasMember = false;
   #outputs: MembersOutput[] = [];
 
-  constructor(ports: MembersPorts, options: MembersOptions) {
-    this.#ports = ports;
+  constructor(deps: MembersDeps, options: MembersOptions) {
+    this.#deps = deps;
     this.#options = options;
     this.#self = options.identity.key;
-    this.#gracePeriods = new GracePeriods(ports.durable, this.#self);
+    this.#gracePeriods = new GracePeriods(deps.durable, this.#self);
     this.#unixMs = options.unixMs ?? 0;
-    const recoveryKey = closedMeshOf(ports.durable);
-    this.#mesh = recoveryKey && new ClosedMesh(ports, options.identity, recoveryKey);
-    this.#previousKey = previousKeyOf(ports.durable);
+    const recoveryKey = closedMeshOf(deps.durable);
+    this.#mesh = recoveryKey && new ClosedMesh(deps, options.identity, recoveryKey);
+    this.#previousKey = previousKeyOf(deps.durable);
     this.#events = new MemberEvents(this.#mesh?.membership);
-    this.#invitation = decodeCredentials(ports.durable.get(invitationKey) ?? none).invitation;
+    this.#invitation = decodeCredentials(deps.durable.get(invitationKey) ?? none).invitation;
   }
 
   /** Whether only members may take part. */
@@ -134,7 +134,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   secrets(): readonly Uint8Array[] {
     if (!this.#mesh) return [];
     const keys = [this.#mesh.recoveryKey, this.#next?.mesh.recoveryKey ?? this.#previousKey];
-    return keys.flatMap((key) => (key ? [handshakeSecretOf(this.#ports.crypto, key)] : []));
+    return keys.flatMap((key) => (key ? [handshakeSecretOf(this.#deps.crypto, key)] : []));
   }
 
   /** For the hello of each handshake. */
@@ -216,7 +216,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const adminHeardMs = this.#adminHeardAt === undefined ? undefined : this.#now - this.#adminHeardAt;
     const otherKeySeen = this.#now - this.#otherKeySeenAt < otherKeyShownMs;
     const joinsByKey = this.#joinsByKey;
-    return { ...statusOf(this.#ports.crypto, this.#mesh, this.#secondsOn), adminHeardMs, otherKeySeen, joinsByKey };
+    return { ...statusOf(this.#deps.crypto, this.#mesh, this.#secondsOn), adminHeardMs, otherKeySeen, joinsByKey };
   }
 
   #start(): void {
@@ -228,7 +228,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     // Also with a stored mesh: an earlier invitation may have expired before an admin answered.
     if (!join || (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown")) return;
     if (this.#invitation && this.#mesh?.recoveryKey !== join.recoveryKey) this.#forgetMesh();
-    const { crypto } = this.#ports;
+    const { crypto } = this.#deps;
     this.#setInvitation(
       join.secret.length > 0
         ? { invitation: invitationKeys(crypto, join.secret).key, signature: signInvitation(crypto, join, this.#self) }
@@ -240,7 +240,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** The host got a token of another mesh before the first one admitted it. */
   #forgetMesh(): void {
     this.#mesh = undefined;
-    const writes = this.#ports.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined }));
+    const writes = this.#deps.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined }));
     this.#outputs.push({ kind: "persist", writes });
   }
 
@@ -327,7 +327,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   #emptyMesh(recoveryKey: PeerKey): ClosedMesh {
-    return ClosedMesh.empty(this.#ports.crypto, this.#options.identity, recoveryKey);
+    return ClosedMesh.empty(this.#deps.crypto, this.#options.identity, recoveryKey);
   }
 
   get #joinsByKey(): boolean {
@@ -337,7 +337,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #adminOf(mesh: ClosedMesh, write?: AdminContext["write"]): Admin {
     const { identity, nickname } = this.#options;
     return new Admin({
-      crypto: this.#ports.crypto,
+      crypto: this.#deps.crypto,
       mesh,
       identity,
       nickname,
@@ -354,7 +354,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** The time on another host's clock if it is a neighbour, or else on ours. */
   readonly #secondsOn = (host: PeerKey): number =>
-    Math.floor((this.#unixMs + (this.#ports.clockAheadMs?.(host) ?? 0)) / 1_000);
+    Math.floor((this.#unixMs + (this.#deps.clockAheadMs?.(host) ?? 0)) / 1_000);
 
   #persist(writes: readonly DurableWrite[]): void {
     if (writes.length > 0) this.#outputs.push({ kind: "persist", writes });

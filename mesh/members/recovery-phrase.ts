@@ -6,7 +6,7 @@ import { entropyToMnemonic, mnemonicToEntropy } from "@scure/bip39";
 import { wordlist } from "@scure/bip39/wordlists/english.js";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Random } from "../../base/random.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 
 export function newRecoveryPhrase(

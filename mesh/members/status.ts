@@ -1,6 +1,6 @@
 /** The members of a mesh, for display. */
 import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { peerNameOf } from "../../crypto/identity.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
 import type { HostStatus, MembersStatus } from "./members-types.ts";

@@ -10,7 +10,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { Mesh } from "../mesh.ts";

@@ -14,7 +14,7 @@ import type { Ledger } from "./ledger.ts";
 import { formatStrike, isOfHost, type Strike, type StrikeKind } from "./plan.ts";
 import type { Witnesses } from "./witness.ts";
 
-export interface StrikePorts {
+export interface StrikeDeps {
   readonly lab: Lab;
   readonly hosts: readonly FaultyHost[];
   readonly loads: readonly ContainerLoad[];
@@ -28,7 +28,7 @@ const removalMsMax = 120_000;
 const notYet = /^(API_|IPAM_(PEER_SEEN|NO_MAJORITY|NO_VOTER|NO_RING|BUSY|TIMEOUT)|PEER_UNKNOWN)/;
 
 export class Strikes {
-  readonly #ports: StrikePorts;
+  readonly #deps: StrikeDeps;
   /** `h1 h2`: by how many strikes this direction is cut now. */
   readonly #cuts = new Map<string, number>();
 
@@ -37,18 +37,18 @@ export class Strikes {
   /** How many of each kind were carried out. */
   readonly counts = new Map<StrikeKind, number>();
 
-  constructor(ports: StrikePorts) {
-    this.#ports = ports;
+  constructor(deps: StrikeDeps) {
+    this.#deps = deps;
   }
 
   /** Resolves when it is undone. */
   async carryOut(strike: Strike): Promise<void> {
     const [first = 0] = strike.hosts;
     if (isOfHost(strike.kind) && this.#busy.has(first)) {
-      this.#ports.ledger.note(`left out, since h${first} is not back yet: ${formatStrike(strike)}`);
+      this.#deps.ledger.note(`left out, since h${first} is not back yet: ${formatStrike(strike)}`);
       return;
     }
-    this.#ports.ledger.note(formatStrike(strike));
+    this.#deps.ledger.note(formatStrike(strike));
     this.counts.set(strike.kind, (this.counts.get(strike.kind) ?? 0) + 1);
     if (!isOfHost(strike.kind)) return this.#strike(strike);
     this.#busy.add(first);
@@ -70,7 +70,7 @@ export class Strikes {
       case "kill-datapath":
         return host.kill("datapath");
       case "lose-container":
-        return this.#ports.loads[host.number - 1]?.loseOne();
+        return this.#deps.loads[host.number - 1]?.loseOne();
       case "stop-router":
       case "stop-datapath": {
         const resume = await host.suspend(strike.kind === "stop-router" ? "router" : "datapath");
@@ -88,13 +88,13 @@ export class Strikes {
         await this.#cut(pairs, 1);
         await sleep(strike.forMs);
         await this.#cut(pairs, -1);
-        this.#ports.ledger.note(`healed: ${formatStrike(strike)}`);
+        this.#deps.ledger.note(`healed: ${formatStrike(strike)}`);
       }
     }
   }
 
   async #losePower(host: FaultyHost, { kind, forMs }: Strike): Promise<void> {
-    const { lab, loads, witnesses } = this.#ports;
+    const { lab, loads, witnesses } = this.#deps;
     const load = loads[host.number - 1] as ContainerLoad;
     const before = host.peerName;
     const power = host.losePower();
@@ -117,7 +117,7 @@ export class Strikes {
   }
 
   async #removePeer(host: FaultyHost, name: string, admin: LabHost | undefined): Promise<void> {
-    const { lab, hosts, ledger } = this.#ports;
+    const { lab, hosts, ledger } = this.#deps;
     const operators = admin ? [this.#host(admin.number)] : hosts;
     let answer = "";
     for (const deadline = performance.now() + removalMsMax; performance.now() < deadline; await sleep(500)) {
@@ -153,7 +153,7 @@ export class Strikes {
           ]
         : [[from, to]];
     }
-    const names = this.#ports.hosts.map(({ host }) => host.name);
+    const names = this.#deps.hosts.map(({ host }) => host.name);
     const side = new Set(struck.map((number) => `h${number}`));
     return names.flatMap((from) =>
       names.filter((to) => side.has(from) !== side.has(to)).map((to) => [from, to] as const),
@@ -167,10 +167,10 @@ export class Strikes {
       this.#cuts.set(key, before + by);
       return before === 0 || before + by === 0;
     });
-    await changePairs(this.#ports.lab, "cut", by === 1 ? "add" : "delete", changed);
+    await changePairs(this.#deps.lab, "cut", by === 1 ? "add" : "delete", changed);
   }
 
   #host(number: number): FaultyHost {
-    return this.#ports.hosts[number - 1] as FaultyHost;
+    return this.#deps.hosts[number - 1] as FaultyHost;
   }
 }

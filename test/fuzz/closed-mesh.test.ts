@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/peer-name.ts";
 import { seededRandom } from "../../base/random.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { payloadBytesMax } from "../../crypto/handshake.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
@@ -110,8 +110,8 @@ class Victim {
       this.signatureChecks++;
       return crypto.verify(...signed);
     };
-    const ports = { crypto: { ...crypto, verify }, random, durable: this.#disk, secrets: () => [], validateValue };
-    return createRouterCore(ports, {
+    const deps = { crypto: { ...crypto, verify }, random, durable: this.#disk, secrets: () => [], validateValue };
+    return createRouterCore(deps, {
       ...coreOptions(config, admin.seed, 1_400, membership),
       bootNonce: random.bytes(8),
     });

@@ -24,8 +24,8 @@ it(`a router survives ${runs} messages of a hostile member from seed ${seed}, an
   const disk = new Disk();
   const config = readConfig({ arguments: ["--ipalloc-init=consensus=1"], environment: {}, file: "/nonexistent" });
   const options = { ...coreOptions(config, random.bytes(32), 1_400, undefined), bootNonce: random.bytes(8) };
-  const ports = { crypto, random, durable: disk, secrets: () => [], validateValue };
-  const launch = () => createRouterCore(ports, options);
+  const deps = { crypto, random, durable: disk, secrets: () => [], validateValue };
+  const launch = () => createRouterCore(deps, options);
   const router = launch();
   const member = new Member(random, undefined);
   let now = 0;

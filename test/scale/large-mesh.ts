@@ -74,11 +74,11 @@ export class LargeMesh {
     const trace = new NoTrace();
     const { time, network } = this;
     const { crypto } = this.#frames;
-    const createRouter: typeof createRouterCore = (ports, launch) =>
-      createRouterCore({ ...ports, records: this.#records }, launch);
+    const createRouter: typeof createRouterCore = (deps, launch) =>
+      createRouterCore({ ...deps, records: this.#records }, launch);
     this.hosts = Array.from({ length: hosts }, (_, index) => {
       const twin = new LightDatapath(time, index);
-      const ports = {
+      const deps = {
         time,
         network,
         twin,
@@ -90,7 +90,7 @@ export class LargeMesh {
         holdings: () => [],
         onRing: () => undefined,
       };
-      return new Host(index, ports, {
+      return new Host(index, deps, {
         range,
         init: init ?? { kind: "consensus", peers: Math.min(seeds.length, hosts) },
         password: undefined,

@@ -6,7 +6,7 @@
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { FromProcess, OwnershipMessage, ToProcess } from "../../datapath/process-messages.ts";
 import { processProtocol } from "../../datapath/process-messages.ts";
-import type { DatapathProcess } from "../simulation/host-ports.ts";
+import type { DatapathProcess } from "../simulation/host-deps.ts";
 import { routerPort } from "../simulation/network.ts";
 
 export class LightDatapath implements DatapathProcess {

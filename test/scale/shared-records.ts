@@ -7,7 +7,7 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { DurableWrite } from "../../base/machine.ts";
 import type { PeerKey } from "../../base/peer-name.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { linkIdOf } from "../../mesh/packed-links.ts";
 import type { PeerRecord } from "../../mesh/peer-record.ts";
 import { goesOnto, type RecordPatch } from "../../mesh/record-patch.ts";

@@ -3,7 +3,7 @@
  * headers), and the share of each channel, found by inspecting frames before they are sealed. The remaining bytes are
  * handshakes.
  */
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { ConnectionId } from "../../mesh/mesh-types.ts";
 import { Network } from "../simulation/network.ts";
 

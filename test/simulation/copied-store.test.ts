@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
-import type { LaunchOptions } from "./host-ports.ts";
+import type { LaunchOptions } from "./host-deps.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
 
 /** Two hosts with 15 usable addresses each, and a spare machine. */

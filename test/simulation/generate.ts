@@ -17,7 +17,7 @@ import { withTightRange } from "./draw-tight.ts";
 import { drawOperators, drawWork, drawWorkAround } from "./draw-work.ts";
 import { type Fault, type FaultKind, faultKinds } from "./faults.ts";
 import { withFeatures } from "./features/draw.ts";
-import type { LaunchOptions } from "./host-ports.ts";
+import type { LaunchOptions } from "./host-deps.ts";
 import type { Scenario, Step } from "./scenario.ts";
 import { syncedShare } from "./strike.ts";
 

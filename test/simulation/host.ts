@@ -17,9 +17,9 @@ import { Alarm } from "./alarm.ts";
 import { HostClock } from "./clock.ts";
 import type { DatapathTwin } from "./datapath-twin.ts";
 import { Disk, OutputGate } from "./durable.ts";
+import type { DatapathProcess, HostDeps, HostObserver, LaunchOptions } from "./host-deps.ts";
 import { closedOptions, suitesOf, tellTimeEveryMs, unixStartMs } from "./host-options.ts";
 import { touchesMembers, touchesSpace } from "./host-outputs.ts";
-import type { DatapathProcess, HostObserver, HostPorts, LaunchOptions } from "./host-ports.ts";
 import { Inlet } from "./inlet.ts";
 import { routerPort } from "./network.ts";
 
@@ -54,7 +54,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   readonly nickname: string;
   readonly disk = new Disk();
   readonly twin: Process;
-  readonly #ports: HostPorts<Process>;
+  readonly #deps: HostDeps<Process>;
   readonly #answers = new Map<number, Answer>();
   readonly #clock: HostClock;
   readonly #alarm: Alarm;
@@ -72,16 +72,16 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   /** Broadcasts that its earlier lives published, by channel. */
   readonly published = new Map<string, number>();
 
-  constructor(index: number, ports: HostPorts<Process>, launch: LaunchOptions) {
+  constructor(index: number, deps: HostDeps<Process>, launch: LaunchOptions) {
     this.index = index;
     this.nickname = `h${index + 1}`;
-    this.#ports = ports;
+    this.#deps = deps;
     this.launch = launch;
-    this.twin = ports.twin;
-    this.identity = identityOf(ports.crypto, ports.random.bytes(32));
-    this.#clock = new HostClock(ports.random.uint32() % uptimeMaxMs);
-    this.#alarm = new Alarm(ports.time, this.#clock, () => this.#wake());
-    this.#inlet = new Inlet(ports.time, (input) => (typeof input === "function" ? input() : this.#step(input)));
+    this.twin = deps.twin;
+    this.identity = identityOf(deps.crypto, deps.random.bytes(32));
+    this.#clock = new HostClock(deps.random.uint32() % uptimeMaxMs);
+    this.#alarm = new Alarm(deps.time, this.#clock, () => this.#wake());
+    this.#inlet = new Inlet(deps.time, (input) => (typeof input === "function" ? input() : this.#step(input)));
   }
 
   get running(): boolean {
@@ -101,7 +101,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
 
   /** The time on its own clock. */
   get localNow(): Millis {
-    return this.#clock.read(this.#ports.time.now);
+    return this.#clock.read(this.#deps.time.now);
   }
 
   get waitingInputs(): number {
@@ -119,13 +119,13 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   /** Launches the router (and the datapath process where none lives) from the durable state. */
   start(): void {
     if (this.router) return;
-    const { crypto, random, time, network } = this.#ports;
+    const { crypto, random, time, network } = this.#deps;
     this.launches++;
     this.fenced = false;
     this.launchedAt = time.now;
     const { launch, disk } = this;
     const secrets = launch.password ? [launch.password] : [];
-    const router = this.#ports.createRouter(
+    const router = this.#deps.createRouter(
       { crypto, random: seededRandom(random.uint32()), durable: disk, secrets: () => secrets },
       {
         ...launch,
@@ -157,12 +157,12 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.#inlet.take({ kind: "wake" });
     this.#inlet.take({ kind: "process-up" });
     if (containersLive) this.#claimHoldings();
-    this.#ports.onRing();
+    this.#deps.onRing();
   }
 
   #keepTellingTime(router: RouterCore): void {
     if (this.router !== router) return;
-    const { time } = this.#ports;
+    const { time } = this.#deps;
     this.#inlet.take({ kind: "unix-time", unixMs: Math.floor(unixStartMs + time.now) });
     time.after(tellTimeEveryMs, () => this.#keepTellingTime(router));
   }
@@ -170,7 +170,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   /** Claims the addresses on containers' interfaces, as the shell does at launch. */
   #claimHoldings(): void {
     const { prefixLength } = this.launch.range;
-    for (const [address, { container }] of this.#ports.holdings()) {
+    for (const [address, { container }] of this.#deps.holdings()) {
       const owner = { container, interface: "eth0" };
       const claim = { kind: "claim", owner, address: { address, prefixLength } } as const;
       this.request(claim, () => undefined, claimTimeoutMs);
@@ -190,7 +190,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   powerCut(losesWrites: boolean): void {
     this.#end("off", !losesWrites);
     this.twin.stop();
-    this.#clock.restart(this.#ports.time.now);
+    this.#clock.restart(this.#deps.time.now);
   }
 
   get stopped(): boolean {
@@ -203,14 +203,14 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.#gate?.pause(true);
     if (!whole) return;
     this.twin.asleep = true;
-    this.#ports.network.setAsleep(this.index, true);
-    if (clockStands) this.#clock.run(this.#ports.time.now, 0);
+    this.#deps.network.setAsleep(this.index, true);
+    if (clockStands) this.#clock.run(this.#deps.time.now, 0);
   }
 
   resume(): void {
     if (!this.stopped) return;
     this.twin.asleep = false;
-    this.#ports.network.setAsleep(this.index, false);
+    this.#deps.network.setAsleep(this.index, false);
     this.setClockRate(1);
     this.#gate?.pause(false);
     this.#inlet.resume();
@@ -227,12 +227,12 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   }
 
   setClockRate(rate: number): void {
-    this.#clock.run(this.#ports.time.now, rate);
+    this.#clock.run(this.#deps.time.now, rate);
     this.#alarm.reset();
   }
 
   jumpClock(ahead: Millis): void {
-    this.#clock.jump(this.#ports.time.now, ahead);
+    this.#clock.jump(this.#deps.time.now, ahead);
     this.#alarm.reset();
   }
 
@@ -248,7 +248,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     if (!this.twin.running) return;
     this.twin.stop();
     if (this.router) this.#inlet.take({ kind: "process-down" });
-    this.#ports.time.after(100, () => {
+    this.#deps.time.after(100, () => {
       if (this.twin.running) return;
       this.twin.start();
       if (!this.router) return;
@@ -261,7 +261,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   replace(): void {
     assert(!this.router, "a running host is not replaced");
     this.disk.erase();
-    this.identity = identityOf(this.#ports.crypto, this.#ports.random.bytes(32));
+    this.identity = identityOf(this.#deps.crypto, this.#deps.random.bytes(32));
     this.removed = false;
     this.leaving = false;
     this.ejected = false;
@@ -289,7 +289,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.#answers.set(request, answer);
     this.#inlet.take({ kind: "request", request, body });
     const { router } = this;
-    this.#ports.time.after(timeoutMs, () => {
+    this.#deps.time.after(timeoutMs, () => {
       if (this.router !== router || !this.#answers.delete(request)) return;
       this.#inlet.take({ kind: "cancel", request });
       answer({ ok: false, code: "TIMED_OUT", message: "the caller gave up" });
@@ -309,22 +309,22 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       this.#members = undefined;
       this.#alarm.drop();
       this.#gate?.close();
-      this.disk.crash(keepsSome ? this.#ports.random : undefined);
+      this.disk.crash(keepsSome ? this.#deps.random : undefined);
       this.#answers.clear();
     }
     this.observer?.ended(power === "stopped");
-    this.#ports.network.end(this.index, power);
-    this.#ports.onRing();
+    this.#deps.network.end(this.index, power);
+    this.#deps.onRing();
   }
 
   #step(input: RouterInput): void {
     const { router } = this;
-    const { time, trace } = this.#ports;
+    const { time, trace } = this.#deps;
     if (input.kind === "wake") this.#wakeWaits = false;
     if (!router) return;
     trace.message(time.now, this.index, input);
     const outputs = router.step(this.#clock.read(time.now), input);
-    if (outputs.some(touchesSpace)) this.#ports.onRing();
+    if (outputs.some(touchesSpace)) this.#deps.onRing();
     if (this.#members && outputs.some(touchesMembers)) this.#members = undefined;
     this.#gate?.take(outputs);
     if (this.#gate) this.waitingMost = Math.max(this.waitingMost, this.#gate.waitingMost);
@@ -338,7 +338,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   }
 
   #carryOut(output: RouterOutput): void {
-    const { network, time, trace } = this.#ports;
+    const { network, time, trace } = this.#deps;
     trace.message(time.now, this.index, output);
     switch (output.kind) {
       case "dial":
@@ -364,7 +364,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       }
       case "event":
         this.events++;
-        this.#ports.onEvent(output);
+        this.#deps.onEvent(output);
         return;
       case "fenced":
       case "fence-lifted":
@@ -394,7 +394,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   get #description(): Description {
     return {
       version: "simulated",
-      containers: this.#ports.holdings().map(([address, { container }]) => {
+      containers: this.#deps.holdings().map(([address, { container }]) => {
         return { id: container, name: null, addresses: [formatIpv4(address)], networks: [] };
       }),
       paths: [],
@@ -411,8 +411,8 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
 
   #resolve(target: string): void {
     const { router } = this;
-    const endpoints = this.#ports.network.resolve(target);
-    this.#ports.time.after(1, () => {
+    const endpoints = this.#deps.network.resolve(target);
+    this.#deps.time.after(1, () => {
       if (this.router === router) this.#inlet.take({ kind: "resolved", target, endpoints });
     });
   }

@@ -7,7 +7,7 @@ import { toHex } from "../../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { never } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { encodeRecords } from "../../gossip/signed-record.ts";
 import { decodeGenesis } from "../../ipam-crdt/genesis.ts";

@@ -155,8 +155,8 @@ export const mutants: readonly Mutant[] = [
     name: "a twin is not fenced",
     seed: 20,
     file: "mesh/connections/duplicate-connections.ts",
-    find: 'this.#ports.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);',
-    replace: "this.#ports.run(now, to, []);",
+    find: 'this.#deps.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);',
+    replace: "this.#deps.run(now, to, []);",
   },
   {
     name: "a fenced router gives",
@@ -300,7 +300,7 @@ export const mutants: readonly Mutant[] = [
     features: true,
     hosts: 4,
     file: "features/dns/host-names.ts",
-    find: "this.update(Array.from(this.#ports.values.all(), ([name]) => name));",
+    find: "this.update(Array.from(this.#deps.values.all(), ([name]) => name));",
     replace: "",
   },
   {

@@ -6,7 +6,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { Outbox } from "../../ipam-crdt/outbox.ts";
 import { type Range, without } from "../../ipam-crdt/range.ts";

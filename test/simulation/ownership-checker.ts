@@ -19,7 +19,7 @@ interface Owned {
 }
 
 /** The world's. */
-interface OwnershipPorts {
+interface OwnershipDeps {
   readonly time: { readonly now: Millis };
   readonly excuses: Excuses;
   violate(rule: string): void;
@@ -30,14 +30,14 @@ const nothing: Owned = { at: 0, mesh: undefined, ranges: [], assigns: false };
 export class OwnershipChecker {
   /** How often one host's ranges were compared with all others. */
   looks = 0;
-  readonly #ports: OwnershipPorts;
+  readonly #deps: OwnershipDeps;
   readonly #owned = new Map<Host, Owned>();
   readonly #changed = new Set<Host>();
   /** Each host's earlier spaces, oldest first. */
   readonly #before = new Map<Host, Owned[]>();
 
-  constructor(ports: OwnershipPorts) {
-    this.#ports = ports;
+  constructor(deps: OwnershipDeps) {
+    this.#deps = deps;
   }
 
   changed(host: Host): void {
@@ -56,7 +56,7 @@ export class OwnershipChecker {
 
   check(): void {
     if (this.#changed.size === 0) return;
-    for (const host of this.#changed) this.#note(host, ownedBy(host, this.#ports.time.now));
+    for (const host of this.#changed) this.#note(host, ownedBy(host, this.#deps.time.now));
     for (const host of this.#changed) this.#compare(host);
     this.#changed.clear();
   }
@@ -66,7 +66,7 @@ export class OwnershipChecker {
     this.#owned.set(host, owned);
     // The original owns the same space, now or when it gets the records, and may never learn how its clone uses it.
     if (host.launch.spare && host.running && owned.ranges !== last?.ranges)
-      this.#ports.excuses.excuse(host, owned.ranges);
+      this.#deps.excuses.excuse(host, owned.ranges);
     if (last && last.ranges !== owned.ranges) this.#before.set(host, [...(this.#before.get(host) ?? []), last]);
   }
 
@@ -77,10 +77,10 @@ export class OwnershipChecker {
     for (const [other, theirs] of this.#owned) {
       if (other === host || theirs.mesh === undefined) continue;
       const pair = `${host.nickname} and ${other.nickname}`;
-      if (theirs.mesh !== own.mesh) this.#ports.violate(`${pair} are of different meshes`);
+      if (theirs.mesh !== own.mesh) this.#deps.violate(`${pair} are of different meshes`);
       const shared = own.assigns && theirs.assigns ? overlapOf(own.ranges, theirs.ranges) : undefined;
-      if (shared === undefined || this.#ports.excuses.covers(shared)) continue;
-      this.#ports.violate(`${pair} both own ${formatIpv4(shared)}`);
+      if (shared === undefined || this.#deps.excuses.covers(shared)) continue;
+      this.#deps.violate(`${pair} both own ${formatIpv4(shared)}`);
     }
   }
 }

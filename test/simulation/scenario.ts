@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { tapped } from "./broadcast-tap.ts";
 import { checkAlways } from "./checkers.ts";
 import type { Fault } from "./faults.ts";
@@ -12,7 +12,7 @@ import { Lan } from "./features/lan.ts";
 import { checkFeatures } from "./features/rules.ts";
 import { Site } from "./features/site.ts";
 import type { FeatureWork } from "./features/work.ts";
-import type { LaunchOptions } from "./host-ports.ts";
+import type { LaunchOptions } from "./host-deps.ts";
 import { MembersChecker } from "./members-checker.ts";
 import { runPromises } from "./promises.ts";
 import { checkSettled } from "./settled-checkers.ts";
@@ -66,14 +66,14 @@ const lastValuesMs: Millis = 20_000;
 /** Events between two looks at everything. */
 const checkEvery = 1000;
 
-export interface PlayPorts {
+export interface PlayDeps {
   readonly crypto: Crypto;
   readonly log?: ((line: string) => void) | undefined;
 }
 
 /** Plays a scenario to its end, or to the first broken assertion of a router, which counts as a violation. Needs `inOwnTask`. */
-export function play(scenario: Scenario, ports: PlayPorts): Outcome {
-  const world = new World({ ...ports, seed: scenario.seed, launches: scenario.launches, closed: scenario.closed });
+export function play(scenario: Scenario, deps: PlayDeps): Outcome {
+  const world = new World({ ...deps, seed: scenario.seed, launches: scenario.launches, closed: scenario.closed });
   const workload = new Workload(world);
   // It would end a real router.
   const unhandled = (cause: unknown) => world.violate(`a promise was rejected unhandled: ${(cause as Error).stack}`);

@@ -9,7 +9,7 @@ import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { createRouterCore } from "../../router/core.ts";
 import { isWithinNetworks, validateValue } from "../../router/shared-values.ts";
 import { AddressLedger } from "./address-ledger.ts";
@@ -17,7 +17,7 @@ import { DatapathTwin } from "./datapath-twin.ts";
 import { Excuses } from "./excuses.ts";
 import type { Containers, FaultKind } from "./faults.ts";
 import { Host } from "./host.ts";
-import type { LaunchOptions } from "./host-ports.ts";
+import type { LaunchOptions } from "./host-deps.ts";
 import { Network } from "./network.ts";
 import { Operator } from "./operator.ts";
 import { OwnershipChecker } from "./ownership-checker.ts";
@@ -43,8 +43,8 @@ const takeOverPatienceMs: Millis = 20_000;
 const fenceLiftsMs: Millis = 90_000;
 const fencedWithinMs: Millis = 4_000;
 
-const createRouter: typeof createRouterCore = (ports, options) =>
-  createRouterCore({ ...ports, validateValue, isWithinNetworks }, options);
+const createRouter: typeof createRouterCore = (deps, options) =>
+  createRouterCore({ ...deps, validateValue, isWithinNetworks }, options);
 
 interface Clone {
   readonly original: Host;
@@ -110,7 +110,7 @@ export class World {
       const onEvent = (event: EventOutput) => this.onEvent(host, event);
       const holdings = () =>
         [...this.ledger.holdings()].filter(([, holder]) => holder.host === index && !holder.orphan);
-      const ports = {
+      const deps = {
         time,
         network,
         twin,
@@ -122,7 +122,7 @@ export class World {
         onRing,
         holdings,
       };
-      const host: Host = new Host(index, ports, launch);
+      const host: Host = new Host(index, deps, launch);
       return host;
     });
     this.ownership = new OwnershipChecker(this);

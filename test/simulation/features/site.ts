@@ -7,7 +7,7 @@ import { type Attachment, hostInterfaceName } from "../../../host/attachment.ts"
 import type { RouterCore } from "../../../router/core.ts";
 import type { RouterOutput } from "../../../router/core-types.ts";
 import type { Host } from "../host.ts";
-import type { HostObserver } from "../host-ports.ts";
+import type { HostObserver } from "../host-deps.ts";
 import type { World } from "../world.ts";
 import type { Lan } from "./lan.ts";
 import { Machine } from "./machine.ts";

@@ -4,7 +4,7 @@ import type { EventOutput } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Crypto } from "../../crypto/crypto-port.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
 import type { createRouterCore, RouterCore } from "../../router/core.ts";
 import type { IpamInit, RouterOptions, RouterOutput } from "../../router/core-types.ts";
@@ -45,7 +45,7 @@ export interface HostObserver {
   ended(hasPower: boolean): void;
 }
 
-export interface HostPorts<Process extends DatapathProcess> {
+export interface HostDeps<Process extends DatapathProcess> {
   readonly time: EventQueue;
   readonly network: Network;
   readonly twin: Process;
