@@ -9,13 +9,13 @@ const AnnounceRequest = v.object({
   network,
   twoWay: v.optional(about(v.boolean(), "Do not masquerade, and let the network connect to containers."), false),
 });
-const ApprovalRequest = v.object({ network, host: about(word, "Its name, nickname or key.") });
+const ApprovalRequest = v.object({ network, host: about(word, "Its name, id or key.") });
 
 export type RouteView = Json<typeof RouteView>;
 /** One host's announcement of one network. */
 export const RouteView = v.object({
   network,
-  host: v.object({ name: v.string(), nickname: v.string() }),
+  host: v.object({ id: v.string(), name: v.string() }),
   state: about(
     v.picklist(["active", "standby", "down", "unapproved"]),
     "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route.",

@@ -3,9 +3,9 @@ import * as v from "valibot";
 import { about, integer, type Json, word } from "./schema.ts";
 import { PathView } from "./status.ts";
 
-const host = { name: v.string(), nickname: v.string() };
+const host = { id: v.string(), name: v.string() };
 
-export const TraceRequest = v.object({ to: about(word, "A host by nickname, name, or the beginning of its key.") });
+export const TraceRequest = v.object({ to: about(word, "A host by name, id, or the beginning of its key.") });
 
 export type TraceView = Json<typeof TraceView>;
 export const TraceView = v.object({
@@ -24,7 +24,7 @@ export const TraceView = v.object({
 });
 
 export const ExplainRequest = v.object({
-  about: about(word, "An address of the mesh, or a host by nickname, name, or the beginning of its key."),
+  about: about(word, "An address of the mesh, or a host by name, id, or the beginning of its key."),
 });
 
 export type ClaimView = Json<typeof ClaimView>;

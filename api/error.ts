@@ -73,9 +73,9 @@ export type RouterErrorCode =
   | "NETWORK_LIMIT_REACHED"
   /** The datapath does not carry the frames of a separate network. Facts: bridge. */
   | "NETWORK_NOT_CARRIED"
-  /** No host has this name, nickname or key. Facts: peer. */
+  /** No host has this name, id or key. Facts: peer. */
   | "PEER_UNKNOWN"
-  /** Several hosts have this nickname. Facts: peer, matches. */
+  /** Several hosts have this name. Facts: peer, matches. */
   | "PEER_AMBIGUOUS"
   /** The mesh has no admins: it is open, or a password admits hosts. */
   | "MESH_WITHOUT_ADMINS"

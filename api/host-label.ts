@@ -1,37 +1,37 @@
-/** How texts name a host. Users call the API's `nickname` its name, and the API's `name` its id. */
+/** How texts name a host. */
 import { apiError } from "./error.ts";
 
 interface Named {
+  readonly id: string | null;
   readonly name: string | null;
-  readonly nickname: string | null;
 }
 
 /** Returns a function that gives `office`, or `office (ba:98:27:f0:18:5c)` if another of the hosts has that name too. */
 export function hostLabels(hosts: Iterable<Named>): (host: Named) => string {
-  const byNickname = Map.groupBy(hosts, ({ nickname }) => nickname);
-  return ({ name, nickname }) => {
-    if (!nickname) return name ?? "?";
-    return byNickname.get(nickname)?.some((other) => other.name !== name) ? `${nickname} (${name})` : nickname;
+  const byName = Map.groupBy(hosts, ({ name }) => name);
+  return ({ id, name }) => {
+    if (!name) return id ?? "?";
+    return byName.get(name)?.some((other) => other.id !== id) ? `${name} (${id})` : name;
   };
 }
 
-/** The host in a command that root pastes into a shell. Each host chooses its own nickname, so an unusual one is replaced by the id. */
-export function hostArgument({ name, nickname }: Named): string | null {
-  return /^\w[\w.-]*$/.test(nickname ?? "") ? nickname : name;
+/** The host in a command that root pastes into a shell. Each host chooses its own name, so an unusual one is replaced by the id. */
+export function hostArgument({ id, name }: Named): string | null {
+  return /^\w[\w.-]*$/.test(name ?? "") ? name : id;
 }
 
 /** The error for a name that several hosts have. */
 export function ambiguousHost(
   text: string,
-  hosts: readonly { readonly name: string; readonly reachable: boolean }[],
+  hosts: readonly { readonly id: string; readonly reachable: boolean }[],
 ): Error {
-  const states = hosts.map(({ name, reachable }) => `${name} is ${reachable ? "running" : "down"}`);
+  const states = hosts.map(({ id, reachable }) => `${id} is ${reachable ? "running" : "down"}`);
   return apiError(
     "PEER_AMBIGUOUS",
     `several hosts are called ${text}: ${states.join(", ")}. Use the id instead of the name`,
     {
       peer: text,
-      matches: hosts.map(({ name }) => name).join(", "),
+      matches: hosts.map(({ id }) => id).join(", "),
     },
   );
 }

@@ -5,8 +5,8 @@ import { about, integer, type Json } from "./schema.ts";
 
 export type HostView = Json<typeof HostView>;
 export const HostView = v.object({
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   path: about(
     v.picklist(["self", "direct", "relayed", "tcp", "idle", "unreachable", "down", "controller"]),
     "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs, but no packets arrive; down: nothing answers; controller: it has no containers.",
@@ -23,8 +23,8 @@ export const HostView = v.object({
 
 export type HostContainersView = Json<typeof HostContainersView>;
 export const HostContainersView = v.object({
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   answered: v.boolean(),
   containers: v.array(v.omit(MapContainerView, ["names"])),
   more: about(integer, "The number of containers that did not fit into the host's answer."),

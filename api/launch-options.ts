@@ -71,7 +71,7 @@ const table = {
     unset: "the mesh's mode; bridged in a new mesh",
     help: `how containers on different hosts reach each other: bridged (in one network segment) or routed (by the hosts' routes, without encapsulation where possible). Must be the same on all hosts, and cannot be changed later. If routed, ${routedLimits}`,
   },
-  nickname: {
+  name: {
     value: "NAME",
     unset: "the host name",
     help: "name of this host in the output of all hosts; 1 to 63 letters, digits, - _ .",

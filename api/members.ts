@@ -5,7 +5,7 @@ import { defaultInvitation } from "./defaults.ts";
 import { about, integer, type Json, listOf, wholeNumber, word } from "./schema.ts";
 
 const time = about(integer, "Seconds since 1970.");
-const peer = about(word, "A name, nickname or key of a host.");
+const peer = about(word, "A name, id or key of a host.");
 
 const terms = {
   networks: about(
@@ -19,8 +19,8 @@ const terms = {
 
 const MemberView = v.object({
   key: v.string(),
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   state: v.picklist(["admin", "member", "ejected"]),
   by: about(v.nullable(v.string()), "The admin that admitted or ejected it."),
   at: time,

@@ -41,8 +41,8 @@ export const MapPathView = v.object({
 export type MapMoreView = MapHostView["more"];
 export type MapHostView = Json<typeof MapHostView>;
 export const MapHostView = v.object({
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   state: about(
     v.picklist(["self", "reachable", "stale", "away"]),
     "stale: its router does not answer, its datapath does.",

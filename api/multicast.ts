@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { about, integer, type Json } from "./schema.ts";
 
-const Host = v.object({ name: v.string(), nickname: v.string() });
+const Host = v.object({ id: v.string(), name: v.string() });
 
 export type MulticastView = Json<typeof MulticastView>;
 export const MulticastView = v.object({

@@ -34,7 +34,7 @@ export const NamesView = v.object({
   names: v.array(
     v.object({
       ...RegisteredName.entries,
-      host: about(v.object({ name: v.string(), nickname: v.string() }), "The host that published it."),
+      host: about(v.object({ id: v.string(), name: v.string() }), "The host that published it."),
       away: about(
         v.boolean(),
         "That host is not reachable. Its addresses are only used if no other host has the name.",
@@ -42,7 +42,7 @@ export const NamesView = v.object({
     }),
   ),
   approvals: about(
-    v.array(v.object({ name: v.string(), host: v.object({ name: v.string(), nickname: v.string() }) })),
+    v.array(v.object({ name: v.string(), host: v.object({ id: v.string(), name: v.string() }) })),
     "Names that a host may publish as a wildcard, outside the mesh's domain, or with addresses outside the mesh.",
   ),
 });
@@ -63,5 +63,5 @@ export const RemoveNamesRequest = v.object({
 
 export const NameApprovalRequest = v.object({
   name: about(word, "`printer`, `*.apps` or `printer.weave.internal`."),
-  host: about(word, "Its name or nickname."),
+  host: about(word, "Its name or id."),
 });

@@ -14,7 +14,7 @@ export const NetworkView = v.object({
   name: v.string(),
   number: about(integer, "Travels in each frame; 0 for the default network `weave`."),
   subnet: v.string(),
-  hosts: about(v.nullable(v.array(v.string())), "Nicknames of the reachable hosts that use it. Null: all hosts."),
+  hosts: about(v.nullable(v.array(v.string())), "Names of the reachable hosts that use it. Null: all hosts."),
   warnings: about(v.array(v.string()), "Conflicts with what other hosts declared."),
 });
 

@@ -140,8 +140,8 @@ paths:
                       type: object
                       properties:
                         key: {type: string}
+                        id: {type: string}
                         name: {type: string}
-                        nickname: {type: string}
                         state: {enum: [admin, member, ejected], type: string}
                         by:
                           anyOf: [{type: string}, {type: "null"}]
@@ -165,7 +165,7 @@ paths:
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
                           description: "A host is ejected after it has been gone for so long. Null: never."
-                      required: [key, name, nickname, state, by, at, reachable, invitation, networks, ephemeralSeconds]
+                      required: [key, id, name, state, by, at, reachable, invitation, networks, ephemeralSeconds]
                   invitations:
                     type: array
                     items:
@@ -287,7 +287,7 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, nickname or key of a host."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
               required: [peer]
       responses:
         "200":
@@ -307,7 +307,7 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, nickname or key of a host."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
                 releaseSeconds:
                   type: integer
                   minimum: 0
@@ -344,7 +344,7 @@ paths:
                   description: The 12 words of the recovery phrase.
                 dismiss:
                   type: array
-                  items: {type: string, minLength: 1, maxLength: 4096, description: "A name, nickname or key of a host."}
+                  items: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
                   maxItems: 1000
                   description: Admins to dismiss. Their admissions, ejections and policies stay.
                   default: []
@@ -399,7 +399,7 @@ paths:
         - name: peer
           in: path
           required: true
-          description: Its name, nickname or key.
+          description: Its name, id or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: force
           in: query
@@ -459,7 +459,7 @@ paths:
         - name: to
           in: query
           required: true
-          description: A host by nickname, name, or the beginning of its key.
+          description: A host by name, id, or the beginning of its key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -481,8 +481,8 @@ paths:
                 items:
                   type: object
                   properties:
+                    id: {type: string}
                     name: {type: string}
-                    nickname: {type: string}
                     path:
                       enum: [self, direct, relayed, tcp, idle, unreachable, down, controller]
                       type: string
@@ -502,7 +502,7 @@ paths:
                       description: "The address accepts connections. Null: the host has not answered."
                     ready: {anyOf: [{type: boolean}, {type: "null"}], description: "Null: the host has not answered."}
                     containers: {anyOf: [{type: integer}, {type: "null"}], description: "Null: the host has not answered."}
-                  required: [name, nickname, path, via, encrypted, rttMicros, connected, address, exposed, ready, containers]
+                  required: [id, name, path, via, encrypted, rttMicros, connected, address, exposed, ready, containers]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -519,8 +519,8 @@ paths:
                 items:
                   type: object
                   properties:
+                    id: {type: string}
                     name: {type: string}
-                    nickname: {type: string}
                     answered: {type: boolean}
                     containers:
                       type: array
@@ -536,7 +536,7 @@ paths:
                     more:
                       type: integer
                       description: The number of containers that did not fit into the host's answer.
-                  required: [name, nickname, answered, containers, more]
+                  required: [id, name, answered, containers, more]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -593,8 +593,8 @@ paths:
                           type: array
                           items:
                             type: object
-                            properties: {name: {type: string}, nickname: {type: string}}
-                            required: [name, nickname]
+                            properties: {id: {type: string}, name: {type: string}}
+                            required: [id, name]
                           description: The hosts that have listeners, also this one.
                         local:
                           type: array
@@ -614,8 +614,8 @@ paths:
                       properties:
                         host:
                           type: object
-                          properties: {name: {type: string}, nickname: {type: string}}
-                          required: [name, nickname]
+                          properties: {id: {type: string}, name: {type: string}}
+                          required: [id, name]
                         network: {anyOf: [{type: string}, {type: "null"}], description: "Null: all networks."}
                       required: [host, network]
                     description: "Hosts that receive all groups: they have just started, or have too many groups."
@@ -845,7 +845,7 @@ paths:
                   minLength: 1
                   maxLength: 4096
                   description: An IPv4 network such as `192.168.5.0/24`, or `default`.
-                host: {type: string, minLength: 1, maxLength: 4096, description: "Its name, nickname or key."}
+                host: {type: string, minLength: 1, maxLength: 4096, description: "Its name, id or key."}
               required: [network, host]
       responses:
         "200":
@@ -866,7 +866,7 @@ paths:
         - name: host
           in: query
           required: true
-          description: Its name, nickname or key.
+          description: Its name, id or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -1002,7 +1002,7 @@ paths:
         - name: about
           in: query
           required: true
-          description: An address of the mesh, or a host by nickname, name, or the beginning of its key.
+          description: An address of the mesh, or a host by name, id, or the beginning of its key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -1186,7 +1186,7 @@ paths:
         - name: host
           in: query
           required: true
-          description: Its name or nickname.
+          description: Its name or id.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -1549,8 +1549,8 @@ components:
           description: "pending: not yet accepted by both hosts; retrying: the last attempt failed; failed: needs an operator;
             stale: gone, while the peer's datapath answers; not-needed: the target has no free connection, and other
             hosts lead to it."
+        id: {anyOf: [{type: string}, {type: "null"}]}
         name: {anyOf: [{type: string}, {type: "null"}]}
-        nickname: {anyOf: [{type: string}, {type: "null"}]}
         encrypted: {type: boolean}
         oneWay:
           type: boolean
@@ -1589,8 +1589,8 @@ components:
           remote,
           outbound,
           state,
+          id,
           name,
-          nickname,
           encrypted,
           oneWay,
           translated,
@@ -1641,8 +1641,8 @@ components:
         fast:
           anyOf: [{$ref: "#/components/schemas/FastTrafficView"}, {type: "null"}]
           description: "What the kernel carries, which the other counters leave out; null: the kernel carries nothing."
+        id: {type: string}
         name: {type: string}
-        nickname: {type: string}
         path:
           enum: [fast, sleeve, relay, idle, none]
           type: string
@@ -1684,8 +1684,8 @@ components:
           probesLost,
           drops,
           fast,
+          id,
           name,
-          nickname,
           path,
           via,
           why,
@@ -1810,7 +1810,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: An address of the mesh, or a host by nickname, name, or the beginning of its key.
+          description: An address of the mesh, or a host by name, id, or the beginning of its key.
       required: [about]
     ExplainView:
       type: object
@@ -1838,8 +1838,8 @@ components:
                   type: array
                   items:
                     type: object
-                    properties: {name: {type: string}, nickname: {type: string}}
-                    required: [name, nickname]
+                    properties: {id: {type: string}, name: {type: string}}
+                    required: [id, name]
                   description: Hosts that report a container with the address.
                 restsMs:
                   anyOf: [{type: number}, {type: "null"}]
@@ -1849,20 +1849,20 @@ components:
                   items:
                     type: object
                     properties:
+                      id: {type: string}
                       name: {type: string}
-                      nickname: {type: string}
                       self: {type: boolean}
                       range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
                       origin: {type: string, description: "`first boot gave it to ...`."}
-                    required: [name, nickname, self, range, origin]
+                    required: [id, name, self, range, origin]
               required: [address, inRange, disputed, holding, container, saidUsedBy, restsMs, claims]
             - {type: "null"}
         peer:
           anyOf:
             - type: object
               properties:
+                id: {type: string}
                 name: {type: string}
-                nickname: {type: string}
                 key: {type: string}
                 self: {type: boolean}
                 reachable: {type: boolean}
@@ -1884,12 +1884,12 @@ components:
                         items:
                           type: object
                           properties:
+                            id: {type: string}
                             name: {type: string}
-                            nickname: {type: string}
                             self: {type: boolean}
                             range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
                             origin: {type: string, description: "`first boot gave it to ...`."}
-                          required: [name, nickname, self, range, origin]
+                          required: [id, name, self, range, origin]
                     required: [range, claims]
                 votes: {type: boolean, description: The host votes on the removal of others.}
                 records: {type: integer, description: The number of valid records that it signed.}
@@ -1902,8 +1902,8 @@ components:
                   description: Invalid records from it, by reason.
               required:
                 [
+                  id,
                   name,
-                  nickname,
                   key,
                   self,
                   reachable,
@@ -2041,8 +2041,8 @@ components:
             type: object
             properties:
               channel: {type: string}
+              id: {type: string}
               name: {type: string}
-              nickname: {type: string}
               lagMs:
                 anyOf: [{type: number}, {type: "null"}]
                 description: Since both hosts last had the same records.
@@ -2051,7 +2051,7 @@ components:
               bytesOut: {type: integer}
               queueBytes: {type: integer}
               slow: {type: boolean}
-            required: [channel, name, nickname, lagMs, mismatches, bytesIn, bytesOut, queueBytes, slow]
+            required: [channel, id, name, lagMs, mismatches, bytesIn, bytesOut, queueBytes, slow]
         counters: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
       required: [channels, neighbours, counters]
     HideRequest:
@@ -2098,8 +2098,8 @@ components:
           items:
             type: object
             properties:
+              id: {type: string}
               name: {type: string}
-              nickname: {type: string}
               self: {type: boolean}
               addresses: {type: integer}
               used: {type: integer, description: According to the ring's records.}
@@ -2108,7 +2108,7 @@ components:
               ejected:
                 type: boolean
                 description: An admin takes its addresses at the time that the ejection names.
-            required: [name, nickname, self, addresses, used, share, reachable, ejected]
+            required: [id, name, self, addresses, used, share, reachable, ejected]
       required: [state, detail, range, mode, defaultSubnet, ipv6Prefix, meshId, allocated, disputed, otherMeshes, owners]
     MapContainerView:
       type: object
@@ -2123,8 +2123,8 @@ components:
     MapHostView:
       type: object
       properties:
+        id: {type: string}
         name: {type: string}
-        nickname: {type: string}
         state:
           enum: [self, reachable, stale, away]
           type: string
@@ -2151,8 +2151,8 @@ components:
         behindNat: {type: boolean, description: Other hosts see it at an address that is not its own.}
       required:
         [
+          id,
           name,
-          nickname,
           state,
           underlay,
           describedMs,
@@ -2270,7 +2270,7 @@ components:
           minLength: 1
           maxLength: 4096
           description: "`printer`, `*.apps` or `printer.weave.internal`."
-        host: {type: string, minLength: 1, maxLength: 4096, description: Its name or nickname.}
+        host: {type: string, minLength: 1, maxLength: 4096, description: Its name or id.}
       required: [name, host]
     NameRequest:
       type: object
@@ -2346,8 +2346,8 @@ components:
                 description: A container's id, `weave:expose` for the host itself, or `weave:extern` for anything else.
               host:
                 type: object
-                properties: {name: {type: string}, nickname: {type: string}}
-                required: [name, nickname]
+                properties: {id: {type: string}, name: {type: string}}
+                required: [id, name]
                 description: The host that published it.
               away:
                 type: boolean
@@ -2361,8 +2361,8 @@ components:
               name: {type: string}
               host:
                 type: object
-                properties: {name: {type: string}, nickname: {type: string}}
-                required: [name, nickname]
+                properties: {id: {type: string}, name: {type: string}}
+                required: [id, name]
             required: [name, host]
           description: Names that a host may publish as a wildcard, outside the mesh's domain, or with addresses outside the mesh.
       required: [domain, ttl, listening, failures, upstream, questions, names, approvals]
@@ -2390,7 +2390,7 @@ components:
         subnet: {type: string}
         hosts:
           anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-          description: "Nicknames of the reachable hosts that use it. Null: all hosts."
+          description: "Names of the reachable hosts that use it. Null: all hosts."
         warnings:
           type: array
           items: {type: string}
@@ -2452,8 +2452,8 @@ components:
     PeerView:
       type: object
       properties:
+        id: {type: string}
         name: {type: string}
-        nickname: {type: string}
         key: {type: string}
         self: {type: boolean}
         reachable: {type: boolean}
@@ -2464,12 +2464,12 @@ components:
           items:
             type: object
             properties:
+              id: {type: string}
               name: {type: string}
-              nickname: {type: string}
               remote: {type: string}
               outbound: {type: boolean}
-            required: [name, nickname, remote, outbound]
-      required: [name, nickname, key, self, reachable, stale, underlay, connections]
+            required: [id, name, remote, outbound]
+      required: [id, name, key, self, reachable, stale, underlay, connections]
     PolicyAppliedView:
       type: object
       properties:
@@ -2872,8 +2872,8 @@ components:
           description: An IPv4 network such as `192.168.5.0/24`, or `default`.
         host:
           type: object
-          properties: {name: {type: string}, nickname: {type: string}}
-          required: [name, nickname]
+          properties: {id: {type: string}, name: {type: string}}
+          required: [id, name]
         state:
           enum: [active, standby, down, unapproved]
           type: string
@@ -2893,8 +2893,8 @@ components:
           properties: {min: {type: integer}, max: {type: integer}}
           required: [min, max]
           description: The versions of the control protocol that the router speaks.
+        id: {type: string}
         name: {type: string}
-        nickname: {type: string}
         key: {type: string, description: "The public key of the router's identity, in hex."}
         pid: {type: integer}
         uptimeMs: {type: number}
@@ -2940,8 +2940,8 @@ components:
         [
           version,
           protocol,
+          id,
           name,
-          nickname,
           key,
           pid,
           uptimeMs,
@@ -3013,15 +3013,15 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: A host by nickname, name, or the beginning of its key.
+          description: A host by name, id, or the beginning of its key.
       required: [to]
     TraceView:
       type: object
       properties:
         to:
           type: object
-          properties: {name: {type: string}, nickname: {type: string}}
-          required: [name, nickname]
+          properties: {id: {type: string}, name: {type: string}}
+          required: [id, name]
         reachable: {type: boolean, description: The routers' probes arrive.}
         path:
           enum: [local, fast, sleeve, relay, none]

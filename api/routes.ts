@@ -194,7 +194,7 @@ export const routes = {
   "DELETE /v1/peers/{peer}": {
     summary: "Take over the addresses of a host that is gone",
     request: v.object({
-      peer: about(word, "Its name, nickname or key."),
+      peer: about(word, "Its name, id or key."),
       force: v.optional(about(v.boolean(), "Do not ask the other hosts."), false),
     }),
     answer: v.object({ takenOver: about(integer, "The number of addresses.") }),

@@ -1,6 +1,6 @@
 /**
- * The status of a router: `GET /v1/status`, and the types that other answers share with it. Peers have a `name`
- * (unique) and a `nickname`. Addresses are text. Names of fields end in their unit. `null`: there is no value, or it is
+ * The status of a router: `GET /v1/status`, and the types that other answers share with it. Peers have an `id`
+ * (unique) and a `name`. Addresses are text. Names of fields end in their unit. `null`: there is no value, or it is
  * unknown.
  */
 import * as v from "valibot";
@@ -22,8 +22,8 @@ export const VersionView = v.object({
 export type RouterView = Json<typeof RouterView>;
 export const RouterView = v.object({
   ...VersionView.entries,
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   key: about(v.string(), "The public key of the router's identity, in hex."),
   pid: integer,
   uptimeMs: v.number(),
@@ -52,14 +52,14 @@ export const RouterView = v.object({
 
 export type PeerView = Json<typeof PeerView>;
 export const PeerView = v.object({
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   key: v.string(),
   self: v.boolean(),
   reachable: v.boolean(),
   stale: about(v.boolean(), "Its router does not answer, its datapath does."),
   underlay: v.nullable(v.string()),
-  connections: v.array(v.object({ name: v.string(), nickname: v.string(), remote: v.string(), outbound: v.boolean() })),
+  connections: v.array(v.object({ id: v.string(), name: v.string(), remote: v.string(), outbound: v.boolean() })),
 });
 
 export type FastTrafficView = Json<typeof FastTrafficView>;
@@ -111,8 +111,8 @@ export const ConnectionView = v.object({
     v.picklist(["connecting", "pending", "established", "retrying", "failed", "stale", "not-needed"]),
     "pending: not yet accepted by both hosts; retrying: the last attempt failed; failed: needs an operator; stale: gone, while the peer's datapath answers; not-needed: the target has no free connection, and other hosts lead to it.",
   ),
+  id: v.nullable(v.string()),
   name: v.nullable(v.string()),
-  nickname: v.nullable(v.string()),
   encrypted: v.boolean(),
   oneWay: about(v.boolean(), "Only the host that dialled can dial the other: this host, if `outbound`."),
   translated: about(v.boolean(), "The host that dialled is behind a NAT, which explains `oneWay`."),
@@ -187,8 +187,8 @@ export const IpamView = v.object({
   otherMeshes: v.array(OtherMeshView),
   owners: v.array(
     v.object({
+      id: v.string(),
       name: v.string(),
-      nickname: v.string(),
       self: v.boolean(),
       addresses: integer,
       used: about(integer, "According to the ring's records."),
@@ -215,8 +215,8 @@ export const GossipView = v.object({
   neighbours: v.array(
     v.object({
       channel: v.string(),
+      id: v.string(),
       name: v.string(),
-      nickname: v.string(),
       lagMs: about(v.nullable(v.number()), "Since both hosts last had the same records."),
       mismatches: integer,
       bytesIn: integer,
@@ -251,8 +251,8 @@ export const PathView = v.object({
 export type DatapathPeerView = Json<typeof DatapathPeerView>;
 export const DatapathPeerView = v.object({
   ...TrafficView.entries,
+  id: v.string(),
   name: v.string(),
-  nickname: v.string(),
   path: about(
     v.picklist(["fast", "sleeve", "relay", "idle", "none"]),
     "As in `PathView`; idle: the first packet opens a path; none: no path works.",

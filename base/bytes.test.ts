@@ -1,7 +1,7 @@
 /** Hex both ways, at the lengths where the conversion is cut in pieces. */
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex } from "./bytes.ts";
-import { peerNameOfKeyHash } from "./peer-name.ts";
+import { hostIdOfKeyHash } from "./host-id.ts";
 
 describe("hex", () => {
   it("comes back as the same bytes, whatever the length", () => {
@@ -14,7 +14,7 @@ describe("hex", () => {
     expect(fromHex("zz")).toBeUndefined();
   });
 
-  it("shows a peer's name like a MAC, locally administered and unicast", () => {
-    expect(peerNameOfKeyHash(Uint8Array.of(1, 2, 255, 4, 5, 6, 7))).toBe("02:02:ff:04:05:06");
+  it("shows a host's id like a MAC, locally administered and unicast", () => {
+    expect(hostIdOfKeyHash(Uint8Array.of(1, 2, 255, 4, 5, 6, 7))).toBe("02:02:ff:04:05:06");
   });
 });

@@ -95,7 +95,7 @@ describe.each([
     expect(dialer.keys.send).not.toEqual(dialer.keys.receive);
     expect(dialer.remote).toMatchObject({
       key: identityOf(crypto, bytes(2)).key,
-      name: identityOf(crypto, bytes(2)).name,
+      id: identityOf(crypto, bytes(2)).id,
       version: 3,
       meshId: new Uint8Array(0),
       payload: utf8Encode("facts of the listener"),
@@ -125,10 +125,10 @@ describe.each([
     expect(refusals(run(pair(crypto, { identity })))).toEqual(["established", "established"]);
   });
 
-  it("knows a name that another key has", () => {
+  it("knows an id that another key has", () => {
     const identity = identityOf(crypto, bytes(2));
-    const borrowed = { ...identityOf(crypto, bytes(1)), name: identity.name };
-    expect(refusals(run(pair(crypto, { identity: borrowed })))).toEqual(["wrong-name by remote", "wrong-name"]);
+    const borrowed = { ...identityOf(crypto, bytes(1)), id: identity.id };
+    expect(refusals(run(pair(crypto, { identity: borrowed })))).toEqual(["wrong-id by remote", "wrong-id"]);
   });
 
   it("refuses who knows the password and claims a key that is not his", () => {
@@ -147,7 +147,7 @@ describe.each([
     const changes: ((offer: Offer) => Offer)[] = [
       (offer) => ({ ...offer, versionMin: offer.versionMin + 1 }),
       (offer) => ({ ...offer, versionMax: offer.versionMax - 1 }),
-      (offer) => ({ ...offer, name: offer.name.map((byte) => byte ^ 1) }),
+      (offer) => ({ ...offer, id: offer.id.map((byte) => byte ^ 1) }),
       (offer) => ({ ...offer, meshId: bytes(1, 16) }),
       (offer) => ({ ...offer, nonce: offer.nonce.map((byte) => byte ^ 1) }),
       (offer) => ({ ...offer, passwordRequired: !offer.passwordRequired }),
@@ -322,7 +322,7 @@ describe("the wire", () => {
       versionMin: 1,
       versionMax: 1,
       passwordRequired: true,
-      name: fromHex("02aabbccddee")!,
+      id: fromHex("02aabbccddee")!,
       meshId: bytes(0x11, 16),
       nonce: bytes(0x22, 16),
     });

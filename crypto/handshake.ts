@@ -1,7 +1,7 @@
 /**
  * The handshake of a control connection, without I/O. One protocol with and without secrets (passwords):
  *
- *   dialer   -> hello     offer (versions, secret or not, name, mesh id), a CPace share, an ML-KEM public key
+ *   dialer   -> hello     offer (versions, secret or not, host id, mesh id), a CPace share, an ML-KEM public key
  *   listener -> hello     offer, a CPace share for each of its secrets, the ML-KEM ciphertext
  *   dialer   -> proof     identity key, signature over the transcript, the mesh's payload; sealed for each of the shares
  *   listener -> proof     the same, sealed once
@@ -20,11 +20,11 @@
  */
 import { assert } from "../base/assert.ts";
 import { bytesEqual, concatBytes, fromHex, utf8Encode } from "../base/bytes.ts";
-import { type PeerKey, type PeerName, peerKeyOf } from "../base/peer-name.ts";
+import { type HostId, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import { cpaceGenerator, cpaceKey, cpaceSecret, cpaceShare } from "./cpace.ts";
 import type { Crypto, DirectionalKeys, KemKeyPair } from "./crypto.ts";
-import { type Identity, peerNameOf } from "./identity.ts";
+import { hostIdOf, type Identity } from "./identity.ts";
 import { type RefusalCode, refusalMeanings } from "./refusal.ts";
 import {
   decodeFrame,
@@ -79,7 +79,7 @@ export interface SignedPayload {
 export interface RemoteIdentity extends SignedPayload {
   readonly publicKey: Uint8Array;
   readonly key: PeerKey;
-  readonly name: PeerName;
+  readonly id: HostId;
   /** The highest version that both sides support. */
   readonly version: number;
   readonly meshId: Uint8Array;
@@ -173,7 +173,7 @@ export class Handshake {
       versionMin,
       versionMax,
       passwordRequired: secrets.length > 0,
-      name: nameBytes(identity.name),
+      id: idBytes(identity.id),
       meshId,
       nonce: this.#random.bytes(16),
     });
@@ -272,9 +272,9 @@ export class Handshake {
     const { publicKey, signature, payload } = proof.value;
     const signed = this.#signedBytes(agreed, found.keys, this.#remoteRole, publicKey, payload);
     if (!this.#crypto.verify(publicKey, signed, signature)) return this.refuse("altered");
-    const name = peerNameOf(this.#crypto, publicKey);
-    if (!bytesEqual(nameBytes(name), agreed.remoteOffer.name)) return this.refuse("wrong-name");
-    return this.#establish(agreed, found.keys, { publicKey, name, payload, signed, signature });
+    const id = hostIdOf(this.#crypto, publicKey);
+    if (!bytesEqual(idBytes(id), agreed.remoteOffer.id)) return this.refuse("wrong-id");
+    return this.#establish(agreed, found.keys, { publicKey, id, payload, signed, signature });
   }
 
   /** The first proof that opens, and the keys of the secret that both sides have. */
@@ -290,7 +290,7 @@ export class Handshake {
   #establish(
     agreed: Agreed,
     keys: Keys,
-    proved: SignedPayload & Pick<RemoteIdentity, "publicKey" | "name">,
+    proved: SignedPayload & Pick<RemoteIdentity, "publicKey" | "id">,
   ): readonly HandshakeOutput[] {
     const outputs = this.#options.role === "listener" ? [this.#sendProof({ ...agreed, candidates: [keys] })] : [];
     this.#ended = true;
@@ -341,7 +341,7 @@ const noBytes = new Uint8Array(0);
 const invalidShare = ["malformed", "a share is not a valid group element"] as const;
 /** Each proof key seals one message only. */
 const proofNonce = new Uint8Array(24);
-/** CPace's channel identifier. The parties' names are in the offers, which are CPace's associated data. */
+/** CPace's channel identifier. The parties' ids are in the offers, which are CPace's associated data. */
 const channel = utf8Encode("weave control handshake 1");
 
 function keySchedule(crypto: Crypto, secret: Uint8Array, transcript: Uint8Array): Keys {
@@ -354,6 +354,6 @@ function keySchedule(crypto: Crypto, secret: Uint8Array, transcript: Uint8Array)
   };
 }
 
-function nameBytes(name: PeerName): Uint8Array {
-  return fromHex(name.replaceAll(":", "")) as Uint8Array;
+function idBytes(id: HostId): Uint8Array {
+  return fromHex(id.replaceAll(":", "")) as Uint8Array;
 }

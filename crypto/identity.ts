@@ -1,8 +1,8 @@
 /**
- * A host's identity: an Ed25519 key made at first launch. The peer's name, which is for display, is derived from the
+ * A host's identity: an Ed25519 key made at first launch. The host's id is derived from the
  * SHA-256 of the public key (six bytes). Programs identify a peer by its whole key.
  */
-import { type PeerKey, type PeerName, peerKeyOf, peerNameOfKeyHash } from "../base/peer-name.ts";
+import { type HostId, hostIdOfKeyHash, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Crypto } from "./crypto.ts";
 
 export interface Identity {
@@ -11,16 +11,16 @@ export interface Identity {
   /** 32 bytes. */
   readonly publicKey: Uint8Array;
   readonly key: PeerKey;
-  readonly name: PeerName;
+  readonly id: HostId;
 }
 
 /** The identity that `seed` (32 bytes) gives. */
 export function identityOf(crypto: Crypto, seed: Uint8Array): Identity {
   const publicKey = crypto.signingPublicKey(seed);
-  return { seed, publicKey, key: peerKeyOf(publicKey), name: peerNameOf(crypto, publicKey) };
+  return { seed, publicKey, key: peerKeyOf(publicKey), id: hostIdOf(crypto, publicKey) };
 }
 
-/** The name of the peer with this public key. */
-export function peerNameOf(crypto: Crypto, publicKey: Uint8Array): PeerName {
-  return peerNameOfKeyHash(crypto.sha256(publicKey));
+/** The id of the host with this public key. */
+export function hostIdOf(crypto: Crypto, publicKey: Uint8Array): HostId {
+  return hostIdOfKeyHash(crypto.sha256(publicKey));
 }

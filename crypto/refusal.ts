@@ -18,10 +18,10 @@ export const refusalMeanings = {
   "no-common-version": "the two hosts have no common protocol version: upgrade the older one",
   /** The connection leads back to this very host. */
   self: "the address leads back to this host",
-  /** The name in the offer does not derive from the key that was proved. */
-  "wrong-name": "the peer's name does not belong to its key",
-  /** Another peer of the mesh with another key has the same name. */
-  "duplicate-name": "another host in the mesh has the same peer name: give one of them a new identity",
+  /** The id in the offer does not derive from the key that was proved. */
+  "wrong-id": "the host's id does not belong to its key",
+  /** Another peer of the mesh with another key has the same id. */
+  "duplicate-id": "another host in the mesh has the same id: give one of them a new identity",
   /** Two living hosts prove the same key. */
   "cloned-identity": `two running hosts have the same identity. On the copy, run ${newIdentityRemedy}`,
   /** The two sides belong to meshes that were created independently. */

@@ -34,8 +34,8 @@ export interface Offer {
   readonly versionMin: number;
   readonly versionMax: number;
   readonly passwordRequired: boolean;
-  /** The six bytes of the peer name. */
-  readonly name: Uint8Array;
+  /** The six bytes of the host id. */
+  readonly id: Uint8Array;
   /** 16 bytes, or none. */
   readonly meshId: Uint8Array;
   /** 16 random bytes. */
@@ -106,7 +106,7 @@ export function decodeOffer(bytes: Uint8Array): Result<Offer> {
   if (offer.protocol !== "weave") return failed("another protocol");
   if (offer.role !== roleNumber.dialer && offer.role !== roleNumber.listener) return failed("an unknown role");
   if (offer.versionMin === 0 || offer.versionMin > offer.versionMax) return failed("an empty range of versions");
-  if (offer.name.length !== 6) return failed("a name that is not six bytes");
+  if (offer.id.length !== 6) return failed("an id that is not six bytes");
   if (offer.meshId.length !== 0 && offer.meshId.length !== 16) return failed("a mesh id that is not 16 bytes");
   if (offer.nonce.length !== 16) return failed("a nonce that is not 16 bytes");
   return ok({
@@ -114,7 +114,7 @@ export function decodeOffer(bytes: Uint8Array): Result<Offer> {
     versionMin: offer.versionMin,
     versionMax: offer.versionMax,
     passwordRequired: offer.passwordRequired,
-    name: plain(offer.name),
+    id: plain(offer.id),
     meshId: plain(offer.meshId),
     nonce: plain(offer.nonce),
   });

@@ -3,7 +3,7 @@
  * counters, and whether its datapath answers. In a large mesh most peers have no traffic, so the state of sessions is
  * created on first use.
  */
-import { keyBytes, type PeerKey } from "../base/peer-name.ts";
+import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";

@@ -74,7 +74,7 @@ describe("restarts", () => {
     mesh.startRouter(a);
     mesh.showOverlay(a, [a]);
     mesh.run(1_000);
-    expect(a.router!.step(mesh.now, { kind: "ejected", names: new Set([ejected.identity.name]) })).toEqual([
+    expect(a.router!.step(mesh.now, { kind: "ejected", names: new Set([ejected.identity.id]) })).toEqual([
       { kind: "process", message: { kind: "peers", set: [], remove: [ejected.shortId] } },
     ]);
   });

@@ -1,5 +1,5 @@
 /** The control machine's status, for API, CLI and metrics: each peer's path with its reason, session and counters. */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type {
@@ -69,7 +69,7 @@ function peerStatus(sources: StatusSources, control: ControlPeer): DatapathPeerS
   const { heardAt } = liveness;
   return {
     key: peer.key,
-    name: peer.name,
+    id: peer.id,
     shortId: peer.shortId,
     underlay: peer.underlay,
     path,

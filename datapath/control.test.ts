@@ -145,7 +145,7 @@ describe("tables", () => {
     mesh.showOverlay(a, [a, b]);
     expect(a.process!.log.map((message) => message.kind)).toEqual(["peers", "floods", "sessions"]);
     expect([...a.process!.peers.keys()]).toEqual([b.shortId]);
-    expect(a.process!.peers.get(b.shortId)).toMatchObject({ hops: [b.shortId], name: b.identity.name });
+    expect(a.process!.peers.get(b.shortId)).toMatchObject({ hops: [b.shortId], name: b.identity.id });
     expect([...a.process!.sessions.values()].map(({ peer }) => peer)).toEqual([b.shortId]);
   });
 

@@ -11,8 +11,8 @@
  */
 import { formatEndpoint } from "../base/address.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event, type Machine } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import { ControlPeer, eagerness, restingAmong } from "./control-peer.ts";
 import { controlStatus } from "./control-status.ts";
@@ -267,7 +267,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       case "endpoint-changed": {
         const peer = this.#peersByShortId.get(message.peer);
         const address = message.endpoint ? formatEndpoint(message.endpoint) : "TCP fallback";
-        if (peer) this.#event("info", "endpoint-changed", { peer: peer.peer.name, address });
+        if (peer) this.#event("info", "endpoint-changed", { peer: peer.peer.id, address });
         break;
       }
       case "handshake": {
@@ -286,7 +286,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       case "path-mtu": {
         const peer = this.#peersByShortId.get(message.peer);
-        if (peer) this.#event("info", "path-mtu", { peer: peer.peer.name, mtu: message.mtu });
+        if (peer) this.#event("info", "path-mtu", { peer: peer.peer.id, mtu: message.mtu });
         break;
       }
       case "networks": // For router/network-ports.ts.
@@ -298,7 +298,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #macFlaps({ mac, peers: [a, b] }: Message<"mac-flapping">): void {
     const [one, other] = [this.#peersByShortId.get(a)?.peer, this.#peersByShortId.get(b)?.peer];
     if (!this.#flapping.heard(this.#now, { mac, between: [one?.key, other?.key] })) return;
-    const name = (peer: OverlayPeer | undefined) => peer?.name ?? "this host";
+    const name = (peer: OverlayPeer | undefined) => peer?.id ?? "this host";
     this.#event("warn", "mac-flapping", { mac, between: `${name(one)} ${name(other)}` });
   }
 
@@ -369,7 +369,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #pathChanged(peer: ControlPeer, lives: boolean): void {
     peer.liveness.path(this.#now, lives);
-    this.#event("info", lives ? "direct-path-lives" : "direct-path-died", { peer: peer.peer.name });
+    this.#event("info", lives ? "direct-path-lives" : "direct-path-died", { peer: peer.peer.id });
   }
 
   #unicastReceived(source: PeerKey, payload: Uint8Array): void {

@@ -4,8 +4,8 @@
  */
 
 import type { Endpoint, Ipv4 } from "../base/address.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -19,7 +19,7 @@ import type { DataSuite } from "./suite.ts";
 /** A peer as the datapath needs it; the core derives it from the mesh's view. */
 export interface OverlayPeer {
   readonly key: PeerKey;
-  readonly name: PeerName;
+  readonly id: HostId;
   readonly shortId: number;
   readonly underlay: Endpoint | undefined;
   /** In order of preference. A peer whose endpoint is known comes first itself, whether or not it is `linked`; then relays. */
@@ -146,7 +146,7 @@ export interface SessionHandshakeCounters {
 
 export interface DatapathPeerStatus {
   readonly key: PeerKey;
-  readonly name: PeerName;
+  readonly id: HostId;
   readonly shortId: number;
   readonly underlay: Endpoint | undefined;
   readonly path: DatapathPath;

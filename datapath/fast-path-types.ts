@@ -1,9 +1,9 @@
 /** Inputs, outputs and options of the fast path's state machine. */
 
 import type { Endpoint, Ipv4 } from "../base/address.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { Prefix } from "../base/ip.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { FastPathDevicesEntry, PeerCounters, ToProcess } from "./process-messages.ts";
 
 /** The peers with which this host accepts a fast path. */
@@ -25,7 +25,7 @@ export interface FastPathOptions {
 export interface FastPathPeer {
   readonly key: PeerKey;
   /** Its bridge's MAC. */
-  readonly name: PeerName;
+  readonly id: HostId;
   readonly shortId: number;
   readonly underlay: Endpoint | undefined;
   readonly hops: readonly PeerKey[];
@@ -97,7 +97,7 @@ export type FastPathInput =
       readonly tunnelAddresses?: TunnelAddresses;
     }
   /** In a mesh that routes: the state of the route to each peer that agrees. */
-  | { readonly kind: "routes"; readonly routes: ReadonlyMap<PeerName, RouteState> }
+  | { readonly kind: "routes"; readonly routes: ReadonlyMap<HostId, RouteState> }
   /** A peer's `extensions` in the handshake of a session. */
   | { readonly kind: "offered"; readonly peer: PeerKey; readonly extensions: Uint8Array }
   | { readonly kind: "macs"; readonly macs: readonly (readonly [mac: string, shortId: number])[] }

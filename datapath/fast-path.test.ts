@@ -1,8 +1,8 @@
 /** Which peers get a fast path, why others do not, and the updates for kernel and process; in virtual time. */
 
 import { describe, expect, it } from "vitest";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { Prefix } from "../base/ip.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { OverlayPeer } from "./datapath-types.ts";
 import { FastPath } from "./fast-path.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
@@ -41,7 +41,7 @@ function peerOf(shortId: number, change: Partial<OverlayPeer> = {}): OverlayPeer
   const underlay = { host: `10.0.0.${shortId}`, port: 6783 };
   return {
     key,
-    name: `02:00:00:00:01:0${shortId}` as PeerName,
+    id: `02:00:00:00:01:0${shortId}` as HostId,
     shortId,
     underlay,
     hops: [key],
@@ -230,7 +230,7 @@ describe("a mesh that routes", () => {
     expect(testbed.told.size).toBe(0);
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.2", "10.0.0.3"]);
     expect(testbed.why(2)).toMatch(/down: both hosts agree/);
-    const routes = new Map([[peerOf(2).name, { state: "in-use", why: "by a plain route" } as const]]);
+    const routes = new Map([[peerOf(2).id, { state: "in-use", why: "by a plain route" } as const]]);
     testbed.step({ kind: "routes", routes });
     expect(testbed.why(2)).toBe("in-use: by a plain route");
     testbed.offered(2, encodeFastPathOffer({ consents: false, port: 6784, vni: 6783 }));

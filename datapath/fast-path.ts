@@ -9,9 +9,10 @@
  * `settleMs`. Limits: those of fast-path-macs.ts; one change of the kernel's entries in `spacingMs`. Cost: O(1) for
  * each MAC, O(MACs of agreed peers) for a change of the kernel's entries.
  */
+
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import { familyOf, isIp, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
 import { event, type Machine } from "../base/machine.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { FastPathProbes } from "./datapath-types.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
@@ -55,7 +56,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
   readonly #macs = new FastPathMacs();
   #kernel: Extract<FastPathInput, { readonly kind: "kernel" }> | undefined;
   /** Used only in a mesh that routes. */
-  #routes: ReadonlyMap<PeerName, RouteState> = new Map();
+  #routes: ReadonlyMap<HostId, RouteState> = new Map();
   #ejected: ReadonlySet<string> = new Set();
   #settlesAt: Millis = never;
   #settled = false;
@@ -113,7 +114,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     if (!peer) return { state: "unavailable", why: "the peer has left the mesh" };
     const verdict = this.#verdictOn(peer);
     if (!verdict.agreed) return { state: verdict.state, why: verdict.why };
-    if (this.#kernel?.isRouted) return this.#routes.get(peer.peer.name) ?? notRoutedYet;
+    if (this.#kernel?.isRouted) return this.#routes.get(peer.peer.id) ?? notRoutedYet;
     return reasonOfProbes(peer.counters, this.#options);
   }
 
@@ -253,7 +254,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const peer = this.#byShortId.get(shortId);
     if (!peer) return;
     if (peer.counters) peer.counters = { ...peer.counters, live };
-    this.#outputs.push(event("info", live ? "fast-path-taken" : "fast-path-left", { peer: peer.peer.name }));
+    this.#outputs.push(event("info", live ? "fast-path-taken" : "fast-path-left", { peer: peer.peer.id }));
   }
 
   #settle(): void {
@@ -315,7 +316,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     this.#busyChangesAt = never;
     for (const peer of this.#peers.values()) {
       const verdict = this.#verdictOn(peer);
-      const { shortId, name: mac } = peer.peer;
+      const { shortId, id: mac } = peer.peer;
       if (verdict.agreed && shortId !== 0) {
         const busy = now < peer.busyUntil;
         if (busy) this.#busyChangesAt = Math.min(this.#busyChangesAt, peer.busyUntil);
@@ -350,11 +351,11 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const agreed = [...this.#peers.values()].filter(({ told }) => told !== undefined);
     const macs = new Map<string, number>();
     for (const { peer } of agreed) for (const mac of this.#macs.behind(peer.shortId)) macs.set(mac, peer.shortId);
-    const peers = agreed.map(({ peer: { key, shortId, name }, address, offer }) => ({
+    const peers = agreed.map(({ peer: { key, shortId, id }, address, offer }) => ({
       key,
       shortId,
       address: address as string,
-      mac: name,
+      mac: id,
       hostAddress: typeof offer === "object" ? offer.hostAddress : undefined,
       tunnelAddresses: typeof offer === "object" ? offer.tunnelAddresses : undefined,
     }));

@@ -3,7 +3,7 @@
  * (native/mac_table.h) and reports them once a minute; three minutes without a report end an entry. At most
  * `flappingMax` entries; the oldest is dropped.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 
 export const flappingMax = 32;

@@ -3,7 +3,7 @@
  * only common neighbour is gone. They are *held* in the overlay until they stop answering or are ejected. Frames and floods for
  * them go directly, and their session handshakes travel by datagram. Pure; O(peers) for a change of the overlay.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { Overlay } from "./tables.ts";
 

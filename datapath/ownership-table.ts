@@ -5,7 +5,7 @@
 import { type Cidr, cidrContains, cidrSize, type Ipv4 } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
 import { macPrefixOf } from "../base/derived-mac.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { OwnershipMessage } from "./process-messages.ts";
 
 export interface AddressOwnership {

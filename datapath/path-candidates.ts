@@ -7,8 +7,8 @@
  */
 
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { familyOf } from "../base/ip.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { BlockedUdp, PathCandidate } from "./datapath-types.ts";

@@ -3,7 +3,7 @@
  * the topology shows them. Answering them later saves the peer from repeating its init half a second later. Keeps the
  * latest one of each of the last few hosts.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { decode } from "./wire.ts";
 

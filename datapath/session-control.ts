@@ -4,8 +4,8 @@
  * to a process twice: for a lost session a new one is agreed.
  */
 import { bytesEqual, concatBytes, toHex } from "../base/bytes.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
@@ -140,7 +140,7 @@ export class SessionControl {
 
   /** The remote used the session. */
   used(now: Millis, peer: ControlPeer, localIndex: number): void {
-    this.#event("debug", "session-confirmed", { peer: peer.peer.name });
+    this.#event("debug", "session-confirmed", { peer: peer.peer.id });
     // Otherwise each side would retire the session on which the other sends.
     if (peer.sessions.isOvertaken(localIndex)) peer.plan(now);
     this.#carryOut(peer, peer.sessions.confirm(now, localIndex));
@@ -237,7 +237,7 @@ export class SessionControl {
     else if (step?.kind === "refused") this.#refusal(now, peer, step);
     else if (step?.kind === "unanswered") {
       this.#counts.unanswered++;
-      this.#event("warn", "session-handshake-unanswered", { peer: peer.peer.name });
+      this.#event("warn", "session-handshake-unanswered", { peer: peer.peer.id });
       if (peer.eager) peer.plan(now + retryAfterMs * (1 + randomFraction(this.#deps.random)));
     } else if (step?.kind === "agreed") {
       this.#install(now, peer, step.session);
@@ -264,7 +264,7 @@ export class SessionControl {
     const refusal: SessionRefusal = { ours: this.#options.suites, theirs };
     if (!isSameRefusal(peer.refusal, refusal)) {
       const facts = { reason: noCommonSuite, ours: refusal.ours.join(" "), theirs: theirs.join(" ") };
-      this.#event("warn", "session-refused", { peer: peer.peer.name, ...facts });
+      this.#event("warn", "session-refused", { peer: peer.peer.id, ...facts });
     }
     peer.refusal = refusal;
   }
@@ -306,7 +306,7 @@ export class SessionControl {
     peer.trafficAt = now;
     this.#counts.established++;
     if (!initiator) this.#counts.answered++;
-    this.#event("info", "session-established", { peer: peer.peer.name, suite, initiator });
+    this.#event("info", "session-established", { peer: peer.peer.id, suite, initiator });
   }
 
   #closeReceived(peer: ControlPeer, close: Close): void {
@@ -316,7 +316,7 @@ export class SessionControl {
   }
 
   #closeIdle(peer: ControlPeer): void {
-    this.#event("debug", "session-idle", { peer: peer.peer.name });
+    this.#event("debug", "session-idle", { peer: peer.peer.id });
     this.#close(peer);
   }
 

@@ -1,7 +1,7 @@
 /** The tables: derived from an overlay, compared with the present ones, and inherited from an earlier router. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { OverlayPeer } from "./datapath-types.ts";
 import type { FloodEntry, PeerEntry } from "./process-messages.ts";
 import {
@@ -18,10 +18,10 @@ import {
 const key = (n: number) => n.toString(16).padStart(64, "0") as PeerKey;
 
 function peer(n: number, hops: readonly number[] = [n]): OverlayPeer {
-  const name = `02:00:00:00:00:0${n % 10}` as PeerName;
+  const id = `02:00:00:00:00:0${n % 10}` as HostId;
   return {
     key: key(n),
-    name,
+    id,
     shortId: n,
     underlay: { host: "10.0.0.1", port: 6783 },
     hops: hops.map(key),
@@ -95,7 +95,7 @@ describe("tables of an overlay", () => {
     const taken = { ...peer(9), shortId: 2 };
     const tables = tablesOf(overlay([taken, peer(2), { ...peer(3), shortId: 0 }, { ...peer(4), shortId: 1 }]), true);
     expect([...tables.peers.values()].map(({ shortId, hops }) => [shortId, hops])).toEqual([[2, [2]]]);
-    expect(tables.peers.get(2)!.name).toBe(peer(2).name);
+    expect(tables.peers.get(2)!.name).toBe(peer(2).id);
   });
 });
 

@@ -6,7 +6,7 @@
  * So for `settleMs` the *inherited* tables are kept and only extended: hops and floods are joined, nothing is removed. Receivers
  * drop repeated floods. A host does not stop relaying before then either, because its peers learn that from new sessions.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { OverlayPeer } from "./datapath-types.ts";
 import type { FloodEntry, PeerEntry, ToProcess } from "./process-messages.ts";
 
@@ -49,10 +49,17 @@ export function tablesOf(
   const toShortIds = (keys: readonly PeerKey[]) =>
     keys.map((key) => shortIds.get(key)).filter((shortId) => shortId !== undefined);
   const peers = new Map<number, PeerEntry>();
-  for (const { key, name, networks, underlay, hops } of overlay.peers) {
+  for (const { key, id, networks, underlay, hops } of overlay.peers) {
     const shortId = shortIds.get(key);
     if (shortId === undefined) continue;
-    const entry = { shortId, name, key, networks, endpoint: underlay, hops: toShortIds(hops).slice(0, peerHopsMax) };
+    const entry = {
+      shortId,
+      name: id,
+      key,
+      networks,
+      endpoint: underlay,
+      hops: toShortIds(hops).slice(0, peerHopsMax),
+    };
     peers.set(shortId, keptOr(known.peers.get(shortId), entry));
   }
   const floods = new Map<number, FloodEntry>();

@@ -3,9 +3,9 @@
 import type { LabelChange } from "../api/policy-types.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { Cidr } from "../base/address.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, DurableWrite, EventOutput } from "../base/machine.ts";
 import type { Metric } from "../base/metric.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
@@ -89,7 +89,7 @@ export interface AttachHooks {
 export interface FeatureContext extends MeshContext {
   readonly identity: Identity;
   /** The MAC of the bridges, which is also this host's name. */
-  readonly mac: PeerName;
+  readonly mac: HostId;
   /** The MTU of containers' interfaces, in bytes. */
   readonly mtu: number;
   /** The control port. */
@@ -138,9 +138,7 @@ export interface MeshContext extends SharingDeps {
    */
   readonly check: (hosts: readonly PeerKey[]) => void;
   /** Undefined: the topology does not have the host. */
-  readonly host: (
-    key: PeerKey,
-  ) => { readonly name: string; readonly nickname: string; readonly isAway: boolean } | undefined;
+  readonly host: (key: PeerKey) => { readonly id: string; readonly name: string; readonly isAway: boolean } | undefined;
   /** Finds the host that a user names. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
   readonly peerKeyOf: (text: string) => PeerKey;
   /** The underlay addresses or names at which this host reaches others. O(hosts). */

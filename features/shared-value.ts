@@ -5,7 +5,7 @@
 import * as v from "valibot";
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import { jsonIn } from "../base/fields.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 

@@ -8,7 +8,7 @@
  * A broadcast is not signed: its channel's records are. A member can therefore broadcast in the name of another, but cannot
  * suppress the other's broadcasts, because duplicates are recognised by a hash of the whole message.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { GossipRoutes } from "./gossip-types.ts";
 import type { Relay } from "./relay.ts";

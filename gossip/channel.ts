@@ -6,7 +6,7 @@
  * state a hundred times: once the first answers are merged the others agree.
  */
 import { Histogram } from "../base/histogram.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { digestHash } from "./digest-hash.ts";
 import type { ChannelState, GossipChannelStatus } from "./gossip-types.ts";

@@ -3,8 +3,8 @@
  * one peer by unicast, and differences by anti-entropy. It knows no socket: `send` goes to a neighbour.
  */
 import type { Distribution } from "../base/histogram.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { EventOutput, Wake } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";

@@ -6,8 +6,9 @@
  * grows memory beyond the named limits. It keeps nothing durable. Cost: O(hops on the tree) a broadcast, O(1) a
  * unicast, log2(neighbours) summaries an interval after a change.
  */
+
+import type { PeerKey } from "../base/host-id.ts";
 import type { Machine } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcasts } from "./broadcast.ts";

@@ -1,6 +1,7 @@
 /** The net changes of one call to a record set. A record that is added and removed in the same call is not listed. */
+
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableWrite } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Envelope } from "./signed-record.ts";
 
 export interface RefusedRecord {

@@ -2,7 +2,7 @@
  * Limits how fast one author can make this host verify and store records: a leaky bucket for each author. A record over the
  * limit is not refused. Anti-entropy brings it, or a newer one, again.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { Envelope } from "./signed-record.ts";
 

@@ -14,9 +14,9 @@
  * cover group. Known and older ones cost a hash.
  */
 import { failed, type Result } from "../base/error.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { roundRobin } from "../base/lists.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { ChannelState } from "./gossip-types.ts";

@@ -2,7 +2,7 @@
  * State that broadcasts and unicasts share: our identity, the current routes, the known channels, the sender, and
  * counts of messages that could not be forwarded.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";

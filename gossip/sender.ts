@@ -8,8 +8,9 @@
  * exchange brings it all differences. Above `backlogUnicastBytesMax` unicasts are dropped as well. So the memory for a neighbour
  * is bounded by the size of the states, not by the rate of changes, and a slow neighbour does not delay others. O(1) a message.
  */
+
+import type { PeerKey } from "../base/host-id.ts";
 import { Pacing } from "../base/pacing.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { GossipLimits, GossipNeighbourStatus, GossipPairStatus } from "./gossip-types.ts";
 import type { Outbox } from "./outbox.ts";

@@ -11,6 +11,7 @@
  */
 import { bytesEqual, concatBytes, utf8Encode } from "../base/bytes.ts";
 import { failed, ok } from "../base/error.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import {
   type DurableState,
   type EventOutput,
@@ -19,7 +20,6 @@ import {
   type PersistOutput,
   type Wake,
 } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";

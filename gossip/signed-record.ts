@@ -10,7 +10,7 @@
  * in front, 4 bytes big-endian.
  */
 import { concatBytes, plain, toHex, utf8Encode } from "../base/bytes.ts";
-import { type PeerKey, peerKeyOf } from "../base/peer-name.ts";
+import { type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 

@@ -11,7 +11,7 @@
  * verification at each end.
  */
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
-import { keyBytes, type PeerKey } from "../base/peer-name.ts";
+import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";

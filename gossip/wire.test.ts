@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex } from "../base/bytes.ts";
-import { peerKeyOf } from "../base/peer-name.ts";
+import { peerKeyOf } from "../base/host-id.ts";
 import { payloadBytesMax } from "./gossip-types.ts";
 import {
   channelsMax,

@@ -13,7 +13,7 @@
 import { bytesEqual, decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { gossip } from "../base/generated/gossip.js";
-import { type PeerKey, peerKeyOf } from "../base/peer-name.ts";
+import { type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import { payloadBytesMax } from "./gossip-types.ts";
 
 /** The longest frame that decodes: a payload and its envelope. */

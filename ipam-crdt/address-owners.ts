@@ -1,6 +1,7 @@
 /** Which host owns an address: names and labels of containers count only if they come from there. */
+
+import type { PeerKey } from "../base/host-id.ts";
 import { parseAsIpv4 } from "../base/ipv6.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Genesis } from "./genesis.ts";
 import { contains, firstEndingAfter, type Range } from "./range.ts";
 

@@ -1,7 +1,7 @@
 /** The table of users against the rule for each single address. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { addressUsersOf, withinTerms } from "./address-users.ts";
 import type { Claim } from "./ownership.ts";
 import { contains } from "./range.ts";

@@ -3,8 +3,8 @@
  * the hosts that the owner lends it to in its usage record. A pure function of the ring; O(claims + loans).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { areSameItems } from "../base/lists.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Genesis } from "./genesis.ts";
 import type { HostTerms } from "./ipam-types.ts";
 import type { Claim } from "./ownership.ts";

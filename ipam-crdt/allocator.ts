@@ -4,7 +4,7 @@
  * requests are tried in their order after each change; there are at most `pendingMax`.
  */
 import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import {
   givable,

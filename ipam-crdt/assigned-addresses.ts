@@ -12,8 +12,8 @@
  * O(our ranges).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { type AddressOwner, floatingOwner, type Offer } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";

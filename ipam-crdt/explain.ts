@@ -4,7 +4,7 @@
  * shown. Cost: O(claims + hosts) an address, O(claims + records) a peer.
  */
 import type { Ipv4 } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { usedByOwner } from "./allocator.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";

@@ -9,7 +9,7 @@
  * it waits for `quorumPatienceMs`. The others propose later.
  */
 import { networkOf } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type Random, randomBelow } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";

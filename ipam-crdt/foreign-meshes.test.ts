@@ -58,7 +58,7 @@ describe("two meshes that were joined", () => {
       world
         .node(node)
         .ipam?.status()
-        .owners.map(({ nickname }) => nickname)
+        .owners.map(({ name }) => name)
         .toSorted();
     expect([owners(0), owners(3)]).toEqual([
       ["h1", "h2"],

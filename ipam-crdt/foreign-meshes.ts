@@ -3,7 +3,7 @@
  * to both when it takes over the ring of one. Both meshes then continue, each with its own ring. The status lists these peers,
  * so that a person can decide, and no space is handed to them. A peer that goes, or sends our ring, is forgotten.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Genesis } from "./genesis.ts";
 import type { ForeignPeer } from "./ipam-types.ts";
 

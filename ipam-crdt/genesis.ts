@@ -1,14 +1,14 @@
 /**
  * The values that first boot fixes for a mesh: the range, the mode, the IPv6 prefix, and the members, who share the
  * range and vote. The mesh id is the hash of this value, so a host that knows the id can check a genesis. The shares
- * follow from the members' order: halves of halves of the range. A seeded mesh names its members by name or nickname,
+ * follow from the members' order: halves of halves of the range. A seeded mesh names its members by name or id,
  * and everything else follows from the sorted list, so all members make the same ring without a message.
  */
 import { type Cidr, networkOf, subnetOf } from "../base/address.ts";
 import { decodeSafely, plain, utf8Encode } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { type Range, rangeOf, sharesOf } from "./range.ts";
@@ -28,7 +28,7 @@ export type MeshMode = (typeof meshModes)[number];
 
 export type Member =
   | { readonly kind: "key"; readonly key: PeerKey }
-  /** Seeded: a name or nickname. */
+  /** Seeded: a name or id. */
   | { readonly kind: "name"; readonly name: string };
 
 export interface Genesis {

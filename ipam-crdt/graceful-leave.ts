@@ -6,7 +6,7 @@
  * The request is answered when the heir has merged the records, or after `leavingMs`. If no peer takes the addresses,
  * they stay ours until `weave host rm` removes us. Afterwards this host gives no addresses.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import { mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";

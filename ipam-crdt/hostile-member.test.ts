@@ -1,8 +1,8 @@
 /** Records that a member signs to stop routers or to take addresses. */
 import { expect, test } from "vitest";
 import { concatBytes } from "../base/bytes.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";

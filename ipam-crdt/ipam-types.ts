@@ -1,7 +1,7 @@
 /** Inputs and outputs of address management. */
 import type { Cidr, Ipv4 } from "../base/address.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { EventOutput, PersistOutput, Wake } from "../base/machine.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { AddressOwners } from "./address-owners.ts";
@@ -12,7 +12,7 @@ import type { Range } from "./range.ts";
 export type IpamInit =
   /** `peers` undefined: the given targets + 1. Quorum is a majority of it. */
   | { readonly kind: "consensus"; readonly peers: number | undefined }
-  /** Peer names or nicknames; the same list everywhere. */
+  /** Ids or names of hosts; the same list everywhere. */
   | { readonly kind: "seed"; readonly peers: readonly string[] }
   | { readonly kind: "observer" }
   /** Makes the ring at once, alone: for the host that founds a closed mesh, at its first launch only. */
@@ -50,7 +50,7 @@ export const openMesh: Authority = {
 /** Defaults live in the router's `config.ts`. */
 export interface IpamOptions {
   readonly identity: Identity;
-  readonly nickname: string;
+  readonly name: string;
   /** The range to propose at first boot; a ring that exists keeps its own. */
   readonly range: Cidr;
   readonly rangeExplicit: boolean;
@@ -70,7 +70,7 @@ export type IpamInput =
   /** A delivery on the unicast channel `ipam` (space requests, donations, Paxos, votes). */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Peers that are reachable or stale now, ourselves included. */
-  | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey>; readonly nicknames: ReadonlyMap<PeerKey, string> }
+  | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey>; readonly names: ReadonlyMap<PeerKey, string> }
   /** The dependency `authority` answers differently now. */
   | { readonly kind: "members-changed" }
   /** This host, an admin of a closed mesh, takes the addresses of these ejected hosts. Repeats do no harm. */
@@ -172,7 +172,7 @@ export interface Ownership {
   readonly owned: ReadonlyMap<PeerKey, readonly Range[]>;
   /** Reachable or stale, ourselves included. */
   readonly present: ReadonlySet<PeerKey>;
-  readonly nameOf: (key: PeerKey) => PeerName;
+  readonly idOf: (key: PeerKey) => HostId;
 }
 
 /** A peer of another mesh. */
@@ -223,8 +223,8 @@ export interface IpamStatus {
   readonly consensus: { readonly quorum: number; readonly known: number } | undefined;
   readonly owners: readonly {
     readonly key: PeerKey;
-    readonly name: PeerName;
-    readonly nickname: string;
+    readonly id: HostId;
+    readonly name: string;
     readonly addresses: number;
     /** How many of them are in use, according to its records. */
     readonly used: number;
@@ -243,7 +243,7 @@ export interface IpamStatus {
   /** Given out by all hosts, according to their records. O(addresses). */
   readonly usedAddresses: () => readonly Ipv4[];
   /** The last known names of peers, including those that are gone. */
-  readonly remembered: ReadonlyMap<PeerKey, { readonly name: PeerName; readonly nickname: string }>;
+  readonly remembered: ReadonlyMap<PeerKey, { readonly id: HostId; readonly name: string }>;
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
   readonly allocations: readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];

@@ -28,10 +28,10 @@ function violationsIn(world: World): string[] {
   for (const node of world.nodes) {
     if (!node.ipam) continue;
     const { disputed, owners, state } = node.ipam.status();
-    if (state !== "ready") found.push(`${node.nickname} is ${state}`);
-    if (disputed.length > 0) found.push(`${node.nickname} sees disputes`);
+    if (state !== "ready") found.push(`${node.name} is ${state}`);
+    if (disputed.length > 0) found.push(`${node.name} sees disputes`);
     const owned = owners.reduce((sum, { addresses }) => sum + addresses, 0);
-    if (owned !== cidrSize(range.prefixLength)) found.push(`${node.nickname} sees ${owned} owned addresses`);
+    if (owned !== cidrSize(range.prefixLength)) found.push(`${node.name} sees ${owned} owned addresses`);
   }
   return found;
 }
@@ -180,7 +180,7 @@ class Life {
     world.start(node);
     for (const [address, holder] of world.held) {
       const [host, container] = holder.split("/");
-      if (host === node.nickname && container !== undefined) this.#claimFor(node, container, address);
+      if (host === node.name && container !== undefined) this.#claimFor(node, container, address);
     }
   }
 

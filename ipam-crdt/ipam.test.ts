@@ -1,7 +1,7 @@
 /** Whole machines in the toy world: first boot, allocation, donation, restart, removal, leaving. */
 import { describe, expect, it } from "vitest";
 import { type Cidr, type Ipv4, parseCidr } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
 import { addressIn, allocated, consensus, range, small, started } from "./testing/started-world.ts";
@@ -76,7 +76,7 @@ describe("first boot", () => {
   it("a seed's new machine learns first what was given under its name, and takes nothing of it", () => {
     const init = { kind: "seed", peers: ["h1", "h2"] } as const;
     const names = ["h1", "h2", "h3", "h2"];
-    const world = new World(8, standInCrypto, 4, (i) => ({ init, initialPeerCount: 2, range, nickname: names[i] }));
+    const world = new World(8, standInCrypto, 4, (i) => ({ init, initialPeerCount: 2, range, name: names[i] }));
     for (const node of world.nodes.slice(0, 3)) world.start(node);
     for (const node of [0, 1, 2]) expect(addressIn(allocated(world, node, "c"))).toMatch(/\/12$/);
     world.crash(world.node(1));

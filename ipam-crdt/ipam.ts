@@ -8,8 +8,8 @@
  * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
  */
 import { formatCidr, subnetOf } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState, Machine } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
@@ -33,7 +33,7 @@ import type {
 } from "./ipam-types.ts";
 import { MembershipVote } from "./membership-vote.ts";
 import { Messages } from "./messages.ts";
-import { Nicknames } from "./nicknames.ts";
+import { Names } from "./names.ts";
 import { Outbox } from "./outbox.ts";
 import { holdersOf, type Ownership as RingOwnership } from "./ownership.ts";
 import { Acceptors, Paxos } from "./paxos.ts";
@@ -77,7 +77,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #allocator: Allocator;
   readonly #reconciler: Reconciler;
   readonly #gracefulLeave: GracefulLeave;
-  readonly #nicknames: Nicknames;
+  readonly #names: Names;
   readonly #messages: Messages;
   readonly #foreignMeshes = new ForeignMeshes();
   #started = false;
@@ -114,11 +114,11 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#allocator = new Allocator(this.#replica, this.#assigned, this.#spaceRequests, this.#outbox, {
       range,
       defaultSubnet: options.defaultSubnet,
-      nameOf: (peer) => this.#nicknames.shown(peer),
+      nameOf: (peer) => this.#names.shown(peer),
     });
     this.#reconciler = new Reconciler(this.#replica, this.#assigned, options);
     this.#gracefulLeave = new GracefulLeave(this.#replica, this.#assigned, this.#outbox);
-    this.#nicknames = new Nicknames(crypto, this.#outbox);
+    this.#names = new Names(crypto, this.#outbox);
     this.#messages = new Messages({
       replica: this.#replica,
       assigned: this.#assigned,
@@ -133,7 +133,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       channel: this.channelState,
       adopt: (genesis) => this.#adopt(genesis),
     });
-    this.#nicknames.open(durable);
+    this.#names.open(durable);
   }
 
   step(now: Millis, input: IpamInput): readonly IpamOutput[] {
@@ -144,7 +144,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       case "wake":
         break;
       case "peers":
-        this.#setPresent(now, input.present, input.nicknames);
+        this.#setPresent(now, input.present, input.names);
         break;
       case "ring":
         this.#messages.ringDelta(now, input.source, input.payload);
@@ -208,7 +208,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       assigned: this.#assigned,
       boot: this.#replica.ring ? undefined : this.#firstBoot.boot(),
       present: this.#present,
-      nicknames: this.#nicknames,
+      names: this.#names,
       defaultSubnet: this.#options.defaultSubnet,
       foreignMeshes: this.#foreignMeshes,
       pending: [
@@ -233,9 +233,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (genesis?.mode !== "routed" || !ring) return undefined;
     const present = this.#present;
     if (this.#ownership?.ring !== ring || this.#ownership.present !== present) {
-      const nameOf = (key: PeerKey) => this.#nicknames.nameOf(key);
+      const idOf = (key: PeerKey) => this.#names.idOf(key);
       const owned = holdersOf(ring, this.#self);
-      this.#ownership = { ring, self: this.#self, range: genesis.cidr, owned, present, nameOf };
+      this.#ownership = { ring, self: this.#self, range: genesis.cidr, owned, present, idOf };
     }
     return this.#ownership;
   }
@@ -270,9 +270,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (this.#options.initialPeerCount > 1 || this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
   }
 
-  #setPresent(now: Millis, present: ReadonlySet<PeerKey>, nicknames: ReadonlyMap<PeerKey, string>): void {
+  #setPresent(now: Millis, present: ReadonlySet<PeerKey>, names: ReadonlyMap<PeerKey, string>): void {
     this.#present = present.has(this.#self) ? present : new Set([...present, this.#self]);
-    this.#nicknames.learn(nicknames);
+    this.#names.learn(names);
     this.#firstBoot.setPresent(now, this.#present);
     this.#membershipVote.setPresent(this.#present);
     this.#ringAdmin.setPresent(this.#present);

@@ -6,7 +6,7 @@
  * owners that do not vote and to drop voters that are gone and own nothing. A voter answers for the next vote only, while
  * its own store is confirmed, and not against a peer that it sees.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type Random, randomBelow } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Outbox } from "./outbox.ts";

@@ -6,7 +6,7 @@
  * unconfirmed. Messages of another mesh are ignored. Cost: O(records) a question, else O(message).
  */
 import { bytesEqual } from "../base/bytes.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText, mayOwn } from "./address-checks.ts";

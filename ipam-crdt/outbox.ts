@@ -3,8 +3,8 @@
  * overtake the state that it depends on. Records for other hosts leave together.
  */
 
+import type { PeerKey } from "../base/host-id.ts";
 import { type DurableWrite, type EventOutput, event } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Millis } from "../base/time.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import type { AddressOwners } from "./address-owners.ts";

@@ -14,7 +14,7 @@
  * A token removes the records that led to it, so by the older ones that remain a former owner still has the addresses.
  * That is why a gift never competes with a token of its own step of the version.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Genesis } from "./genesis.ts";
 import { firstEndingAfter, joined, overlapping, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 import { type Gift, isTransfer, type RingRecord, versionStep } from "./record.ts";

@@ -6,7 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { Outbox } from "./outbox.ts";
 import { Acceptors, Paxos } from "./paxos.ts";
 import { MemoryDisk } from "./testing/world.ts";

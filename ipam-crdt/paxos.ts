@@ -9,8 +9,9 @@
  * `Paxos` runs one proposal at a time, to the peers that the caller invites. A proposal that finds no quorum in
  * `attemptMs` fails. The caller tries again after a random pause, so that two proposers do not overtake each other for ever.
  */
+
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Outbox } from "./outbox.ts";
 import {

@@ -3,7 +3,7 @@
  * after a decision made us the heir of a removed peer, and when our store turns out to be an old copy.
  */
 import type { Ipv4 } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { IpamOptions } from "./ipam-types.ts";
@@ -42,7 +42,7 @@ export class Reconciler {
   claimSeed(): void {
     const { ring, identity } = this.#replica;
     for (const member of ring?.genesis.members ?? []) {
-      if (member.kind !== "name" || (member.name !== this.#options.nickname && member.name !== identity.name)) continue;
+      if (member.kind !== "name" || (member.name !== this.#options.name && member.name !== identity.id)) continue;
       if (ring?.records.at(`seed/${member.name}`).length !== 0) continue;
       this.#replica.write({ kind: "seed-claim", name: member.name }, { epoch: 0, version: 1 });
       return;

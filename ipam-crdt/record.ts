@@ -14,7 +14,7 @@ import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
-import { keyBytes, type PeerKey, peerKeyOf, peerNameOfKeyHash } from "../base/peer-name.ts";
+import { hostIdOfKeyHash, keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { RecordKind, SignedRecord } from "../gossip/record-set.ts";
 import type { Envelope } from "../gossip/signed-record.ts";
@@ -175,11 +175,11 @@ function read(
   return ok({ key: keyOf(author, value), value });
 }
 
-const peerName = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/;
+const hostId = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/;
 
 /** Only a key of that name may claim a member that is seeded by its peer name. */
 function isOtherName(crypto: Crypto, name: string, author: PeerKey): boolean {
-  return peerName.test(name) && peerNameOfKeyHash(crypto.sha256(keyBytes(author))) !== name;
+  return hostId.test(name) && hostIdOfKeyHash(crypto.sha256(keyBytes(author))) !== name;
 }
 
 export function encodeContent(content: RingContent): Uint8Array {

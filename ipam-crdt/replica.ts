@@ -6,8 +6,8 @@
 import type { Cidr } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { bytesEqual } from "../base/bytes.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";

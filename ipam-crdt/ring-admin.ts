@@ -8,8 +8,9 @@
  * An admin takes the addresses of ejected hosts after it wrote a decision and saw for `settleMs` none that is newer or of a
  * lower key. So two admins that decide at the same time take them one after the other, while they reach each other.
  */
+
+import type { PeerKey } from "../base/host-id.ts";
 import { roundRobin } from "../base/lists.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import { nextDecision } from "./membership-vote.ts";
 import type { Outbox } from "./outbox.ts";

@@ -2,7 +2,7 @@
  * The ring: the genesis, the signed records since, and the state derived from them. A conflict-free replicated data
  * type: hosts that have the same records agree on owners and voters, in whatever order the records came.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Identity } from "../crypto/identity.ts";
 import { type RecordChanges, RecordSet, type RecordSetDeps } from "../gossip/record-set.ts";
 import { AddressOwners } from "./address-owners.ts";

@@ -10,7 +10,7 @@
  */
 import type { Cidr } from "../base/address.ts";
 import { formatCidr } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Outbox } from "./outbox.ts";
 

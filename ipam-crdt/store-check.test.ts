@@ -1,6 +1,6 @@
 /** Checks a store with the help of neighbours: lost questions, lost parts of answers, late answers, no neighbours. */
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { StoreCheck } from "./store-check.ts";
 

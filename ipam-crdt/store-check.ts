@@ -9,7 +9,7 @@
  *
  * A fenced router, of which a clone runs, gives no addresses and no votes until the fence lifts. Then it checks its store again.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 

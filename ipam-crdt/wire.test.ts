@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
@@ -205,7 +205,7 @@ describe("strange bytes", () => {
           { random: seededRandom(1), crypto, durable: new MemoryDisk() },
           {
             identity,
-            nickname: "h1",
+            name: "h1",
             range,
             rangeExplicit: false,
             init: { kind: "consensus", peers: undefined },
@@ -213,7 +213,7 @@ describe("strange bytes", () => {
           },
         );
         const present: ReadonlySet<PeerKey> = new Set([identity.key, source]);
-        ipam.step(0, { kind: "peers", present, nicknames: new Map() });
+        ipam.step(0, { kind: "peers", present, names: new Map() });
         const delta = encodeRingDelta({ meshId: genesis.meshId, genesis: genesis.bytes, records: none });
         if (hasRing) ipam.step(1, { kind: "ring", source, payload: delta });
         inputs.forEach((given, i) => {

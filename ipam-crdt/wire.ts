@@ -9,7 +9,7 @@
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import { payloadBytesMax } from "../gossip/gossip-types.ts";
 
 export const genesisBytesMax = 32_768;

@@ -47,11 +47,9 @@ export class Dialling {
 function viewOf({ peers, connections, targets }: StatusView): MeshView {
   const reachable = peers.filter((peer) => peer.reachable);
   const established = connections.filter(({ state }) => state === "established");
-  const remotes = new Map(established.map(({ name, remote }) => [name, parseHostPort(remote, 1)?.host ?? ""]));
+  const remotes = new Map(established.map(({ id, remote }) => [id, parseHostPort(remote, 1)?.host ?? ""]));
   return {
-    connected: new Map(
-      reachable.flatMap(({ name, key }) => (remotes.has(name) ? [[key, remotes.get(name) ?? ""]] : [])),
-    ),
+    connected: new Map(reachable.flatMap(({ id, key }) => (remotes.has(id) ? [[key, remotes.get(id) ?? ""]] : []))),
     reachable: new Set(reachable.map(({ key }) => key)),
     targets: new Set(targets.map(({ target }) => target)),
     refused: new Set(targets.filter(({ state }) => state === "failed").map(({ target }) => target)),

@@ -1,8 +1,8 @@
 /** The cluster's nodes as the agent and the controller need them, kept by a watch. */
 
 import type { Labels } from "../api/policy-types.ts";
+import { type PeerKey, parsePeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
-import { type PeerKey, parsePeerKey } from "../base/peer-name.ts";
 import type { Listener } from "./collection.ts";
 import type { Condition, Node } from "./objects.ts";
 

@@ -1,6 +1,6 @@
 /** Which nodes a router dials, and at which of their addresses. */
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { factsOf } from "./nodes.ts";
 import { dialledBy, giveUpMs, headStartMs, longHeadStartMs, type MeshView, Targets } from "./targets.ts";
 

@@ -4,7 +4,7 @@
  * A Node does not name its site, so its addresses are tried. Its key decides whether an address works, because two
  * sites may use the same private addresses. See docs/decisions/0050-nodes-in-several-sites.md.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { NodeFacts } from "./nodes.ts";
 

@@ -4,7 +4,7 @@
  * nothing for peers that may not exist. O(log peers) for a record; while a link is unresolved, each new record also
  * costs a check of its links.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type LinkId, linkIdOf } from "./packed-links.ts";
 import { type PeerRecord, resolveLink } from "./peer-record.ts";
 

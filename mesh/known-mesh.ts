@@ -8,9 +8,9 @@
  */
 
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type DurableWrite, event } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import { linkAddress } from "../base/tunnel-link.ts";

@@ -29,7 +29,7 @@ class Router {
       { crypto: realCrypto, random: systemRandom, durable, secrets: () => (password ? [password] : []) },
       {
         identity,
-        nickname: `h${port}`,
+        name: `h${port}`,
         bootNonce,
         port,
         targets,

@@ -7,7 +7,7 @@ const failing = (host: ToyHost) => host.mesh.status().connections.filter(({ stat
 test("a host that is cut off has one row with its name and the reason, also during a dial", () => {
   const world = new ToyWorld(1);
   const [a, b] = [1, 2, 3].map((i) =>
-    world.launch({ host: `10.0.0.${i}`, nickname: `h${i}`, targets: i === 1 ? [] : ["10.0.0.1"] }),
+    world.launch({ host: `10.0.0.${i}`, name: `h${i}`, targets: i === 1 ? [] : ["10.0.0.1"] }),
   ) as [ToyHost, ToyHost];
   world.run(15_000);
   world.cut(a, b);
@@ -16,8 +16,8 @@ test("a host that is cut off has one row with its name and the reason, also duri
   for (let look = 0; look < 100; look++) {
     world.run(200);
     const reason = { message: expect.any(String) };
-    expect(failing(a)).toMatchObject([{ state: "retrying", nickname: "h2", reason }]);
-    expect(failing(b)).toMatchObject([{ state: "retrying", nickname: "h1", reason, target: "10.0.0.1" }]);
+    expect(failing(a)).toMatchObject([{ state: "retrying", name: "h2", reason }]);
+    expect(failing(b)).toMatchObject([{ state: "retrying", name: "h1", reason, target: "10.0.0.1" }]);
     retries.add(failing(b)[0]?.retryInMs === undefined);
   }
   expect(retries.size, "both a dial and a pause were seen").toBe(2);

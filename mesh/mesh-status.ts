@@ -19,9 +19,9 @@ export function ownStatus(
   meshId: Uint8Array,
 ): Pick<
   MeshStatus,
-  | "name"
+  | "id"
   | "key"
-  | "nickname"
+  | "name"
   | "port"
   | "protocolMin"
   | "protocolMax"
@@ -30,11 +30,11 @@ export function ownStatus(
   | "connectionLimit"
   | "meshId"
 > {
-  const { identity, nickname, port, discovery, connectionLimit } = options;
+  const { identity, name, port, discovery, connectionLimit } = options;
   return {
-    name: identity.name,
+    id: identity.id,
     key: identity.key,
-    nickname,
+    name,
     port,
     protocolMin: protocolVersion,
     protocolMax: protocolVersion,
@@ -76,14 +76,14 @@ export function connectionStatuses(
     .map((at) => waitingStatus(now, at, view));
   const stale = [...view.peers.values()]
     .filter((peer) => peer.stale && !shown.has(peer.key))
-    .map(({ key, name, nickname, underlay }) => ({
+    .map(({ key, id, name, underlay }) => ({
       ...quiet,
       outbound: false,
       address: underlay ? formatEndpoint(underlay) : "",
       state: "stale" as const,
       peer: key,
+      id,
       name,
-      nickname,
     }));
   return [...open, ...stale, ...waiting];
 }
@@ -115,8 +115,8 @@ function openStatus(connection: Connection, maker: ConnectionMaker, translated: 
     state: openState(connection),
     oneWay: outbound ? connection.theyCannotDial : connection.weCannotDial,
     peer: remote?.key,
-    name: remote?.name,
-    nickname: hello?.nickname,
+    id: remote?.id,
+    name: hello?.name,
     reason: undefined,
     retryInMs: undefined,
     rttMs,
@@ -158,8 +158,8 @@ function waitingStatus(now: Millis, at: Destination, view: TopologyView): Connec
     target: at.target,
     state: waitingState(at, known?.reachable ?? false),
     peer: at.peer,
+    id: known?.id,
     name: known?.name,
-    nickname: known?.nickname,
     reason: at.lastEnd,
     failedAt: at.lastEndAt,
     retryInMs: at.state === "waiting" ? Math.max(0, at.dueAt - now) : undefined,

@@ -4,8 +4,8 @@
  */
 import type { Endpoint } from "../base/address.ts";
 import type { DialTarget } from "../base/dial-target.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -98,7 +98,7 @@ export type MeshOutput =
   | {
       readonly kind: "credentials";
       readonly peer: PeerKey;
-      readonly nickname: string;
+      readonly name: string;
       readonly credentials: Uint8Array;
     }
   /** A change of a record arrived that we do not have: gossip must ask neighbours for it. */
@@ -120,8 +120,8 @@ export interface TopologyView {
 
 export interface PeerView {
   readonly key: PeerKey;
-  readonly name: PeerName;
-  readonly nickname: string;
+  readonly id: HostId;
+  readonly name: string;
   /** 32 bits, unique in the settled topology; never 0. */
   readonly shortId: number;
   /** Reachable from us over established links. */
@@ -168,7 +168,7 @@ export interface MeshDeps {
 export interface MeshOptions {
   readonly identity: Identity;
   /** For display; at most 63 bytes are kept. */
-  readonly nickname: string;
+  readonly name: string;
   /** Random at each launch, 8 bytes. */
   readonly bootNonce: Uint8Array;
   /** Our TCP and UDP port, and the port of targets without one. */
@@ -191,9 +191,9 @@ export interface MeshOptions {
 }
 
 export interface MeshStatus {
-  readonly name: PeerName;
+  readonly id: HostId;
   readonly key: PeerKey;
-  readonly nickname: string;
+  readonly name: string;
   readonly shortId: number;
   readonly port: number;
   readonly protocolMin: number;
@@ -232,8 +232,8 @@ export interface OtherMesh {
   readonly summary: MeshSummary | undefined;
   /** Its host in the latest handshake. */
   readonly peer: PeerKey;
-  readonly name: PeerName;
-  readonly nickname: string;
+  readonly id: HostId;
+  readonly name: string;
   readonly address: string;
   /** The time of that handshake. */
   readonly metAt: Millis;
@@ -254,8 +254,8 @@ export interface ConnectionStatus {
    */
   readonly state: "connecting" | "pending" | "established" | "retrying" | "failed" | "stale" | "not-needed";
   readonly peer: PeerKey | undefined;
-  readonly name: PeerName | undefined;
-  readonly nickname: string | undefined;
+  readonly id: HostId | undefined;
+  readonly name: string | undefined;
   /** Why it is not established: a code of `crypto/refusal.ts` or `lost`, `unreachable`, `slow`, and a message. */
   readonly reason: { readonly code: string; readonly message: string; readonly byRemote: boolean } | undefined;
   /** When `reason` happened. */

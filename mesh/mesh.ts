@@ -7,8 +7,8 @@
  */
 import { formatEndpoint } from "../base/address.ts";
 import { assert, unreachable } from "../base/assert.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { event, type Machine } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { type Connection, type ConnectionEnd, defaultConnectionLimits } from "./connections/connection.ts";
@@ -342,7 +342,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #credentialsShown({ remote, hello }: Connection, credentials: Uint8Array | undefined): void {
     if (remote && hello && credentials)
-      this.#outputs.push({ kind: "credentials", peer: remote.key, nickname: hello.nickname, credentials });
+      this.#outputs.push({ kind: "credentials", peer: remote.key, name: hello.name, credentials });
   }
 
   #proofAgainst(peer: PeerKey, credentials?: Uint8Array): Pick<Refusal, "proof"> {
@@ -378,7 +378,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     ]);
     this.#maker.connected(this.#now, peer, connection.endpoints);
     this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
-    const facts = { peer, nickname: hello?.nickname ?? "", address, outbound };
+    const facts = { peer, name: hello?.name ?? "", address, outbound };
     this.#outputs.push(event("info", "connection-up", facts));
   }
 

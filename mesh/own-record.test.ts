@@ -14,7 +14,7 @@ function launched(): OwnRecord {
   const deps = { crypto: standInCrypto, random: seededRandom(1), durable: nothingDurable };
   const own = new OwnRecord(
     { ...deps, fence: new Fence() },
-    { identity, nickname: "h1", port: 6783, restartWindowMs: 120_000 },
+    { identity, name: "h1", port: 6783, restartWindowMs: 120_000 },
   );
   own.publish(0);
   return own;
@@ -35,7 +35,7 @@ describe("our own record", () => {
       random: seededRandom(1),
       durable: { get: (key: string) => durable.get(key), keys: () => [] },
     };
-    const options = { identity, nickname: "h1", port: 6783, restartWindowMs: 120_000 };
+    const options = { identity, name: "h1", port: 6783, restartWindowMs: 120_000 };
     const own = new OwnRecord({ ...deps, fence: new Fence() }, options);
     own.linkUp(keyOf(3), "10.0.0.3:6783", true);
     for (const { key, value } of own.publish(0).writes) if (value) durable.set(key, value);

@@ -10,9 +10,9 @@
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { mesh } from "../base/generated/mesh.js";
+import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
-import { keyBytes, type PeerKey, peerKeyOf } from "../base/peer-name.ts";
 import { printable } from "../base/printable.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -22,7 +22,7 @@ import type { Fence } from "./fence.ts";
 import { type Link, type LinkId, linkIdOf } from "./packed-links.ts";
 import { counterMax, decodeRecord, linksOf, type PeerRecord, signRecord } from "./peer-record.ts";
 import { patchOf, type RecordPatch } from "./record-patch.ts";
-import { linksPerRecordMax, nicknameBytesMax } from "./wire.ts";
+import { hostNameBytesMax, linksPerRecordMax } from "./wire.ts";
 
 export const ownRecordKey = "mesh/self";
 /** Paces the publications. */
@@ -48,7 +48,7 @@ interface OwnLink {
 
 export interface OwnRecordOptions {
   readonly identity: Identity;
-  readonly nickname: string;
+  readonly name: string;
   readonly port: number;
   readonly restartWindowMs: number;
   /** As in `MeshOptions`. */
@@ -235,10 +235,10 @@ export class OwnRecord {
       this.#incarnation++;
       this.#version = 1;
     }
-    const { identity, nickname, port } = this.#options;
+    const { identity, name, port } = this.#options;
     const content = {
       publicKey: identity.publicKey,
-      nickname: printable(nickname, nicknameBytesMax),
+      name: printable(name, hostNameBytesMax),
       shortId: this.#shortId,
       incarnation: this.#incarnation,
       version: this.#version,

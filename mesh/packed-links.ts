@@ -14,7 +14,7 @@
 import { formatIpv4, parseIpv4 } from "../base/address.ts";
 import { concatBytes, toHex, utf8Encode } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { isPrintable } from "../base/printable.ts";
 import { addressTextMax, linksPerRecordMax } from "./wire.ts";
 

@@ -4,7 +4,7 @@
  * peer x log links of a neighbour).
  */
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { isTunnelLink, linkAddress } from "../base/tunnel-link.ts";
 import type { Link } from "./packed-links.ts";
 import { linkTo, type PeerRecord } from "./peer-record.ts";

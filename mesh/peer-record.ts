@@ -11,7 +11,7 @@
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
-import { keyBytes, type PeerKey, type PeerName, peerNameOfKeyHash } from "../base/peer-name.ts";
+import { type HostId, hostIdOfKeyHash, keyBytes, type PeerKey } from "../base/host-id.ts";
 import { isPrintable } from "../base/printable.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { digestEntry } from "../gossip/record-digest.ts";
@@ -37,7 +37,7 @@ import {
   packLinks,
   remoteAt,
 } from "./packed-links.ts";
-import { isPort, nicknameBytesMax } from "./wire.ts";
+import { hostNameBytesMax, isPort } from "./wire.ts";
 
 export const recordBytesMax = 131_072;
 /** Beyond this an incarnation or version is refused, so that "one above" always exists. */
@@ -49,8 +49,8 @@ const noLinks = new Uint8Array(0);
 export interface PeerRecord {
   readonly key: PeerKey;
   readonly publicKey: Uint8Array;
-  readonly name: PeerName;
-  readonly nickname: string;
+  readonly hostId: HostId;
+  readonly name: string;
   readonly shortId: number;
   readonly incarnation: number;
   readonly version: number;
@@ -74,7 +74,7 @@ export interface PeerRecord {
 
 export type RecordContent = Pick<
   PeerRecord,
-  "publicKey" | "nickname" | "shortId" | "incarnation" | "version" | "port" | "withdrawn"
+  "publicKey" | "name" | "shortId" | "incarnation" | "version" | "port" | "withdrawn"
 > & { readonly links: readonly Link[]; readonly isStub?: boolean };
 
 /** Finds the peer that an id means, among those that are known. */
@@ -98,16 +98,14 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
     packed,
     unresolved: 0,
     key: signed.author,
-    name: peerNameOfKeyHash(crypto.sha256(publicKey)),
+    hostId: hostIdOfKeyHash(crypto.sha256(publicKey)),
   };
 }
 
 /** The same bytes wherever it is done: a patch is signed as the record that results. */
 function encodeContent(fields: Omit<RecordContent, "links">, links: Uint8Array): Uint8Array {
-  const { nickname, shortId, port, withdrawn, isStub } = fields;
-  return plain(
-    mesh.PeerRecord.encode({ nickname, shortId, port, withdrawn, ...(isStub && { isStub }), links }).finish(),
-  );
+  const { name, shortId, port, withdrawn, isStub } = fields;
+  return plain(mesh.PeerRecord.encode({ name, shortId, port, withdrawn, ...(isStub && { isStub }), links }).finish());
 }
 
 function digested(
@@ -219,8 +217,8 @@ export function decodeRecord(
   const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(content));
   if (!decoded.ok) return decoded;
   const { epoch: incarnation, version } = signed;
-  const { nickname, shortId, port, withdrawn, isStub } = decoded.value;
-  if (!isPrintable(nickname, nicknameBytesMax)) return failed("record-nickname");
+  const { name, shortId, port, withdrawn, isStub } = decoded.value;
+  if (!isPrintable(name, hostNameBytesMax)) return failed("record-name");
   if (shortId === 0) return failed("record-short-id");
   if (incarnation < 1 || incarnation > counterMax || version < 1 || version > counterMax) return failed("record-order");
   if (!isPort(port)) return failed("record-port");
@@ -231,7 +229,7 @@ export function decodeRecord(
     ...resolved(links.value, keyOfId, known),
     ...digested(crypto, signed),
     packed: links.value,
-    nickname,
+    name,
     shortId,
     incarnation,
     version,
@@ -245,10 +243,10 @@ function ownerOf(
   crypto: Crypto,
   key: PeerKey,
   known: PeerRecord | undefined,
-): Pick<PeerRecord, "key" | "publicKey" | "name"> {
-  if (known?.key === key) return { key: known.key, publicKey: known.publicKey, name: known.name };
+): Pick<PeerRecord, "key" | "publicKey" | "hostId"> {
+  if (known?.key === key) return { key: known.key, publicKey: known.publicKey, hostId: known.hostId };
   const publicKey = keyBytes(key);
-  return { key, publicKey, name: peerNameOfKeyHash(plain(crypto.sha256(publicKey))) };
+  return { key, publicKey, hostId: hostIdOfKeyHash(plain(crypto.sha256(publicKey))) };
 }
 
 export function verifyRecord(crypto: Crypto, record: PeerRecord): boolean {

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { peerKeyOf } from "../base/peer-name.ts";
+import { peerKeyOf } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
@@ -62,7 +62,7 @@ describe("packed links", () => {
         const peer = identityOf(crypto, seededRandom(100 + i).bytes(32)).key;
         return { peer, remote: `192.168.100.${i % 250}${i % 2 ? ":6783" : ""}`, outbound: i % 2 === 1 };
       });
-      return recordOf(0, [], { links, nickname: "host-with-a-name" }).bytes.length;
+      return recordOf(0, [], { links, name: "host-with-a-name" }).bytes.length;
     };
     expect(record(100)).toBeLessThan(1_600);
     expect(1_000 * record(30)).toBeLessThan(560_000);
@@ -91,7 +91,7 @@ function publications(steps: readonly (readonly number[])[]) {
     { ...deps, fence: new Fence() },
     {
       identity: owner as NonNullable<typeof owner>,
-      nickname: "h1",
+      name: "h1",
       port: 6783,
       restartWindowMs: 120_000,
     },
@@ -192,7 +192,7 @@ describe("a link to a peer without a record yet", () => {
         const peer = peerKeyOf(random.bytes(32));
         return { peer, remote: "10.0.0.1:6783", outbound: true };
       });
-      const rest = { nickname: "x", shortId: 1, incarnation: 1, version: 1, port: 1, withdrawn: false };
+      const rest = { name: "x", shortId: 1, incarnation: 1, version: 1, port: 1, withdrawn: false };
       return signRecord(crypto, seed, { publicKey, links, ...rest }).bytes;
     });
     const topology = knowing([]);

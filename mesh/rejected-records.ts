@@ -2,7 +2,7 @@
  * Counts the topology records that were rejected, by sender and reason, for the status. A rejected record changes nothing and
  * ends no connection, so there is no other sign of a host that sends wrong ones. At most `rowsMax` rows; the oldest makes room.
  */
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 
 const rowsMax = 64;
 

@@ -3,7 +3,7 @@
  * between two gossip machines, sealed and framed, in both directions.
  */
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
@@ -32,7 +32,7 @@ function recordOf(peer: number, version: number, linked: number): PeerRecord {
       outbound: i % 2 === 0,
     };
   });
-  const rest = { nickname: `node-${peer}.example`, shortId: peer + 1, incarnation: 3, port: 6783, withdrawn: false };
+  const rest = { name: `node-${peer}.example`, shortId: peer + 1, incarnation: 3, port: 6783, withdrawn: false };
   return signRecord(crypto, seed, { publicKey, version, links, ...rest });
 }
 

@@ -3,7 +3,7 @@
  * and where its UDP port is. Cost: O(peers) a change, plus the links of peers that are not our neighbours.
  */
 import { type Endpoint, parseHostPort } from "../base/address.ts";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import { linkAddress } from "../base/tunnel-link.ts";
 import type { Connection } from "./connections/connection.ts";
 import type { PeerView, TopologyView } from "./mesh-types.ts";
@@ -51,12 +51,12 @@ class RecordView implements PeerView {
     return this.#record.key;
   }
 
-  get name(): PeerName {
-    return this.#record.name;
+  get id(): HostId {
+    return this.#record.hostId;
   }
 
-  get nickname(): string {
-    return this.#record.nickname;
+  get name(): string {
+    return this.#record.name;
   }
 
   get shortId(): number {

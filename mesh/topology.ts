@@ -9,7 +9,7 @@
  * spreads no further. It is collected after it was unreachable for `collectAfterMs`.
  */
 import { bytesEqual } from "../base/bytes.ts";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";

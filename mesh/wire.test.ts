@@ -17,7 +17,7 @@ import {
 } from "./wire.ts";
 
 const hello = {
-  nickname: "höst-1",
+  name: "höst-1",
   bootNonce: new Uint8Array(8).fill(1),
   port: 6783,
   connectionNonce: new Uint8Array(8).fill(2),
@@ -66,7 +66,7 @@ describe("the control wire", () => {
   });
 
   it("stays as it was released: golden vectors", () => {
-    expect(toHex(encodeHello({ ...hello, nickname: "h" }))).toBe(
+    expect(toHex(encodeHello({ ...hello, name: "h" }))).toBe(
       "0a0168120801010101010101" + "0118ff342208020202020202" + "02022a0c31302e33322e302e302f31323001",
     );
     expect(controls.map((control) => toHex(encodeControl(control)))).toEqual([
@@ -129,8 +129,8 @@ describe("the control wire", () => {
   });
 
   it("refuses text that could forge a log line", () => {
-    for (const nickname of ["a\nb", "a\u001b[31m", "x".repeat(64), "\u2028"])
-      expect(decodeHello(encodeHello({ ...hello, nickname }))).toEqual({ ok: false, error: "hello-nickname" });
+    for (const name of ["a\nb", "a\u001b[31m", "x".repeat(64), "\u2028"])
+      expect(decodeHello(encodeHello({ ...hello, name }))).toEqual({ ok: false, error: "hello-name" });
     expect(decodeHello(encodeHello({ ...hello, port: 65_536 })).ok).toBe(false);
     expect(decodeHello(encodeHello({ ...hello, bootNonce: new Uint8Array(7) })).ok).toBe(false);
   });

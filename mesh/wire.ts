@@ -8,7 +8,7 @@
  *   Hello           the payload that the handshake signs
  *   TopologyDelta   at most `recordsPerDeltaMax` signed records (peer-record.ts), and patches of them (record-patch.ts)
  *
- * Strings that are shown to users (nickname, reasons, addresses) have no control characters and a length limit, so that
+ * Strings that are shown to users (name, reasons, addresses) have no control characters and a length limit, so that
  * a peer cannot forge log lines.
  */
 
@@ -28,7 +28,7 @@ export const gossipBytesMax: number = frameBytesMax - 256;
 /** Records of the datapath in one frame: each follows its length in two bytes. */
 const recordsBytesMin = 3;
 const recordsBytesMax = 66_000;
-export const nicknameBytesMax = 63;
+export const hostNameBytesMax = 63;
 export const reasonBytesMax = 256;
 export const addressTextMax = 64;
 export const recordsPerDeltaMax = 64;
@@ -42,7 +42,7 @@ const addressesMax = 8;
 const unixTimeMax = 253_402_300_800;
 
 export interface Hello {
-  readonly nickname: string;
+  readonly name: string;
   readonly bootNonce: Uint8Array;
   readonly port: number;
   readonly connectionNonce: Uint8Array;
@@ -65,7 +65,7 @@ export interface MeshSummary {
   readonly range: string;
   /** Reachable hosts, with the sender. */
   readonly hosts: number;
-  /** Nicknames of at most `summaryNamesMax` hosts, the sender's first. */
+  /** Names of at most `summaryNamesMax` hosts, the sender's first. */
   readonly names: readonly string[];
 }
 
@@ -126,15 +126,15 @@ export function encodeHello(hello: Hello): Uint8Array {
 export function decodeHello(bytes: Uint8Array): Result<Hello> {
   const decoded = decodeSafely(bytes, (input) => mesh.Hello.decode(input));
   if (!decoded.ok) return decoded;
-  const { nickname, bootNonce, port, connectionNonce, range, rangeExplicit } = decoded.value;
-  if (!isPrintable(nickname, nicknameBytesMax)) return failed("hello-nickname");
+  const { name, bootNonce, port, connectionNonce, range, rangeExplicit } = decoded.value;
+  if (!isPrintable(name, hostNameBytesMax)) return failed("hello-name");
   if (bootNonce.length !== 8 || connectionNonce.length !== 8) return failed("hello-nonce");
   if (!isPort(port)) return failed("hello-port");
   if (!isPrintable(range, 64)) return failed("hello-range");
   const { mode, tunnelled, address } = decoded.value;
   if (!isPrintable(mode, 16)) return failed("hello-mode");
   return ok({
-    nickname,
+    name,
     bootNonce: plain(bootNonce),
     port,
     connectionNonce: plain(connectionNonce),
@@ -153,7 +153,7 @@ function summaryIn({ meshRange: range, meshHosts: hosts, meshNames: names }: mes
   return {
     range: isPrintable(range, 64) ? range : "",
     hosts,
-    names: names.filter((name) => isPrintable(name, nicknameBytesMax)).slice(0, summaryNamesMax),
+    names: names.filter((name) => isPrintable(name, hostNameBytesMax)).slice(0, summaryNamesMax),
   };
 }
 

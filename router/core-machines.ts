@@ -2,8 +2,8 @@
  * Creates the state machines of a router and connects them. No other file knows which options and dependencies each one takes.
  */
 import { formatCidr } from "../base/address.ts";
-import { keyBytes, type PeerKey, type PeerName } from "../base/peer-name.ts";
-import { identityOf, peerNameOf } from "../crypto/identity.ts";
+import { type HostId, keyBytes, type PeerKey } from "../base/host-id.ts";
+import { hostIdOf, identityOf } from "../crypto/identity.ts";
 import { DatapathControl } from "../datapath/control.ts";
 import { Gossip } from "../gossip/gossip.ts";
 import { gossipDefaults } from "../gossip/gossip-types.ts";
@@ -17,7 +17,7 @@ import type { RouterDeps, RouterOptions } from "./core-types.ts";
 
 export interface Machines {
   readonly self: PeerKey;
-  readonly nameOf: (peer: PeerKey) => PeerName;
+  readonly idOf: (peer: PeerKey) => HostId;
   readonly members: Members;
   readonly mesh: Mesh;
   readonly gossip: Gossip;
@@ -29,11 +29,11 @@ export interface Machines {
 
 export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
   const { crypto, random, durable, secrets, records } = deps;
-  const { nickname, bootNonce, port, targets, discovery, connectionLimit, restartWindowMs } = options;
+  const { name, bootNonce, port, targets, discovery, connectionLimit, restartWindowMs } = options;
   const identity = identityOf(crypto, options.identitySeed);
   const open = options.membership === undefined && secrets().length === 0;
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
-  const members = new Members({ crypto, durable, clockAheadMs }, { identity, nickname, open, ...options.membership });
+  const members = new Members({ crypto, durable, clockAheadMs }, { identity, name, open, ...options.membership });
   const mesh = new Mesh(
     {
       crypto,
@@ -45,7 +45,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     },
     {
       identity,
-      nickname,
+      name,
       bootNonce,
       port,
       targets,
@@ -64,7 +64,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     { crypto, random, durable, authority: members, roundTripMs },
     {
       identity,
-      nickname,
+      name,
       range: options.range,
       rangeExplicit: options.rangeExplicit,
       mode: options.mode,
@@ -109,8 +109,8 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     },
     { identity, unicastChannels: ["admission", "check", "ipam", "session", "survey"], limits: gossipDefaults },
   );
-  const nameOf = (peer: PeerKey) => peerNameOf(crypto, keyBytes(peer));
-  return { self: identity.key, nameOf, members, mesh, gossip, ipam, values, survey, datapath };
+  const idOf = (peer: PeerKey) => hostIdOf(crypto, keyBytes(peer));
+  return { self: identity.key, idOf, members, mesh, gossip, ipam, values, survey, datapath };
 }
 
 /** One function for each list of networks, because the shared values remember their verdicts by it. */

@@ -7,12 +7,12 @@ import { exclusionOf } from "./status/exclusion.ts";
 
 /** Also at each start: the router may have ended after it stored an ejection, and before it acted on it. */
 export function afterMembersChanged(machines: Machines): readonly InnerMessage[] {
-  const { self, members, nameOf } = machines;
+  const { self, members, idOf } = machines;
   const former = members.formerMembers();
   return [
     ...(former.includes(self) ? refusalsOfWaiting(machines) : []),
     { to: "values", input: { kind: "authors-changed" } },
-    { to: "datapath", input: { kind: "ejected", names: new Set(former.map(nameOf)) } },
+    { to: "datapath", input: { kind: "ejected", names: new Set(former.map(idOf)) } },
   ];
 }
 

@@ -1,6 +1,6 @@
 /** The datapath's view of a neighbour whose connection is gone or not yet back. */
 import { expect, test } from "vitest";
-import type { PeerKey, PeerName } from "../base/peer-name.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { PeerView, TopologyView } from "../mesh/mesh-types.ts";
 import { overlayOf } from "./core-overlay.ts";
 
@@ -9,8 +9,8 @@ const [self, neighbour] = ["aa", "bb"].map((byte) => byte.repeat(32)) as [PeerKe
 function viewWith(stale: boolean): TopologyView {
   const peer = (key: PeerKey): PeerView => ({
     key,
-    name: key.slice(0, 12) as PeerName,
-    nickname: "",
+    id: key.slice(0, 12) as HostId,
+    name: "",
     shortId: 1,
     underlay: undefined,
     reachable: true,

@@ -6,9 +6,9 @@
  */
 
 import { type Endpoint, parseHostPort } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
 import { areSameItems } from "../base/lists.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { isTunnelLink } from "../base/tunnel-link.ts";
 import type { DatapathInput, OverlayPeer } from "../datapath/datapath-types.ts";
 import type { IpamInput } from "../ipam-crdt/ipam-types.ts";
@@ -51,12 +51,12 @@ export function overlayOf(
 /** The present peers, always including this host. */
 export function peersOf(view: TopologyView): PeersInput {
   const present = new Set<PeerKey>([view.self]);
-  const nicknames = new Map<PeerKey, string>();
+  const names = new Map<PeerKey, string>();
   for (const peer of view.peers.values()) {
-    nicknames.set(peer.key, peer.nickname);
+    names.set(peer.key, peer.name);
     if (isPresent(peer)) present.add(peer.key);
   }
-  return { kind: "peers", present, nicknames };
+  return { kind: "peers", present, names };
 }
 
 /** Empty before there is a view. */
@@ -67,7 +67,7 @@ export function presentIn(view: TopologyView | undefined): ReadonlySet<PeerKey> 
 /** How others know a host, and whether it is away for a while; undefined: the mesh has forgotten it. */
 export function standingOf(view: TopologyView | undefined, peer: PeerKey) {
   const found = view?.peers.get(peer);
-  return found && { name: found.name, nickname: found.nickname, isAway: !isPresent(found) };
+  return found && { id: found.id, name: found.name, isAway: !isPresent(found) };
 }
 
 /**
@@ -92,9 +92,9 @@ export function tunnelledPeers({ peers, self }: TopologyView): ReadonlySet<PeerK
 
 /** Whether address management would see no difference. */
 export function samePeers(a: PeersInput, b: PeersInput): boolean {
-  if (a.present.size !== b.present.size || a.nicknames.size !== b.nicknames.size) return false;
+  if (a.present.size !== b.present.size || a.names.size !== b.names.size) return false;
   for (const key of a.present) if (!b.present.has(key)) return false;
-  for (const [key, nickname] of a.nicknames) if (b.nicknames.get(key) !== nickname) return false;
+  for (const [key, name] of a.names) if (b.names.get(key) !== name) return false;
   return true;
 }
 
@@ -104,10 +104,10 @@ function isPresent(peer: PeerView): boolean {
 
 /** `routes`: the next hops by links. Frames prefer the peer itself, as soon as it answers at its address in the topology. */
 function overlayPeer(peer: PeerView, routes: readonly PeerKey[], networks?: readonly number[]): OverlayPeer {
-  const { key, name, shortId, underlay, stale } = peer;
+  const { key, id, shortId, underlay, stale } = peer;
   const isFirst = routes[0] === key;
   const hops = isFirst || underlay === undefined ? routes : [key].concat(routes); // no longer than it is
-  return { key, name, shortId, underlay, hops, linked: isFirst && !stale, networks };
+  return { key, id, shortId, underlay, hops, linked: isFirst && !stale, networks };
 }
 
 function isSamePeer(a: OverlayPeer, b: OverlayPeer): boolean {

@@ -1,8 +1,8 @@
 /** Inputs and outputs of the router without I/O, for the shell (`drive.ts`) and the simulator. */
 
 import type { Cidr } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../base/machine.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import type { Random } from "../base/random.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { DatapathInput, DatapathOutput } from "../datapath/datapath-types.ts";
@@ -35,7 +35,7 @@ export interface RouterDeps {
 
 /** Every field is required; defaults live in `config.ts`. */
 export interface RouterOptions {
-  readonly nickname: string;
+  readonly name: string;
   /** Ed25519 seed, 32 bytes, from the state directory. */
   readonly identitySeed: Uint8Array;
   /** Random at each launch, 8 bytes: distinguishes a twin from our own restart. */

@@ -10,9 +10,9 @@
  */
 import { formatCidr } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { Machine } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
-import type { PeerKey } from "../base/peer-name.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { DatapathOutput } from "../datapath/datapath-types.ts";
 import { type Approval, approvalsIn, routeApprovals } from "../features/subnet-routes/approval.ts";

@@ -6,7 +6,7 @@ import { containersOf } from "../features/containers/attach.ts";
 import { Entrances } from "../features/containers/entrances.ts";
 import { exposureOf } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
-import { containersHandlers, followNickname } from "../features/containers/handlers.ts";
+import { containersHandlers, followName } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
 import { VirtualMachines } from "../features/containers/machines.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
@@ -82,7 +82,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
     exposure,
     reversePathFeature(context, networks),
-    { name: "host's name", begin: () => followNickname(context, names, config.nickname) },
+    { name: "host's name", begin: () => followName(context, names, config.name) },
     routes,
     docker,
     multicastFeature(context, networks),

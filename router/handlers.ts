@@ -8,8 +8,8 @@ import { type Endpoint, formatCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { formatTarget } from "../base/dial-target.ts";
 import { WeaveError } from "../base/error.ts";
-import type { PeerKey } from "../base/peer-name.ts";
-import { keyBytes } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
+import { keyBytes } from "../base/host-id.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import type { FastPathCounters } from "../datapath/kernel/fast-path-entries.ts";
 import { hostAddressIn, isHostExposed } from "../features/containers/owners.ts";
@@ -167,7 +167,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       hasPassword: config.password !== undefined,
       status: context.members,
       request: drive.request.bind(drive),
-      known: () => Array.from(knownHosts(drive.status()), ([peer, { nickname }]) => ({ peer, nickname })),
+      known: () => Array.from(knownHosts(drive.status()), ([peer, { name }]) => ({ peer, name })),
       isReachable: (peer) => isConnected(drive.status(), peer),
       peerKeyOf: context.peerKeyOf,
       network: (name) => networks.get(name),
@@ -220,10 +220,8 @@ function meshMapOf(
 /** Empty: unknown. */
 function lastHeard({ peers, datapath }: StatusView, key: PeerKey): string {
   const peer = peers.find((one) => one.key === key);
-  const heardMs = datapath.peers.find(({ name }) => name === peer?.name)?.heardMs ?? null;
-  return heardMs === null
-    ? ""
-    : `${peer?.nickname || peer?.name} was last heard ${Math.round(heardMs / 1_000)} s ago: `;
+  const heardMs = datapath.peers.find(({ id }) => id === peer?.id)?.heardMs ?? null;
+  return heardMs === null ? "" : `${peer?.name || peer?.id} was last heard ${Math.round(heardMs / 1_000)} s ago: `;
 }
 
 const noShellFacts: ShellFacts = {

@@ -93,7 +93,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   const store = SqliteStore.open(state.store);
   const identity = identityOf(realCrypto, state.identitySeed);
-  const { key, name } = identity;
+  const { key, id } = identity;
   const targets = [...hostsIn(config.targets), ...(config.proxy ? [config.proxy.server.host] : [])];
   const devices = await underlayDevices(targets);
   const mtu = overlayMtuFor(config.mtu, devices);
@@ -116,9 +116,9 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const report = (event: EventOutput) => log.event(clock.now(), event);
   const kernel = kernelOf();
   kernel.start(report);
-  const routed = routedSettingsOf(config, fastPath, name);
+  const routed = routedSettingsOf(config, fastPath, id);
   const network = await bringUpNetwork({
-    mac: name,
+    mac: id,
     mtu,
     fastPath: fastPath.settings,
     routed: core.ownership() && routed,
@@ -155,7 +155,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     request,
     list,
     report,
-    name,
+    id,
     mtu,
     fastPath,
     routed,
@@ -168,7 +168,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     ...meshContext,
     underlayPeers: () => [...meshContext.underlayPeers(), ...(proxy?.addresses() ?? [])],
     identity,
-    mac: name,
+    mac: id,
     mtu,
     port: config.port,
     kernel,
@@ -301,8 +301,8 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   stalls.begin();
   log.logger.info(
     {
-      name,
-      nickname: config.nickname,
+      id,
+      name: config.name,
       port: config.port,
       encrypted: !config.open,
       fresh: state.fresh,

@@ -1,6 +1,6 @@
 /** Which launch options get a host into a mesh. */
 import { expect, test } from "vitest";
-import type { PeerKey } from "../base/peer-name.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import { ClosedMesh } from "../mesh/members/closed-mesh.ts";

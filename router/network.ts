@@ -6,8 +6,8 @@
  */
 
 import type { Endpoint } from "../base/address.ts";
+import type { HostId } from "../base/host-id.ts";
 import { parseIp } from "../base/ip.ts";
-import type { PeerName } from "../base/peer-name.ts";
 import {
   closeHostPorts,
   ensureFastPathDevices,
@@ -66,7 +66,7 @@ export interface HostDevices {
 
 /** @throws HOST_INTERFACE_TAKEN, HOST_COMMAND_FAILED, HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED */
 export async function bringUpNetwork(options: {
-  readonly mac: PeerName;
+  readonly mac: HostId;
   readonly mtu: number;
   readonly fastPath: FastPathSettings;
   /** Set if the mesh is known to be routed. */
@@ -123,7 +123,7 @@ export async function removeSeparateDevices(network: number): Promise<void> {
 
 interface HostNetworkParts {
   /** The bridge's; peers address their fast path to it. */
-  readonly mac: PeerName;
+  readonly mac: HostId;
   readonly fastPath: FastPathSettings;
   readonly log: RouterLog;
   isRouted(): boolean;

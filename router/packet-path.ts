@@ -1,8 +1,8 @@
 /** Connects the parts that move packets: the datapath process, the kernel's own path, the networks' devices and the flood filter. */
 import type { RunPaths } from "../api/paths.ts";
 import type { Cidr } from "../base/address.ts";
+import type { HostId } from "../base/host-id.ts";
 import type { EventOutput } from "../base/machine.ts";
-import type { PeerName } from "../base/peer-name.ts";
 import { FloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { KernelPath } from "../datapath/kernel/kernel-path.ts";
 import type { RoutedSettings } from "../datapath/kernel/routed.ts";
@@ -32,7 +32,7 @@ interface PacketPathParts {
   readonly request: RequestIpam;
   readonly list: FeatureList;
   readonly report: (event: EventOutput) => void;
-  readonly name: PeerName;
+  readonly id: HostId;
   readonly mtu: number;
   readonly fastPath: ReturnType<typeof fastPathOf>;
   readonly routed: RoutedSettings;
@@ -43,7 +43,7 @@ interface PacketPathParts {
 
 /** Starts nothing: `launch.ts` has the order. */
 export function packetPathOf(parts: PacketPathParts) {
-  const { config, paths, log, core, driver, list, report, name, mtu, fastPath, network } = parts;
+  const { config, paths, log, core, driver, list, report, id, mtu, fastPath, network } = parts;
   const floodFilter = new FloodFilter(config.floodFilter, fastPath.settings, report);
   const process = superviseProcess(parts, probeCeilingFor(parts.devices, mtu), fastPath.settings.mode, (input) => {
     // First, because the step may remove a session that this message lists.
@@ -55,7 +55,7 @@ export function packetPathOf(parts: PacketPathParts) {
   const kernelPath = new KernelPath({
     settings: fastPath.settings,
     routed: parts.routed,
-    mac: name,
+    mac: id,
     encrypted: !config.open,
     event: report,
     feed: (input) => driver.feed(input),
@@ -74,7 +74,7 @@ export function packetPathOf(parts: PacketPathParts) {
     event: report,
   });
   const hostNetwork = new HostNetwork({
-    mac: name,
+    mac: id,
     fastPath: fastPath.settings,
     log,
     isRouted: () => kernelPath.isRouted,

@@ -71,7 +71,7 @@ export class Servers {
     });
     this.#add(await serveMetrics(config.metricsAt, { ready, reading }));
     const onFault = (error: unknown) => log.logger.error({ error: sourceStack(error) }, "api-fault");
-    const { name: self } = (await status()).router;
+    const { id: self } = (await status()).router;
     this.#map = new MapServer({ port: config.mapPort, self, keyFile: paths.mapKey }, handlers, onFault);
     this.#beside.push(this.#map);
     await this.#map.resume();

@@ -37,7 +37,7 @@ function isStored(kind: string, content: unknown): boolean {
   const signature = signInvitation(crypto, { recoveryKey: found!.key, secret }, robot!.key);
   const invitation = { invitation: invitationKeys(crypto, secret).key, signature };
   const credentials = encodeCredentials({ records: new Uint8Array(0), invitation });
-  members.step(0, { kind: "credentials", peer: robot!.key, nickname: "robot", credentials });
+  members.step(0, { kind: "credentials", peer: robot!.key, name: "robot", credentials });
 
   const named = { name: `${robot!.key}/${kind}`, value: Buffer.from(JSON.stringify(content)) };
   const record = signRecord(crypto, robot!, valuesDomain, { epoch: 0, version: 1, content: contentOf(named) });

@@ -58,8 +58,8 @@ export function protocolVectors(): Vectors {
   };
 }
 
-function partsOf({ seed, publicKey, name }: Identity) {
-  return { seed: toHex(seed), "public key": toHex(publicKey), name };
+function partsOf({ seed, publicKey, id }: Identity) {
+  return { seed: toHex(seed), "public key": toHex(publicKey), id };
 }
 
 /** Its random bytes are all 01 at the dialer and all 02 at the listener, also the scalars of CPace. */
@@ -88,7 +88,7 @@ function handshake() {
 
 function handshakeOf(identity: Identity, role: "dialer" | "listener", draw: number): Handshake {
   const nonces = { bootNonce: bytes(8, draw), connectionNonce: bytes(8, draw) };
-  const facts = { nickname: `h${draw}`, port: 6783, range: "10.32.0.0/12", rangeExplicit: false };
+  const facts = { name: `h${draw}`, port: 6783, range: "10.32.0.0/12", rangeExplicit: false };
   const payload = encodeHello({ ...facts, ...nonces, mesh: undefined });
   const versions = { versionMin: 1, versionMax: 2, meshId: new Uint8Array(0) };
   const secrets = [password];
@@ -121,7 +121,7 @@ function session() {
 function peerRecord() {
   const links = [{ peer: two.key, remote: "192.0.2.2:6783", outbound: true }];
   const order = { incarnation: 3, version: 4, withdrawn: false };
-  const content = { publicKey: one.publicKey, nickname: "h1", shortId: 0x01020304, port: 6783, links, ...order };
+  const content = { publicKey: one.publicKey, name: "h1", shortId: 0x01020304, port: 6783, links, ...order };
   const record = signPeerRecord(crypto, one.seed, content);
   const digest = new RecordDigest<typeof record>();
   digest.add(record);

@@ -21,7 +21,7 @@ const firewallAdvice = [
 /** Whether the mesh has admins, and none has admitted this host. */
 export async function isOutsider({ router }: StatusView): Promise<boolean> {
   const { mesh, members } = await new WeaveClient().call("GET /v1/members");
-  return mesh === "closed" && !members.some(({ name }) => name === router.name);
+  return mesh === "closed" && !members.some(({ id }) => id === router.id);
 }
 
 /** The router keeps trying afterwards, whatever the outcome. @throws NOT_A_MEMBER, LAUNCH_TIMEOUT */

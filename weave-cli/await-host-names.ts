@@ -17,7 +17,7 @@ export async function awaitHostNames({ ipam, router }: StatusView): Promise<void
   const isOff = ["no-dns", "no-host-address"].some((name) => settings.get(name)?.value === "true");
   if (isOff || ipam.mode !== "bridged" || resolvedInstance() === undefined) return;
   const { members } = await new WeaveClient().call("GET /v1/members");
-  if (members.some(({ name, networks }) => name === router.name && networks !== null)) return;
+  if (members.some(({ id, networks }) => id === router.id && networks !== null)) return;
   const domain = settings.get("dns-domain")?.value ?? defaultOf("dns-domain");
   for (const deadline = performance.now() + waitMs; performance.now() < deadline; await sleep(pollMs))
     if (resolvedSearches(domain) !== false) return;

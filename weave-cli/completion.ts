@@ -50,7 +50,7 @@ const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
 const client = () => new WeaveClient({ timeoutMs: 1_000 });
 
 async function hosts(): Promise<readonly string[]> {
-  return (await client().call("GET /v1/status")).peers.map(({ nickname }) => nickname);
+  return (await client().call("GET /v1/status")).peers.map(({ name }) => name);
 }
 
 async function containers(): Promise<readonly string[]> {

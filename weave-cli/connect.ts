@@ -36,7 +36,7 @@ function keepStoredPeers(isKept: (peer: string) => boolean): void {
 }
 
 /**
- * The target as it was given to launch or connect; or, by a host's name or nickname, all targets that lead to it.
+ * The target as it was given to launch or connect; or, by a host's name or id, all targets that lead to it.
  * @throws PEER_UNKNOWN
  */
 export function targetsOf(
@@ -54,8 +54,8 @@ export function targetsOf(
 ): readonly string[] {
   const known = targets.map(({ target }) => target);
   if (known.includes(peer)) return [peer];
-  const isMeant = ({ name, nickname }: { readonly name: string | null; readonly nickname: string | null }) =>
-    peer === name || peer === nickname;
+  const isMeant = ({ id, name }: { readonly id: string | null; readonly name: string | null }) =>
+    peer === id || peer === name;
   const withPort = (place: string) => {
     const endpoint = parseTarget(place, router.port);
     return endpoint && formatTarget(endpoint);

@@ -12,7 +12,7 @@ export function failingConnections(status: StatusView): readonly ConnectionView[
       one.state === "failed" || (one.state === "retrying" && !isRemoved(one, status) && !isBeyondTunnel(one, status)),
   );
   // Prefer a failure that needs the user to a timeout at another address of the same host.
-  const byHost = Map.groupBy(failing, ({ name, remote }) => name ?? remote);
+  const byHost = Map.groupBy(failing, ({ id, remote }) => id ?? remote);
   return [...byHost.values()].flatMap((rows) => rows.find(({ state }) => state === "failed") ?? rows.slice(0, 1));
 }
 
@@ -28,7 +28,7 @@ function isRemoved(connection: ConnectionView, status: StatusView): boolean {
 
 /** This host or the named one dials through a proxy or a front. Then missing UDP and missing direct connections are normal. */
 export function needsTunnel(name: string | null, { peers }: Pick<StatusView, "peers">): boolean {
-  const ends = peers.filter((peer) => peer.self || peer.name === name);
+  const ends = peers.filter((peer) => peer.self || peer.id === name);
   return ends.some(({ connections }) => connections.some(({ outbound, remote }) => outbound && isTunnelLink(remote)));
 }
 
@@ -44,21 +44,21 @@ export function failedAtTlsAddress(connection: ConnectionView): boolean {
 
 /** The host is reachable through others, and no direct connection is expected. */
 export function isBeyondTunnel(connection: ConnectionView, status: StatusView): boolean {
-  return !failedAtTlsAddress(connection) && isReachable(connection, status) && needsTunnel(connection.name, status);
+  return !failedAtTlsAddress(connection) && isReachable(connection, status) && needsTunnel(connection.id, status);
 }
 
 /** Neither host can dial the other, because both are behind NATs. Hosts behind the same NAT as the other one may dial it. */
-export function areBehindNats({ name, state }: ConnectionView, { connections, peers }: StatusView): boolean {
-  const other = peers.find((peer) => peer.name === name);
+export function areBehindNats({ id, state }: ConnectionView, { connections, peers }: StatusView): boolean {
+  const other = peers.find((peer) => peer.id === id);
   const isHidden = connections.some(({ outbound, translated }) => outbound && translated === true);
-  const neighbours = new Set(connections.filter((one) => one.state === "established").map((one) => one.name));
-  const dialsOnly = other?.connections.every((link) => link.outbound || !neighbours.has(link.name)) === true;
+  const neighbours = new Set(connections.filter((one) => one.state === "established").map((one) => one.id));
+  const dialsOnly = other?.connections.every((link) => link.outbound || !neighbours.has(link.id)) === true;
   return state === "retrying" && isHidden && dialsOnly && other.reachable;
 }
 
 /** @example "no control connection to h2 (10.0.0.2): no answer to the dial (unreachable); last attempt 3s ago" */
-export function failureText({ remote, nickname, outbound, reason, reasonAgeMs }: ConnectionView): string {
-  const host = nickname && remote && nickname !== remote ? `${nickname} (${remote})` : nickname || remote;
+export function failureText({ remote, name, outbound, reason, reasonAgeMs }: ConnectionView): string {
+  const host = name && remote && name !== remote ? `${name} (${remote})` : name || remote;
   const what = outbound ? `no control connection to ${host}` : `${host} could not connect to this host`;
   return `${what}${reason === "" ? "" : `: ${reason}`}${reasonAgeMs === null ? "" : `; last attempt ${agoText(reasonAgeMs)}`}`;
 }
@@ -76,12 +76,12 @@ export function removalOf(connection: ConnectionView, status: StatusView): strin
 }
 
 /** The host is reachable through others, so it is running. */
-export function isReachable({ name }: ConnectionView, { peers }: StatusView): boolean {
-  return peers.some((peer) => peer.name === name && peer.reachable);
+export function isReachable({ id }: ConnectionView, { peers }: StatusView): boolean {
+  return peers.some((peer) => peer.id === id && peer.reachable);
 }
 
-function ownsAddresses({ name }: ConnectionView, { ipam }: StatusView): boolean {
-  return ipam.owners.some((owner) => owner.name === name);
+function ownsAddresses({ id }: ConnectionView, { ipam }: StatusView): boolean {
+  return ipam.owners.some((owner) => owner.id === id);
 }
 
 function isTarget({ remote }: ConnectionView, { targets }: StatusView): boolean {

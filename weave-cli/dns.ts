@@ -93,13 +93,13 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
   const hasSeparate = names.some(({ network }) => network !== undefined);
   const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
   const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
-  const approved = approvals.map(({ name, host }) => [short(name), host.nickname || "(gone)"]);
+  const approved = approvals.map(({ name, host }) => [short(name), host.name || "(gone)"]);
   // A runtime's container is known to other hosts only by its DNS names. The aliases are marked.
   const own = new Map(
     names
       .filter(({ alias }) => !alias)
       .toReversed()
-      .map((one) => [`${one.host.name} ${one.owner}`, short(one.name)]),
+      .map((one) => [`${one.host.id} ${one.owner}`, short(one.name)]),
   );
   const containerOf = (owner: string, host: string) =>
     (/^([0-9a-f]{64}$|\+docker:)/.test(owner) ? own.get(`${host} ${owner}`) : undefined) ?? owner;
@@ -107,8 +107,8 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
     short(name),
     ...(hasSeparate ? [network ?? "weave"] : []),
     addresses.join(" "),
-    containerOf(owner, host.name),
-    `${host.nickname}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
+    containerOf(owner, host.id),
+    `${host.name}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}`,
   ]);
   return [
     `names of ${domain} are ${where}; ${others}`,

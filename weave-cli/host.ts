@@ -14,11 +14,7 @@ export async function list({ json = false }: { readonly json?: boolean }): Promi
   const members = await client.call("GET /v1/members");
   if (members.mesh === "closed") return print({ json }, members, membersText);
   print({ json }, { ...members, hosts: await client.call("GET /v1/hosts") }, ({ mesh, hosts }) => {
-    const rows = hosts.map(({ nickname, name, connected }) => [
-      nickname,
-      name,
-      connected ? "reachable" : "not reachable",
-    ]);
+    const rows = hosts.map(({ name, id, connected }) => [name, id, connected ? "reachable" : "not reachable"]);
     const who = mesh === "open" ? "reaches it" : "knows its password";
     return `${table([["HOST", "ID", ""], ...rows])}\n\nthis mesh has no admins: every host that ${who} can join`;
   });
@@ -42,14 +38,14 @@ export async function remove(hosts: readonly string[], options: RemoveOptions): 
 
 /** `routes`: from before the removal. */
 function noteLostRoutes(hosts: readonly string[], routes: readonly RouteView[]): void {
-  const isRemoved = ({ host }: RouteView) => hosts.includes(host.name) || hosts.includes(host.nickname);
+  const isRemoved = ({ host }: RouteView) => hosts.includes(host.id) || hosts.includes(host.name);
   const approved = routes.filter(({ state }) => state !== "unapproved");
   for (const { network, host, twoWay } of approved.filter(isRemoved)) {
     const other = approved.find((one) => one.network === network && one.state !== "down" && !isRemoved(one));
     const next = other
-      ? `The gateway is now ${peer(other.host.name, other.host.nickname)}`
+      ? `The gateway is now ${peer(other.host.id, other.host.name)}`
       : `To keep it, run on another host in that network: weave route add ${network}${twoWay ? " --two-way" : ""}`;
-    note(escapeControls(`weave: the route to ${network} goes with ${peer(host.name, host.nickname)}. ${next}`));
+    note(escapeControls(`weave: the route to ${network} goes with ${peer(host.id, host.name)}. ${next}`));
   }
 }
 

@@ -37,7 +37,7 @@ function headText({ ready, router, ipam, datapath }: Summary): string {
     Policy: policyStateText(router.policy),
     ...router.features,
   }).flatMap(([name, text]) => (text === undefined ? [] : `${name}: ${text}`));
-  return [`${router.nickname} is ${ready ? "ready" : "NOT READY"} (${facts.join(", ")})`, ...lines].join("\n");
+  return [`${router.name} is ${ready ? "ready" : "NOT READY"} (${facts.join(", ")})`, ...lines].join("\n");
 }
 
 export function hostsText(hosts: readonly HostView[]): string {
@@ -63,12 +63,12 @@ function warningsOf(summary: Summary): readonly string[] {
   if (router.excluded !== null) return [router.excluded];
   if (router.fenced !== null)
     return [`another host has this host's identity: ${router.fenced}. On the copy, run ${newIdentityRemedy}`];
-  const silent = new Set<string | null>(hosts.filter(({ connected }) => !connected).map(({ name }) => name));
+  const silent = new Set<string | null>(hosts.filter(({ connected }) => !connected).map(({ id }) => id));
   const unready = checks.filter(({ ok }) => !ok).map(({ detail }) => detail);
   const failing = failingConnections(summary).filter((one) =>
     failedInTunnel(one)
       ? !unready.some((detail) => detail.includes(one.reason))
-      : !areBehindNats(one, summary) && !(one.state === "retrying" && silent.has(one.name)),
+      : !areBehindNats(one, summary) && !(one.state === "retrying" && silent.has(one.id)),
   );
   return [...new Set([...unready, ...router.warnings, ...hostWarnings(summary), ...failing.map(failureText)])];
 }
@@ -87,7 +87,7 @@ function hostWarnings({ hosts, router, peers }: Summary): readonly string[] {
       (names) => `packets do not reach ${names}. Run weave doctor`,
     ),
     ...about(
-      ({ path, name }) => path === "tcp" && !needsTunnel(name, { peers }),
+      ({ path, id }) => path === "tcp" && !needsTunnel(id, { peers }),
       (names) =>
         `UDP is blocked between this host and ${names}, so packets take the slow TCP fallback. Allow UDP port ${router.port}`,
     ),
@@ -101,8 +101,8 @@ function hostWarnings({ hosts, router, peers }: Summary): readonly string[] {
       (names) => `no connection to the router of ${names}. Packets still pass, but new names and addresses do not`,
     ),
     ...about(
-      ({ nickname }) => nickname === router.nickname,
-      (names) => `${names} has the same name as this host. Rename one with weave set nickname=NAME`,
+      ({ name }) => name === router.name,
+      (names) => `${names} has the same name as this host. Rename one with weave set name=NAME`,
     ),
     ...about(
       ({ ready }) => ready === false,

@@ -23,7 +23,7 @@ export function explainText({ sentence, todo, address, peer: about }: ExplainVie
 function claimsText(claims: readonly ClaimView[]): readonly string[] {
   return claims.map(
     ({ range, origin, ...owner }) =>
-      `  ${range} is ${owner.self ? "this host" : peer(owner.name, owner.nickname)}'s: ${origin}`,
+      `  ${range} is ${owner.self ? "this host" : peer(owner.id, owner.name)}'s: ${origin}`,
   );
 }
 

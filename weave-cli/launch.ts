@@ -108,7 +108,7 @@ function changesOf(flags: Flags, peers: readonly string[]): Changes {
   if (["join", "open", "password-file"].some((name) => flags.has(name)))
     changes.set("open", undefined).set("password-file", undefined);
   // A copied disk has the name of the original.
-  if (flags.get("identity") === "new") changes.set("nickname", undefined);
+  if (flags.get("identity") === "new") changes.set("name", undefined);
   for (const [name, value] of flags) if (!oneTimeOptions.includes(name)) changes.set(name, value);
   return peers.length > 0 ? changes.set("peers", peers.join(" ")) : changes;
 }
@@ -208,10 +208,10 @@ async function report(admitted: StatusView, flags: Flags, json: boolean): Promis
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);
   const { admin, members } = await new WeaveClient().call("GET /v1/members");
-  const granted = members.find(({ name }) => name === status.router.name)?.networks?.map(({ name }) => name);
+  const granted = members.find(({ id }) => id === status.router.id)?.networks?.map(({ name }) => name);
   print({ json }, status, ({ router }) =>
     [
-      `${router.nickname} is ready, ${router.encryption ? "encrypted" : "not encrypted"}`,
+      `${router.name} is ready, ${router.encryption ? "encrypted" : "not encrypted"}`,
       isSystemd()
         ? "the router starts again at boot"
         : "the router does not start at boot, because this host has no systemd. Run weave launch from a boot script",

@@ -191,9 +191,9 @@ export function membersText({ fingerprint, members, invitations, admin, adminHea
     ...(showsNetworks ? [networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none"] : []),
     ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
   ];
-  const rows = members.map(({ nickname, name, state, by, at, reachable, ...terms }: MemberView) => [
-    nickname,
+  const rows = members.map(({ name, id, state, by, at, reachable, ...terms }: MemberView) => [
     name,
+    id,
     state,
     by ?? "recovery phrase",
     ago(at),

@@ -15,14 +15,14 @@ export function multicastText({ groups, unfiltered }: MulticastView): string {
     one.group,
     one.sentBytesPerSecond === 0 ? "-" : rate(one.sentBytesPerSecond),
     one.receivedBytesPerSecond === 0 ? "-" : rate(one.receivedBytesPerSecond),
-    some(one.hosts.map(({ name, nickname }) => nickname || name)),
+    some(one.hosts.map(({ id, name }) => name || id)),
     some(one.local.map((id) => (/^[0-9a-f]{64}$/.test(id) ? id.slice(0, 12) : id))),
   ]);
   const head = ["NETWORK", "GROUP", "SENT", "RECEIVED", "HOSTS", "LISTENERS HERE"];
   const text = rows.length === 0 ? "no multicast group has listeners" : table([head, ...rows]);
   if (unfiltered.length === 0) return text;
   const hosts = unfiltered.map(
-    ({ host, network }) => `${host.nickname || host.name}${network === null ? "" : ` (network ${network})`}`,
+    ({ host, network }) => `${host.name || host.id}${network === null ? "" : ` (network ${network})`}`,
   );
   return `${text}\n\nThese hosts receive all groups, because they have just started or have too many groups: ${some(hosts)}`;
 }

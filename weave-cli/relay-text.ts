@@ -15,7 +15,7 @@ export function relayingText({ peers, relayKbits }: DatapathView): string | unde
     .map((one) => ({ ...one, total: one.relayedForBytes, now: one.relayedForBytesPerSecond }))
     .filter(({ total }) => total > 0)
     .sort((a, b) => b.now - a.now || b.total - a.total)
-    .map(({ name, nickname, total, now }) => `for ${peer(name, nickname)} ${bytes(total)}, ${rate(now)} now`);
+    .map(({ id, name, total, now }) => `for ${peer(id, name)} ${bytes(total)}, ${rate(now)} now`);
   const parts = [allowed, listed(served)].filter((part) => part !== undefined);
   return parts.length === 0 ? undefined : parts.join("; ");
 }

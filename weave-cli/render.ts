@@ -34,8 +34,8 @@ export function labelled(entries: readonly (readonly [string, string | undefined
 }
 
 /** One host by itself. Lists use `hostLabels`, because two hosts may have one name. */
-export function peer(name: string | null, nickname: string | null): string {
-  return nickname || (name ?? "?");
+export function peer(id: string | null, name: string | null): string {
+  return name || (id ?? "?");
 }
 
 /** @example duration(3_720_000) // "1h 2m" */

@@ -49,7 +49,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
         : []),
       running?.router.fenced
         ? "the other host with this identity stays in the mesh, and recovers by itself"
-        : `if other hosts still list this one, run there: weave host rm ${running?.router.nickname ?? "HOST"}`,
+        : `if other hosts still list this one, run there: weave host rm ${running?.router.name ?? "HOST"}`,
     ].join("\n"),
   );
 }
@@ -62,7 +62,7 @@ async function lossesOf({ router }: StatusView): Promise<Losses> {
   const { admin, members } = await client.call("GET /v1/members");
   // The twin of a fenced admin keeps the role.
   const hasOtherAdmin =
-    router.fenced !== null || members.some(({ name, state }) => state === "admin" && name !== router.name);
+    router.fenced !== null || members.some(({ id, state }) => state === "admin" && id !== router.id);
   return {
     containers: [...new Set(attached.map(({ id, name }) => name ?? id))].toSorted(),
     role: admin ? (hasOtherAdmin ? "an admin" : "the only admin") : null,

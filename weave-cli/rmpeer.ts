@@ -41,9 +41,9 @@ function takenOverText(done: readonly { readonly peer: string; readonly takenOve
 async function warnOf(client: WeaveClient, peers: readonly string[]): Promise<void> {
   const { owners } = (await client.call("GET /v1/status")).ipam;
   for (const owner of owners) {
-    if (!peers.includes(owner.name) && !peers.includes(owner.nickname)) continue;
+    if (!peers.includes(owner.id) && !peers.includes(owner.name)) continue;
     note(
-      `weave: warning: if ${owner.nickname || owner.name} is alive, two containers may get the same of its ${owner.addresses} addresses (${owner.used} known to be in use)`,
+      `weave: warning: if ${owner.name || owner.id} is alive, two containers may get the same of its ${owner.addresses} addresses (${owner.used} known to be in use)`,
     );
   }
 }

@@ -16,7 +16,7 @@ export async function add(network: string, { json = false, twoWay = false }: Jso
   print({ json }, route, () => `${route.network}: ${route.state}`);
   if (route.state !== "unapproved" || json) return;
   note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
-  note(`  weave route approve ${route.network} ${route.host.name}`);
+  note(`  weave route approve ${route.network} ${route.host.id}`);
 }
 
 export async function remove(network: string, { json = false }: Json): Promise<void> {

@@ -7,8 +7,8 @@ import { peer, table } from "./render.ts";
 /** `datapath`: only of a routed mesh. */
 export function routesText({ routes, exported }: RoutesView, datapath: DatapathView | undefined): string {
   const direct = datapath && directRoutesText(datapath);
-  const tunnels = (datapath?.peers ?? []).flatMap(({ name, nickname, candidates }) =>
-    candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [peer(name, nickname), why]),
+  const tunnels = (datapath?.peers ?? []).flatMap(({ id, name, candidates }) =>
+    candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [peer(id, name), why]),
   );
   const label = hostLabels(routes.map(({ host }) => host));
   const rows = routes.map((one) => [one.network, label(one.host), one.state, noteOf(one)]);
@@ -34,10 +34,10 @@ export const carrierNames = { route: "route", ipip: "IPIP", vxlan: "VXLAN" } as 
  * @example "2 of 3 hosts directly, 1 by VXLAN; not h4: this host does not trust the underlay of 10.1.0.4"
  */
 export function directRoutesText({ peers }: DatapathView): string | undefined {
-  const ways = peers.flatMap(({ name, nickname, candidates }) => {
+  const ways = peers.flatMap(({ id, name, candidates }) => {
     const way = candidates.find(({ path }) => path === "fast");
     // Without traffic nothing is agreed, and nothing is missing.
-    return way === undefined || way.state === "idle" ? [] : [{ host: nickname || name, ...way }];
+    return way === undefined || way.state === "idle" ? [] : [{ host: name || id, ...way }];
   });
   if (ways.length === 0) return undefined;
   const leftOut = ways.filter(({ state }) => state !== "in-use");

@@ -73,9 +73,9 @@ export function connectionsText(status: StatusView): string {
   if (connections.length === 0) return "no connections, and no targets to connect to; weave connect HOST";
   const label = hostLabels(peers);
   const rows = connections.map((connection) => {
-    const { outbound, remote, state, name } = connection;
+    const { outbound, remote, state, id } = connection;
     const start = [outbound ? "->" : "<-", remote || "?", label(connection)];
-    const data = datapath.peers.find((one) => one.name === name);
+    const data = datapath.peers.find((one) => one.id === id);
     if (state === "established" || state === "stale")
       return [...start, state, ...connectionDetail(connection, data && pathTo(data))];
     if ((state === "retrying" || state === "connecting") && isReachable(connection, status)) {

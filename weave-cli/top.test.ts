@@ -4,9 +4,9 @@ import type { DatapathView } from "../api/status.ts";
 import { ratesBetween, topText } from "./top.ts";
 
 const view = (...peers: readonly object[]) => ({ peers }) as unknown as DatapathView;
-const counted = (name: string, bytesIn: number, bytesOut: number, more: object = {}) => ({
-  name,
-  nickname: name,
+const counted = (id: string, bytesIn: number, bytesOut: number, more: object = {}) => ({
+  id,
+  name: id,
   candidates: [],
   rttMicros: 130,
   bytesIn,
@@ -32,7 +32,7 @@ test("the busiest host is first, what the kernel carries counts, and a new count
     counted("h5", 7, 7),
   );
   const rates = ratesBetween(before, now, 2);
-  expect(rates.map(({ name, inPerSecond, dropsPerSecond }) => [name, inPerSecond, dropsPerSecond])).toEqual([
+  expect(rates.map(({ id, inPerSecond, dropsPerSecond }) => [id, inPerSecond, dropsPerSecond])).toEqual([
     ["h3", 250_000, 0],
     ["h2", 1_000, 2],
     ["h4", 0, 0],

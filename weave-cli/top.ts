@@ -15,8 +15,8 @@ export interface TopOptions {
 }
 
 export interface PeerRate extends HostPath {
+  readonly id: string;
   readonly name: string;
-  readonly nickname: string;
   readonly inPerSecond: number;
   readonly outPerSecond: number;
   /** Bytes that this host relays to it. */
@@ -49,16 +49,16 @@ async function read(client: WeaveClient): Promise<{ readonly at: number; readonl
 
 /** Only for peers that are in both views. */
 export function ratesBetween(before: DatapathView, now: DatapathView, seconds: number): readonly PeerRate[] {
-  const earlier = new Map(before.peers.map((one) => [one.name, one]));
+  const earlier = new Map(before.peers.map((one) => [one.id, one]));
   const rates = now.peers.flatMap((one) => {
-    const then = earlier.get(one.name);
+    const then = earlier.get(one.id);
     if (then === undefined) return [];
     // Counters start at 0 when the datapath process starts again.
     const grown = (count: (view: DatapathPeerView) => number) => Math.max(0, count(one) - count(then)) / seconds;
-    const { name, nickname } = one;
+    const { id, name } = one;
     return {
+      id,
       name,
-      nickname,
       ...pathTo(one),
       inPerSecond: grown(({ bytesIn, fast }) => bytesIn + (fast?.bytesIn ?? 0)),
       outPerSecond: grown(({ bytesOut, fast }) => bytesOut + (fast?.bytesOut ?? 0)),

@@ -35,11 +35,11 @@ test("columns line up, and labels by their colons", () => {
   expect([999, 61_000, 3_720_000, 90_000_000].map(duration)).toEqual(["999ms", "1m 1s", "1h 2m", "1d 1h"]);
 });
 
-test("a host is forgotten by the target as given, by name and by nickname, and one that is not dialled is an error", () => {
-  const connection = (remote: string, nickname: string, outbound = true) => ({
+test("a host is forgotten by the target as given, by id and by name, and one that is not dialled is an error", () => {
+  const connection = (remote: string, name: string, outbound = true) => ({
     remote,
-    nickname,
-    name: "02:03",
+    name,
+    id: "02:03",
     outbound,
   });
   const status = {
@@ -50,7 +50,7 @@ test("a host is forgotten by the target as given, by name and by nickname, and o
       connection("10.0.0.3:7000", "h3"),
       connection("10.0.0.9:41", "h4", false),
     ],
-    peers: [{ name: "02:03", nickname: "h3", underlay: "[fd00::3]:7000" }],
+    peers: [{ id: "02:03", name: "h3", underlay: "[fd00::3]:7000" }],
   } as never;
   expect(targetsOf("db.example", status)).toEqual(["db.example"]);
   for (const same of ["h2", "10.0.0.2:6783"]) expect(targetsOf(same, status)).toEqual(["10.0.0.2"]);
@@ -66,9 +66,9 @@ test("the hints after weave lab name a command that the shell finds", () => {
 });
 
 test("shows which peers are reached by plain routes, and why the others are not", () => {
-  const peer = (nickname: string, state: string) => {
-    const candidates = [{ path: "fast", state, why: `${nickname} is far` }];
-    return { name: "02:..", nickname, candidates: state === "" ? [] : candidates };
+  const peer = (name: string, state: string) => {
+    const candidates = [{ path: "fast", state, why: `${name} is far` }];
+    return { id: "02:..", name, candidates: state === "" ? [] : candidates };
   };
   const textOf = (...states: readonly string[]) =>
     directRoutesText({ peers: states.map((state, at) => peer(`h${at}`, state)) } as never);
@@ -79,9 +79,9 @@ test("shows which peers are reached by plain routes, and why the others are not"
 });
 
 test("shows which hosts relay for which, the busiest first", () => {
-  const peer = (nickname: string, rest: object) => ({ name: "02:", nickname, path: "sleeve", via: null, ...rest });
-  const served = (nickname: string, relayedForBytes: number, relayedForBytesPerSecond: number) =>
-    peer(nickname, { relayedForBytes, relayedForBytesPerSecond });
+  const peer = (name: string, rest: object) => ({ id: "02:", name, path: "sleeve", via: null, ...rest });
+  const served = (name: string, relayedForBytes: number, relayedForBytesPerSecond: number) =>
+    peer(name, { relayedForBytes, relayedForBytesPerSecond });
   const view = (relayKbits: number | null, ...peers: readonly object[]) => ({ relayKbits, peers }) as never;
   const busy = [served("h1", 2_048, 0), served("h2", 1_024, 125_000), served("h3", 0, 0)];
   expect(relayingText(view(null, ...busy))).toBe("for h2 1.0K, 1.0 Mbit/s now; for h1 2.0K, 0 kbit/s now");

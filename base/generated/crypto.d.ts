@@ -63,7 +63,7 @@ export namespace weave_crypto {
         versionMin: number;
         versionMax: number;
         passwordRequired: boolean;
-        name: Uint8Array;
+        id: Uint8Array;
         meshId: Uint8Array;
         nonce: Uint8Array;
         static encode(message: weave_crypto.Offer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
@@ -78,7 +78,7 @@ export namespace weave_crypto {
             versionMin?: (number|null);
             versionMax?: (number|null);
             passwordRequired?: (boolean|null);
-            name?: (Uint8Array|null);
+            id?: (Uint8Array|null);
             meshId?: (Uint8Array|null);
             nonce?: (Uint8Array|null);
             $unknowns?: Uint8Array[];

@@ -245,7 +245,7 @@ export const weave_crypto = $root.weave_crypto = (() => {
         Offer.prototype.versionMin = 0;
         Offer.prototype.versionMax = 0;
         Offer.prototype.passwordRequired = false;
-        Offer.prototype.name = $util.newBuffer([]);
+        Offer.prototype.id = $util.newBuffer([]);
         Offer.prototype.meshId = $util.newBuffer([]);
         Offer.prototype.nonce = $util.newBuffer([]);
 
@@ -266,8 +266,8 @@ export const weave_crypto = $root.weave_crypto = (() => {
                 writer.uint32(32).uint32(message.versionMax);
             if (message.passwordRequired != null && $Object.hasOwnProperty.call(message, "passwordRequired") && message.passwordRequired !== false)
                 writer.uint32(40).bool(message.passwordRequired);
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name.length)
-                writer.uint32(50).bytes(message.name);
+            if (message.id != null && $Object.hasOwnProperty.call(message, "id") && message.id.length)
+                writer.uint32(50).bytes(message.id);
             if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
                 writer.uint32(58).bytes(message.meshId);
             if (message.nonce != null && $Object.hasOwnProperty.call(message, "nonce") && message.nonce.length)
@@ -354,9 +354,9 @@ export const weave_crypto = $root.weave_crypto = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.name = value;
+                            message.id = value;
                         else
-                            delete message.name;
+                            delete message.id;
                         continue;
                     }
                 case 7: {

@@ -45,7 +45,7 @@ export namespace members {
         $unknowns?: Uint8Array[];
         key: Uint8Array;
         dismissed: boolean;
-        nickname: string;
+        name: string;
         at: number;
         static encode(message: members.Admin.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Admin & members.Admin.$Shape;
@@ -56,7 +56,7 @@ export namespace members {
         interface $Properties {
             key?: (Uint8Array|null);
             dismissed?: (boolean|null);
-            nickname?: (string|null);
+            name?: (string|null);
             at?: (number|null);
             $unknowns?: Uint8Array[];
         }
@@ -71,7 +71,7 @@ export namespace members {
         $unknowns?: Uint8Array[];
         key: Uint8Array;
         ejected: boolean;
-        nickname: string;
+        name: string;
         at: number;
         releaseSeconds: number;
         invitation: Uint8Array;
@@ -86,7 +86,7 @@ export namespace members {
         interface $Properties {
             key?: (Uint8Array|null);
             ejected?: (boolean|null);
-            nickname?: (string|null);
+            name?: (string|null);
             at?: (number|null);
             releaseSeconds?: (number|null);
             invitation?: (Uint8Array|null);
@@ -226,7 +226,7 @@ export namespace members {
         constructor(properties?: members.AdmissionRequest.$Properties);
         $unknowns?: Uint8Array[];
         key: Uint8Array;
-        nickname: string;
+        name: string;
         invitation: Uint8Array;
         signature: Uint8Array;
         static encode(message: members.AdmissionRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
@@ -237,7 +237,7 @@ export namespace members {
     namespace AdmissionRequest {
         interface $Properties {
             key?: (Uint8Array|null);
-            nickname?: (string|null);
+            name?: (string|null);
             invitation?: (Uint8Array|null);
             signature?: (Uint8Array|null);
             $unknowns?: Uint8Array[];

@@ -135,7 +135,7 @@ export const members = $root.members = (() => {
 
         Admin.prototype.key = $util.newBuffer([]);
         Admin.prototype.dismissed = false;
-        Admin.prototype.nickname = "";
+        Admin.prototype.name = "";
         Admin.prototype.at = 0;
 
         Admin.encode = function (message, writer, _depth) {
@@ -149,8 +149,8 @@ export const members = $root.members = (() => {
                 writer.uint32(10).bytes(message.key);
             if (message.dismissed != null && $Object.hasOwnProperty.call(message, "dismissed") && message.dismissed !== false)
                 writer.uint32(16).bool(message.dismissed);
-            if (message.nickname != null && $Object.hasOwnProperty.call(message, "nickname") && message.nickname !== "")
-                writer.uint32(26).string(message.nickname);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(26).string(message.name);
             if (message.at != null && $Object.hasOwnProperty.call(message, "at") && message.at !== 0)
                 writer.uint32(32).uint32(message.at);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -208,9 +208,9 @@ export const members = $root.members = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nickname = value;
+                            message.name = value;
                         else
-                            delete message.nickname;
+                            delete message.name;
                         continue;
                     }
                 case 4: {
@@ -259,7 +259,7 @@ export const members = $root.members = (() => {
 
         Host.prototype.key = $util.newBuffer([]);
         Host.prototype.ejected = false;
-        Host.prototype.nickname = "";
+        Host.prototype.name = "";
         Host.prototype.at = 0;
         Host.prototype.releaseSeconds = 0;
         Host.prototype.invitation = $util.newBuffer([]);
@@ -277,8 +277,8 @@ export const members = $root.members = (() => {
                 writer.uint32(10).bytes(message.key);
             if (message.ejected != null && $Object.hasOwnProperty.call(message, "ejected") && message.ejected !== false)
                 writer.uint32(16).bool(message.ejected);
-            if (message.nickname != null && $Object.hasOwnProperty.call(message, "nickname") && message.nickname !== "")
-                writer.uint32(26).string(message.nickname);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(26).string(message.name);
             if (message.at != null && $Object.hasOwnProperty.call(message, "at") && message.at !== 0)
                 writer.uint32(32).uint32(message.at);
             if (message.releaseSeconds != null && $Object.hasOwnProperty.call(message, "releaseSeconds") && message.releaseSeconds !== 0)
@@ -344,9 +344,9 @@ export const members = $root.members = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nickname = value;
+                            message.name = value;
                         else
-                            delete message.nickname;
+                            delete message.name;
                         continue;
                     }
                 case 4: {
@@ -999,7 +999,7 @@ export const members = $root.members = (() => {
         };
 
         AdmissionRequest.prototype.key = $util.newBuffer([]);
-        AdmissionRequest.prototype.nickname = "";
+        AdmissionRequest.prototype.name = "";
         AdmissionRequest.prototype.invitation = $util.newBuffer([]);
         AdmissionRequest.prototype.signature = $util.newBuffer([]);
 
@@ -1012,8 +1012,8 @@ export const members = $root.members = (() => {
                 throw $Error("max depth exceeded");
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
                 writer.uint32(10).bytes(message.key);
-            if (message.nickname != null && $Object.hasOwnProperty.call(message, "nickname") && message.nickname !== "")
-                writer.uint32(18).string(message.nickname);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(18).string(message.name);
             if (message.invitation != null && $Object.hasOwnProperty.call(message, "invitation") && message.invitation.length)
                 writer.uint32(26).bytes(message.invitation);
             if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
@@ -1064,9 +1064,9 @@ export const members = $root.members = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nickname = value;
+                            message.name = value;
                         else
-                            delete message.nickname;
+                            delete message.name;
                         continue;
                     }
                 case 3: {

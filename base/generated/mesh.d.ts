@@ -10,7 +10,7 @@ export namespace mesh {
     class Hello {
         constructor(properties?: mesh.Hello.$Properties);
         $unknowns?: Uint8Array[];
-        nickname: string;
+        name: string;
         bootNonce: Uint8Array;
         port: number;
         connectionNonce: Uint8Array;
@@ -30,7 +30,7 @@ export namespace mesh {
 
     namespace Hello {
         interface $Properties {
-            nickname?: (string|null);
+            name?: (string|null);
             bootNonce?: (Uint8Array|null);
             port?: (number|null);
             connectionNonce?: (Uint8Array|null);
@@ -290,7 +290,7 @@ export namespace mesh {
     class PeerRecord {
         constructor(properties?: mesh.PeerRecord.$Properties);
         $unknowns?: Uint8Array[];
-        nickname: string;
+        name: string;
         shortId: number;
         port: number;
         links: Uint8Array;
@@ -303,7 +303,7 @@ export namespace mesh {
 
     namespace PeerRecord {
         interface $Properties {
-            nickname?: (string|null);
+            name?: (string|null);
             shortId?: (number|null);
             port?: (number|null);
             links?: (Uint8Array|null);

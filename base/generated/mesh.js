@@ -21,7 +21,7 @@ export const mesh = $root.mesh = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Hello.prototype.nickname = "";
+        Hello.prototype.name = "";
         Hello.prototype.bootNonce = $util.newBuffer([]);
         Hello.prototype.port = 0;
         Hello.prototype.connectionNonce = $util.newBuffer([]);
@@ -42,8 +42,8 @@ export const mesh = $root.mesh = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.nickname != null && $Object.hasOwnProperty.call(message, "nickname") && message.nickname !== "")
-                writer.uint32(10).string(message.nickname);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(10).string(message.name);
             if (message.bootNonce != null && $Object.hasOwnProperty.call(message, "bootNonce") && message.bootNonce.length)
                 writer.uint32(18).bytes(message.bootNonce);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
@@ -106,9 +106,9 @@ export const mesh = $root.mesh = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nickname = value;
+                            message.name = value;
                         else
-                            delete message.nickname;
+                            delete message.name;
                         continue;
                     }
                 case 2: {
@@ -1270,7 +1270,7 @@ export const mesh = $root.mesh = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        PeerRecord.prototype.nickname = "";
+        PeerRecord.prototype.name = "";
         PeerRecord.prototype.shortId = 0;
         PeerRecord.prototype.port = 0;
         PeerRecord.prototype.links = $util.newBuffer([]);
@@ -1284,8 +1284,8 @@ export const mesh = $root.mesh = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.nickname != null && $Object.hasOwnProperty.call(message, "nickname") && message.nickname !== "")
-                writer.uint32(10).string(message.nickname);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(10).string(message.name);
             if (message.shortId != null && $Object.hasOwnProperty.call(message, "shortId") && message.shortId !== 0)
                 writer.uint32(21).fixed32(message.shortId);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
@@ -1333,9 +1333,9 @@ export const mesh = $root.mesh = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nickname = value;
+                            message.name = value;
                         else
-                            delete message.nickname;
+                            delete message.name;
                         continue;
                     }
                 case 2: {

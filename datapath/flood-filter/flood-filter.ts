@@ -4,9 +4,9 @@
  */
 
 import type { FloodFilterView } from "../../api/status.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";

@@ -5,9 +5,9 @@
  */
 
 import { formatIpv4 } from "../../base/address.ts";
+import type { HostId } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { PeerName } from "../../base/peer-name.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { MacEntry } from "../../host/netlink/neighbour.ts";
@@ -30,11 +30,11 @@ const tunnelNames: readonly string[] = Object.values(tunnelDevices);
 export interface Ingredients {
   readonly ownership: Ownership;
   /** The next hops of peers that agree and are on one of our segments. */
-  readonly hops: ReadonlyMap<PeerName, NextHop>;
+  readonly hops: ReadonlyMap<HostId, NextHop>;
   /** For peers that agree: one hop for each tunnel that both hosts have. */
-  readonly tunnelHops: readonly { readonly name: PeerName; readonly tunnel: Tunnel; readonly hop: NextHop }[];
+  readonly tunnelHops: readonly { readonly id: HostId; readonly tunnel: Tunnel; readonly hop: NextHop }[];
   /** The best direct way that works. */
-  readonly direct: ReadonlyMap<PeerName, NextHop>;
+  readonly direct: ReadonlyMap<HostId, NextHop>;
   /** By a peer's own addresses in the range. */
   readonly probes: ReadonlyMap<number, NextHop>;
   /** Names of hosts that are not members any more. */
@@ -105,7 +105,7 @@ export class HostRoutes {
   async #change(now: number, ingredients: Ingredients): Promise<void> {
     const { ownership, direct, probes, ejected } = ingredients;
     if (ejected.size > 0) await refuseFormerTunnels();
-    const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.nameOf(key))));
+    const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.idOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
     const plan = planOf(now < this.#returnedAt ? { ...ownership, present: all } : ownership, direct, probes);
     const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#mtu)]));
@@ -122,7 +122,7 @@ export class HostRoutes {
 
   /** Allows every way that is agreed, whether it works or not. */
   async #allow(now: number, { ownership, hops, tunnelHops, probes }: Ingredients): Promise<void> {
-    const blocksBehind = (owners: ReadonlyMap<PeerName, NextHop>) =>
+    const blocksBehind = (owners: ReadonlyMap<HostId, NextHop>) =>
       new Set(
         [...planOf(ownership, owners, new Map())].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])),
       );
@@ -131,7 +131,7 @@ export class HostRoutes {
       nextHops: allHops.map(({ address, device }) => [device, address] as const),
       blocks: blocksBehind(hops),
       hosts: new Set([...probes.keys()].map(formatIpv4)),
-      tunnelBlocks: blocksBehind(new Map(tunnelHops.map(({ name, hop }) => [name, hop]))),
+      tunnelBlocks: blocksBehind(new Map(tunnelHops.map(({ id, hop }) => [id, hop]))),
       tunnelPeers: tunnelHops.map(({ tunnel, hop }) => [hop.address, tunnelProtocols[tunnel]] as const),
     };
     const text = JSON.stringify(Object.values(consent).map((elements) => [...elements]));

@@ -2,14 +2,14 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { cidrContains, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
-import type { PeerKey, PeerName } from "../../base/peer-name.ts";
+import type { HostId, PeerKey } from "../../base/host-id.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { joined, type Range } from "../../ipam-crdt/range.ts";
 import { blocksPerOwnerMax, type NextHop, owns, type Plan, planOf, unroutedText, type Way } from "./route-plan.ts";
 
 const range = { address: parseIpv4("10.9.0.0") as Ipv4, prefixLength: 24 };
 const hosts = ["a", "b", "c"] as const;
-const nameOf = (key: PeerKey) => `name-${key}` as PeerName;
+const idOf = (key: PeerKey) => `name-${key}` as HostId;
 const hop = (host: string): NextHop => ({ address: `192.0.2.${hosts.indexOf(host as "a") + 1}`, device: "eth0" });
 
 /** The blocks of the ring with their owners; undefined where the owner is disputed. */
@@ -38,7 +38,7 @@ const viewOf = (self: string, owned: Ownership["owned"]): Ownership => ({
   range,
   owned,
   present: new Set(hosts) as ReadonlySet<string> as ReadonlySet<PeerKey>,
-  nameOf,
+  idOf,
 });
 
 /** The way of each address of the range, by longest prefix match as in the kernel. */
@@ -55,14 +55,14 @@ test("each address has the way to its owner, by the segment where that works and
   fc.assert(
     fc.property(owners, fc.subarray([...hosts]), (stretches, live) => {
       const owned = ownedBy(stretches);
-      const direct = new Map(live.map((host) => [nameOf(host as PeerKey), hop(host)]));
+      const direct = new Map(live.map((host) => [idOf(host as PeerKey), hop(host)]));
       const expected = addresses.map((address): Way => {
         const owner = hosts.find((host) => owns({ owned }, host as PeerKey, address));
         if (owner === undefined || owner === "a") return { kind: "bridge" };
         const isDirect = live.includes(owner as "b");
         return isDirect
           ? { kind: "direct", isProbe: false, ...hop(owner) }
-          : { kind: "sleeve", owner: nameOf(owner as PeerKey) };
+          : { kind: "sleeve", owner: idOf(owner as PeerKey) };
       });
       expect(waysOf(planOf(viewOf("a", owned), direct, new Map()))).toEqual(expected);
     }),
@@ -73,7 +73,7 @@ test("a packet reaches its owner's bridge by one hop, from wherever it starts", 
   fc.assert(
     fc.property(owners, fc.subarray([...hosts]), (stretches, live) => {
       const owned = ownedBy(stretches);
-      const direct = new Map(live.map((host) => [nameOf(host as PeerKey), hop(host)]));
+      const direct = new Map(live.map((host) => [idOf(host as PeerKey), hop(host)]));
       const ways = new Map(hosts.map((host) => [host, waysOf(planOf(viewOf(host, owned), direct, new Map()))]));
       const lost = hosts.flatMap((host) =>
         addresses.filter((_, at) => {
@@ -81,7 +81,7 @@ test("a packet reaches its owner's bridge by one hop, from wherever it starts", 
           if (way?.kind === "bridge") return false;
           if (way === undefined || way.kind === "unreachable") return true;
           const next = hosts.find((other) =>
-            way.kind === "sleeve" ? nameOf(other as PeerKey) === way.owner : hop(other).address === way.address,
+            way.kind === "sleeve" ? idOf(other as PeerKey) === way.owner : hop(other).address === way.address,
           );
           return next === undefined || next === host || ways.get(next)?.[at]?.kind !== "bridge";
         }),

@@ -7,7 +7,7 @@
  * its packets only to its own bridge.
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
-import type { PeerKey, PeerName } from "../../base/peer-name.ts";
+import type { HostId, PeerKey } from "../../base/host-id.ts";
 import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 
@@ -30,7 +30,7 @@ export type Way =
   /** Its owner is gone. */
   | { readonly kind: "unreachable" }
   /** To the TAP device of the owner, whose MAC is its name. */
-  | { readonly kind: "sleeve"; readonly owner: PeerName }
+  | { readonly kind: "sleeve"; readonly owner: HostId }
   /** `isProbe`: only for probes, which test whether the owner's blocks may go the same way. */
   | ({ readonly kind: "direct"; readonly isProbe: boolean } & NextHop);
 
@@ -59,19 +59,19 @@ interface RoutedBlocks {
 export function unroutedText(ownership: Ownership): string | undefined {
   const missing = [...routedBlocks(ownership)].filter(({ leftOut }) => leftOut > 0);
   if (missing.length === 0) return undefined;
-  const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks of ${ownership.nameOf(owner)}`);
-  return `${names.slice(0, ownersShown).join(", ")}${names.length > ownersShown ? ` and of ${names.length - ownersShown} more hosts` : ""} have no route, since the space is in too many pieces: containers there are not reached from here; weave ipam ${ownership.nameOf((missing[0] as RoutedBlocks).owner)}`;
+  const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks of ${ownership.idOf(owner)}`);
+  return `${names.slice(0, ownersShown).join(", ")}${names.length > ownersShown ? ` and of ${names.length - ownersShown} more hosts` : ""} have no route, since the space is in too many pieces: containers there are not reached from here; weave ipam ${ownership.idOf((missing[0] as RoutedBlocks).owner)}`;
 }
 
 /** `direct`: by peer, where its blocks go without the sleeve. `probes`: by a peer's own address in the range. */
 export function planOf(
   ownership: Ownership,
-  direct: ReadonlyMap<PeerName, NextHop>,
+  direct: ReadonlyMap<HostId, NextHop>,
   probes: ReadonlyMap<Ipv4, NextHop>,
 ): Plan {
   const plan = new Map<string, Way>([[formatCidr(ownership.range), { kind: "bridge" }]]);
   for (const { owner: key, blocks } of routedBlocks(ownership)) {
-    const owner = ownership.nameOf(key);
+    const owner = ownership.idOf(key);
     const hop = direct.get(owner);
     const sleeve: Way = ownership.present.has(key) ? { kind: "sleeve", owner } : { kind: "unreachable" };
     const way: Way = hop ? { kind: "direct", isProbe: false, ...hop } : sleeve;

@@ -1,9 +1,9 @@
 /** When a direct way is taken and left, with every answer's time given. */
 import { expect, test } from "vitest";
-import type { PeerName } from "../../base/peer-name.ts";
+import type { HostId } from "../../base/host-id.ts";
 import { type Probe, RouteProbes } from "./route-probes.ts";
 
-const peer = "02:00:00:00:00:02" as PeerName;
+const peer = "02:00:00:00:00:02" as HostId;
 const lookMs = 200;
 
 function world() {
@@ -128,7 +128,7 @@ test("a thousand ways cost no more than a hundred, and one that dies is noticed 
   const counts: number[] = [];
   const dead = new Set<string>();
   const addresses = Array.from({ length: 1_000 }, (_, i) => `10.32.${i >> 8}.${i & 255}`);
-  const peers = new Map(addresses.map((address) => [`name-${address}` as PeerName, address]));
+  const peers = new Map(addresses.map((address) => [`name-${address}` as HostId, address]));
   const probes = new RouteProbes(() => `${++nonces}`);
   probes.follow(now, peers);
   const look = (ms: number, done = () => false) => {
@@ -139,7 +139,7 @@ test("a thousand ways cost no more than a hundred, and one that dies is noticed 
       for (const probe of due) if (!dead.has(probe.address)) probes.answered(now + 1, probe);
     }
   };
-  const alive = () => [...peers.keys()].filter((name) => probes.isAlive(name)).length;
+  const alive = () => [...peers.keys()].filter((id) => probes.isAlive(id)).length;
   look(10_000, () => alive() === 1_000);
   expect(alive()).toBe(1_000);
   counts.length = 0;
@@ -149,7 +149,7 @@ test("a thousand ways cost no more than a hundred, and one that dies is noticed 
   for (const address of addresses.slice(0, 20)) {
     dead.add(address);
     const diedAt = now;
-    look(20_000, () => !probes.isAlive(`name-${address}` as PeerName));
+    look(20_000, () => !probes.isAlive(`name-${address}` as HostId));
     expect(now - diedAt).toBeLessThanOrEqual(4_000 + 1_600);
     look(1_000);
   }

@@ -12,8 +12,8 @@
 
 import { randomBytes } from "node:crypto";
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import type { HostId, PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { tunnelDevices } from "../../host/network-devices.ts";
@@ -62,7 +62,7 @@ export interface RoutedParts {
 
 interface Agreed {
   readonly key: PeerKey;
-  readonly name: PeerName;
+  readonly id: HostId;
   /** The peer's underlay address. */
   readonly address: string;
   /** The address in the range that the peer reports as its own. */
@@ -74,7 +74,7 @@ interface Agreed {
 interface PeerWay {
   /** For `RouteProbes`. */
   readonly id: string;
-  readonly name: PeerName;
+  readonly host: HostId;
   readonly carrier: Carrier;
   readonly hop: NextHop;
   /** The peer's address in the range for probes of this way; undefined: it offers none that it owns. */
@@ -104,7 +104,7 @@ export class RoutedShell {
   /** Set by `begin`. */
   #routes: HostRoutes | undefined;
   #told = "";
-  #inUse: ReadonlyMap<PeerName, Carrier | undefined> = new Map();
+  #inUse: ReadonlyMap<HostId, Carrier | undefined> = new Map();
   #looking: NodeJS.Timeout | undefined;
   #packetsSent: number | undefined;
   #isEnded = false;
@@ -143,7 +143,7 @@ export class RoutedShell {
 
   want({ peers, inherited }: FastPathKernel): void {
     this.#ejected = inherited?.ejected ?? new Set();
-    this.#agreed = peers.map(({ mac, ...peer }) => ({ ...peer, name: mac as PeerName }));
+    this.#agreed = peers.map(({ mac, ...peer }) => ({ ...peer, id: mac as HostId }));
     this.#findSegments().then(
       () => this.#mendTunnelsSoon(),
       (error: Error) => this.#parts.event(event("warn", "segments-not-found", { reason: error.message })),
@@ -260,34 +260,36 @@ export class RoutedShell {
     const now = performance.now();
     const byPeer = new Map(this.#agreed.map((peer) => [peer, this.#waysTo(peer, ownership)]));
     this.#probe(now, [...byPeer.values()]);
-    this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.name, this.#stateOf(now, peer, ways)])));
+    this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.id, this.#stateOf(now, peer, ways)])));
     const all = [...byPeer.values()].flat();
     const best = [...byPeer.values()].flatMap((ways) => ways.find(({ id }) => this.#probes.isAlive(id)) ?? []);
     this.#routes?.follow(now, {
       ownership,
-      hops: new Map(all.flatMap(({ name, carrier, hop }) => (carrier === "route" ? [[name, hop]] : []))),
-      tunnelHops: all.flatMap(({ name, carrier, hop }) => (carrier === "route" ? [] : { name, tunnel: carrier, hop })),
-      direct: new Map(best.map(({ name, hop }) => [name, hop])),
+      hops: new Map(all.flatMap(({ host, carrier, hop }) => (carrier === "route" ? [[host, hop]] : []))),
+      tunnelHops: all.flatMap(({ host, carrier, hop }) =>
+        carrier === "route" ? [] : { id: host, tunnel: carrier, hop },
+      ),
+      direct: new Map(best.map(({ host, hop }) => [host, hop])),
       probes: new Map(all.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]]))),
       ejected: this.#ejected,
     });
   }
 
   /** The best way first. */
-  #waysTo({ key, name, address, hostAddress, tunnelAddresses }: Agreed, ownership: Ownership): readonly PeerWay[] {
+  #waysTo({ key, id, address, hostAddress, tunnelAddresses }: Agreed, ownership: Ownership): readonly PeerWay[] {
     const { device, why } = this.#segments.get(address) ?? {};
     if (device === undefined) return [];
     const way = (carrier: Carrier, hop: NextHop, offered: Ipv4 | undefined): PeerWay => {
       // A host may only claim an address that it owns.
       const target = offered !== undefined && owns(ownership, key, offered) ? offered : undefined;
-      return { id: `${name} ${carrier}`, name, carrier, hop, target };
+      return { id: `${id} ${carrier}`, host: id, carrier, hop, target };
     };
     // A peer keeps its containers from sending a tunnel's packets only if it has that tunnel itself.
     const common = this.#tunnels.present.filter((tunnel) => tunnelAddresses?.[tunnel] !== undefined);
     return [
       ...(why === undefined ? [way("route", { address, device }, hostAddress)] : []),
       ...common.map((tunnel) => {
-        const hop = { address, device: devices[tunnel], ...(tunnel === "vxlan" && { mac: name }) };
+        const hop = { address, device: devices[tunnel], ...(tunnel === "vxlan" && { mac: id }) };
         return way(tunnel, hop, tunnelAddresses?.[tunnel]);
       }),
     ];
@@ -313,15 +315,15 @@ export class RoutedShell {
   }
 
   /** The state of each peer's path, for status and `weave trace`, when it changed. */
-  #tell(routes: ReadonlyMap<PeerName, RouteState>): void {
+  #tell(routes: ReadonlyMap<HostId, RouteState>): void {
     const text = JSON.stringify([...routes]);
     if (text === this.#told) return;
     this.#told = text;
-    for (const [name, { carrier, why }] of routes) {
-      if (this.#inUse.get(name) === carrier) continue;
-      this.#parts.event(event("info", carrier === undefined ? "route-left" : "route-taken", { peer: name, why }));
+    for (const [id, { carrier, why }] of routes) {
+      if (this.#inUse.get(id) === carrier) continue;
+      this.#parts.event(event("info", carrier === undefined ? "route-left" : "route-taken", { peer: id, why }));
     }
-    this.#inUse = new Map([...routes].map(([name, { carrier }]) => [name, carrier]));
+    this.#inUse = new Map([...routes].map(([id, { carrier }]) => [id, carrier]));
     this.#parts.feed({ kind: "fast-path-routes", routes });
   }
 

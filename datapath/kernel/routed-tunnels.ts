@@ -27,7 +27,7 @@ export type Tunnel = (typeof tunnels)[number];
 export const tunnelProtocols = { ipip: 4, vxlan: 17 } as const;
 
 export interface TunnelSettings {
-  /** The VXLAN device's MAC: the host's peer name. */
+  /** The VXLAN device's MAC: the host's id. */
   readonly mac: string;
   readonly range: Cidr;
   /** The MTU of containers' interfaces. */

@@ -1,7 +1,7 @@
 /** Guard, interfaces and routes of a mesh that routes, in a namespace of our own; needs root. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import type { PeerName } from "../../base/peer-name.ts";
+import type { HostId } from "../../base/host-id.ts";
 import { addBridgePort, ensureBridge } from "../../host/bridge.ts";
 import { removeAllRouting } from "../../host/kernel/routing.ts";
 import { getLink } from "../../host/netlink/link.ts";
@@ -21,7 +21,7 @@ import {
 
 const range = { address: 0x0a200000, prefixLength: 12 };
 const settings = { mac: "02:00:00:00:00:01", range, port: 6784, consent: "plain", consentMs: undefined } as const;
-const peer = "02:00:00:00:00:02" as PeerName;
+const peer = "02:00:00:00:00:02" as HostId;
 const sleeve = routeOf("10.36.0.0/14", { kind: "sleeve", owner: peer }, 1376);
 
 /** With bridge and TAP device as a mesh of one segment has them. */

@@ -34,7 +34,7 @@ const aliasPrefix = "weave-routed-";
 const formerMs = 120_000;
 
 export interface RoutedSettings {
-  /** The TAP device's MAC: the host's peer name. */
+  /** The TAP device's MAC: the host's id. */
   readonly mac: string;
   /** The mesh's, which this host's launch named as well. */
   readonly range: Cidr;

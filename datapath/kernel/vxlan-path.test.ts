@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { formatCidr, parseCidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { FastPathEntries } from "./fast-path-entries.ts";
 import { entriesOf, fastPathOf } from "./vxlan-path.ts";
 

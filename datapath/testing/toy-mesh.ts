@@ -2,7 +2,7 @@
  * Control machines joined by a toy gossip and toy processes under virtual time: unicasts are delayed, lost, repeated
  * and reordered as configured; routers and processes end and start again.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -135,11 +135,11 @@ export class ToyMesh {
   }
 
   overlayPeer(host: ToyHost, neighbour: boolean): OverlayPeer {
-    const { key, name } = host.identity;
+    const { key, id } = host.identity;
     const relay = this.hosts.find((other) => other !== host)?.identity.key as PeerKey;
     return {
       key,
-      name,
+      id,
       shortId: host.shortId,
       underlay: { host: `10.0.0.${host.shortId}`, port: 6783 },
       hops: neighbour ? [key] : [relay],

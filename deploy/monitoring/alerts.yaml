@@ -21,21 +21,21 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot reach {{ $labels.nickname }}."
-          remedy: "weave trace {{ $labels.nickname }}"
+          summary: "{{ $labels.instance }} cannot reach {{ $labels.name }}."
+          remedy: "weave trace {{ $labels.name }}"
       - alert: WeaveRelayed
         expr: weave_peer_path{path="relay"} == 1
         for: 1h
         labels: { severity: info }
         annotations:
-          summary: "UDP between {{ $labels.instance }} and {{ $labels.nickname }} is blocked. A third host relays their traffic."
-          remedy: "weave trace {{ $labels.nickname }}"
+          summary: "UDP between {{ $labels.instance }} and {{ $labels.name }} is blocked. A third host relays their traffic."
+          remedy: "weave trace {{ $labels.name }}"
       - alert: WeaveUnderlayLosesPackets
         expr: rate(weave_peer_probes_lost_total[5m]) / rate(weave_peer_probes_total[5m]) > 0.02
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The network between {{ $labels.instance }} and {{ $labels.nickname }} loses packets."
+          summary: "The network between {{ $labels.instance }} and {{ $labels.name }} loses packets."
           remedy: weave status connections
       - alert: WeaveStrangersSend
         expr: rate(weave_datapath_dropped_packets_total{reason=~"bad_tag|replayed|unsealed"}[5m]) > 1

@@ -73,17 +73,17 @@ function attach(
   );
 }
 
-/** The nickname after which `weave expose` named the host. */
-const nicknameKey = "expose/nickname";
+/** The name after which `weave expose` named the host. */
+const nameKey = "expose/name";
 const firstLabel = (name = "") => name.split(".")[0] ?? "";
 
-/** Renames an exposed host whose nickname has changed. After a failure the next launch tries again. */
-export async function followNickname(context: FeatureContext, names: HostNames, current: string): Promise<void> {
-  const [former, nickname] = [new TextDecoder().decode(context.store.get(nicknameKey)), firstLabel(current)];
-  if (former === "" || former === nickname) return;
+/** Renames an exposed host whose name has changed. After a failure the next launch tries again. */
+export async function followName(context: FeatureContext, names: HostNames, current: string): Promise<void> {
+  const [former, name] = [new TextDecoder().decode(context.store.get(nameKey)), firstLabel(current)];
+  if (former === "" || former === name) return;
   try {
-    await names.renameHost(hostItself, former, nickname);
-    context.store.write([{ key: nicknameKey, value: utf8Encode(nickname) }]);
+    await names.renameHost(hostItself, former, name);
+    context.store.write([{ key: nameKey, value: utf8Encode(name) }]);
   } catch (error) {
     context.event(event("warn", "host-not-renamed", { reason: (error as Error).message }));
   }
@@ -96,13 +96,13 @@ async function expose(
 ): Promise<ExposureView> {
   const given = request.name === undefined ? undefined : names.whole(request.name);
   const { addresses, from } = await exposure.expose(request, signal);
-  const nickname = firstLabel(host(self)?.nickname);
-  if (given === undefined) store.write([{ key: nicknameKey, value: utf8Encode(nickname) }]);
+  const hostName = firstLabel(host(self)?.name);
+  if (given === undefined) store.write([{ key: nameKey, value: utf8Encode(hostName) }]);
   const name = await names.publishHost(
     hostItself,
     addresses.map(({ address }) => formatIpv4(address)),
     given,
-    nickname,
+    hostName,
   );
   return { addresses: addresses.map(formatCidr), from, name: name ?? null };
 }

@@ -13,9 +13,9 @@ import {
   parseAddressWithPrefix,
   parseIpv4,
 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { overlayBridge } from "../../host/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";

@@ -3,7 +3,7 @@
  * address, for all its pods. Pure; O(pods of machines).
  */
 import type { Cidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { AddressOwner, IpamStatus, Offer } from "../../ipam-crdt/ipam-types.ts";
 import { isMachine, machineOwner } from "./owners.ts";
 

@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import { apiError } from "../../api/error.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import { SharedValue } from "../shared-value.ts";
 import { nameOf, outsideName, type Registration } from "./registration.ts";

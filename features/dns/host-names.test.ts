@@ -1,7 +1,7 @@
 /** The names that a host publishes when the mesh remembers more than its disk. */
 
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { Container } from "../../host/container.ts";
 import { HostNames, type NamesDeps } from "./host-names.ts";
@@ -21,7 +21,7 @@ function namesOn(
     ipam: () => ({ range: undefined, ipv6Prefix: undefined, addressOwners: addressOwners() }),
     values: { get: (name) => told.get(name), all: () => told.entries() },
     share: async (name, value) => told.set(name, value),
-    host: () => ({ name: "a", nickname: "a", isAway: false }),
+    host: () => ({ id: "a", name: "a", isAway: false }),
     isAdmin,
     attached: async () => [],
     networks: { usedHere: () => [], find: () => undefined },

@@ -9,9 +9,9 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import type { Attachment } from "../../host/attachment.ts";
@@ -248,18 +248,18 @@ export class HostNames {
 
   /**
    * Names addresses of this host, which are on one network. Without a `given` name they keep the one that they have, or get the
-   * `nickname`. Returns the name; undefined: none was given, and an address is outside the mesh.
+   * `hostName`. Returns the name; undefined: none was given, and an address is outside the mesh.
    * @throws NAME_REFUSED
    */
   async publishHost(
     owner: string,
     addresses: readonly string[],
     given: string | undefined,
-    nickname: string,
+    hostName: string,
   ): Promise<string | undefined> {
     const [first = ""] = addresses;
     const known = [...this.#own.values()].find((one) => one.owner === owner && one.addresses.includes(first));
-    const name = given ?? known?.name ?? nameFor(nickname, this.#options.domain);
+    const name = given ?? known?.name ?? nameFor(hostName, this.#options.domain);
     const { addressOwners } = this.#deps.ipam();
     // Most containers cannot reach an address outside the mesh.
     if (given === undefined && !addresses.every((one) => addressOwners?.isOwner(this.#deps.self, one)))
@@ -270,9 +270,9 @@ export class HostNames {
     return name;
   }
 
-  /** Moves the addresses that `publishHost` named after the `former` nickname to the new one. */
-  async renameHost(owner: string, former: string, nickname: string): Promise<void> {
-    const [before, name] = [nameFor(former, this.#options.domain), nameFor(nickname, this.#options.domain)];
+  /** Moves the addresses that `publishHost` named after the `former` name to the new one. */
+  async renameHost(owner: string, former: string, hostName: string): Promise<void> {
+    const [before, name] = [nameFor(former, this.#options.domain), nameFor(hostName, this.#options.domain)];
     if (before === name) return;
     const isFormer = (one: Registration) => one.owner === owner && one.name === before;
     for (const one of [...this.#own.values()].filter(isFormer)) await this.add({ ...one, name });
@@ -293,7 +293,7 @@ export class HostNames {
     );
     return [...new Set(ignored.map(({ name }) => name))].map(
       (name) =>
-        `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns approve ${name} ${this.#hostView(self).name}`,
+        `other hosts do not find ${name}, because it is outside ${domain}. Use a separate network, or run this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
     );
   }
 
@@ -315,7 +315,7 @@ export class HostNames {
   refusalOf(registration: Pick<Registration, "name" | "addresses">): Error | undefined {
     const { self } = this.#deps;
     const publisher = this.#publisher(self, this.#deps.ipam().addressOwners);
-    return refusalOf(registration, publisher, this.#deps.host(self)?.name ?? "HOST");
+    return refusalOf(registration, publisher, this.#deps.host(self)?.id ?? "HOST");
   }
 
   /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
@@ -507,9 +507,9 @@ export class HostNames {
     };
   }
 
-  #hostView(key: PeerKey): { readonly name: string; readonly nickname: string } {
-    const { name = "", nickname = "" } = this.#deps.host(key) ?? {};
-    return { name, nickname };
+  #hostView(key: PeerKey): { readonly id: string; readonly name: string } {
+    const { id = "", name = "" } = this.#deps.host(key) ?? {};
+    return { id, name };
   }
 
   close(): void {

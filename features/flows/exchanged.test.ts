@@ -1,7 +1,7 @@
 /** Bytes of flows count for the hosts that own the addresses at both ends. */
 import { expect, test } from "vitest";
 import { parseIpv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
 import { exchangedIn } from "./exchanged.ts";
 import type { Flow } from "./flow-table.ts";

@@ -3,7 +3,7 @@
  * IPv4 only, like the routes. Cost: O(log parts) a flow, of which there may be tens of thousands.
  */
 import { type Ipv4, parseIpv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { RingPart } from "../../ipam-crdt/ipam-types.ts";
 import { firstEndingAfter } from "../../ipam-crdt/range.ts";
 import type { Flow } from "./flow-table.ts";

@@ -5,8 +5,8 @@ import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { formatTarget, parseTarget } from "../../base/dial-target.ts";
 import { jsonIn } from "../../base/fields.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { MeshInput } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { type Address, chosen, hostAddresses, isShareable, perAuthorMax, type Statement } from "./statements.ts";
@@ -79,7 +79,7 @@ export class HostAddresses implements Feature {
 
   view(): readonly SharedAddressView[] {
     const { self, host } = this.#context;
-    const nameOf = (key: PeerKey) => host(key)?.nickname ?? key.slice(0, 12);
+    const nameOf = (key: PeerKey) => host(key)?.name ?? key.slice(0, 12);
     return [...this.#toShare(), ...this.#ofOthers()].map(({ target, peer, author }) => ({
       target,
       host: nameOf(peer),

@@ -1,6 +1,6 @@
 /** Hostile members. `test/lab/finding-again.test.ts` has real hosts that move. */
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { chosen, hostAddresses } from "./statements.ts";
 
 const key = (digit: string) => digit.repeat(64) as PeerKey;

@@ -1,8 +1,8 @@
 /** The addresses of hosts that members share, and which of them a router uses (decision 0092). Pure. */
 import * as v from "valibot";
 import { parseTarget } from "../../base/dial-target.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { parseIp } from "../../base/ip.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 
 export const perAuthorMax = 8;

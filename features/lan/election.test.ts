@@ -1,7 +1,7 @@
 /** The election of several ports on one LAN, in virtual time. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { Election, helloEveryMs, silenceMs } from "./election.ts";
 import type { Hello } from "./hello.ts";
 import type { LanRole } from "./lan-rules.ts";

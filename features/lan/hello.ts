@@ -4,7 +4,7 @@
  * A hello is a signed record (gossip/signed-record.ts) behind a header that the kernel's rules can read.
  */
 import { concatBytes, fromHex, toHex, utf8Encode } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { isSigned, openRecord, type SignatureDomain, signRecord } from "../../gossip/signed-record.ts";

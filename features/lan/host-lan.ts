@@ -150,7 +150,7 @@ export class HostLan {
       state: working?.state() ?? "unusable",
       reason: this.#unusable.get(setting.port) ?? null,
       neighbours: (working?.neighbours() ?? []).map(({ host, port, network, role }) => ({
-        host: this.#parts.host(host)?.nickname ?? host.slice(0, 12),
+        host: this.#parts.host(host)?.name ?? host.slice(0, 12),
         port,
         network: networks.find(network)?.name ?? `number ${network}`,
         forwards: role === "forwarding",

@@ -5,8 +5,8 @@
  */
 
 import type { LanPortView } from "../../api/lan.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Link } from "../../host/netlink/link.ts";
 import { bridgeOf, tapOf } from "../../host/network-devices.ts";

@@ -63,9 +63,9 @@ export class HostMulticast {
     const [groupPorts, attached] = await Promise.all([listGroupPorts(), listAttached()]);
     const hosts = [...(this.#deps.datapath.isRouted() ? [] : (this.#deps.peers()?.values() ?? []))]
       .filter(({ reachable, stale, isControlOnly }) => (reachable || stale) && isControlOnly !== true)
-      .map(({ key, name, nickname }) => ({
+      .map(({ key, id, name }) => ({
+        id,
         name,
-        nickname,
         networks: this.#shared.get({ host: key }),
       }));
     const rates =

@@ -13,8 +13,8 @@ export interface GroupRate {
 }
 
 interface Host {
+  readonly id: string;
   readonly name: string;
-  readonly nickname: string;
 }
 
 export interface MulticastFacts {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { declarations } from "./declaration.ts";

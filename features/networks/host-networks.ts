@@ -8,8 +8,8 @@ import { apiError } from "../../api/error.ts";
 import type { NetworkView } from "../../api/networks.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import { dockerPid } from "../../host/docker.ts";
@@ -158,7 +158,7 @@ export class HostNetworks {
       { ...shown(this.get(defaultNetworkName)), hosts: null, warnings: [] },
       ...mesh.all.map((network, at) => ({
         ...shown(network),
-        hosts: network.users.map((host) => this.#nicknameOf(host)).toSorted(),
+        hosts: network.users.map((host) => this.#nameOf(host)).toSorted(),
         // Each check reads all networks, and members can declare many.
         warnings: at < 4 * declarationsMax ? mesh.conflictsOf(network) : [],
       })),
@@ -311,8 +311,8 @@ export class HostNetworks {
     return toHex(this.#deps.random.bytes(4));
   }
 
-  #nicknameOf(host: PeerKey): string {
-    return this.#deps.host(host)?.nickname || host.slice(0, 12);
+  #nameOf(host: PeerKey): string {
+    return this.#deps.host(host)?.name || host.slice(0, 12);
   }
 
   /** The display names of the members and open invitations that are confined to a network. */
@@ -320,7 +320,7 @@ export class HostNetworks {
     const { hosts, invitations } = this.#deps.members();
     const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);
     return [
-      ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => host.nickname || host.name),
+      ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => host.name || host.id),
       ...invitations.filter(isGranted).map(({ invitation }) => `invitation ${invitation.slice(0, 12)}`),
     ];
   }
@@ -331,7 +331,7 @@ export class HostNetworks {
     );
     const remedy =
       holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
-    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#nicknameOf(host)))}. ${remedy}`;
+    const text = `cannot remove network ${name}: it is in use on ${listed(users.map((host) => this.#nameOf(host)))}. ${remedy}`;
     return apiError("NETWORK_IN_USE", text, { network: name });
   }
 

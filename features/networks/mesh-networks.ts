@@ -6,7 +6,7 @@
  * own. All other hosts choose the same one: that with the most users, then the most declarations, then the lowest address.
  */
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import { type Declaration, type HostDeclarations, noDeclarations } from "./declaration.ts";
 import { type Network, numberOf } from "./network.ts";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import { covers, overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import {

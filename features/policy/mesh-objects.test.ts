@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { apiError } from "../../api/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { EventOutput } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { recordTag } from "../../host/attachment.ts";
 import { Compiler } from "./compiler/compile.ts";
 import { MeshObjects } from "./mesh-objects.ts";

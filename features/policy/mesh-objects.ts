@@ -18,7 +18,7 @@ import {
   type RefusedObject,
 } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { isShareable } from "../../gossip/shared-values.ts";
 import type { AddressOwners } from "../../ipam-crdt/address-owners.ts";
 import type { FeatureContext } from "../feature.ts";

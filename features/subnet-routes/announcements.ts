@@ -3,7 +3,7 @@
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { covers, rangeOf } from "../../ipam-crdt/range.ts";

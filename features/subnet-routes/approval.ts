@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import { type Cidr, parseCidr } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { SharedValue } from "../shared-value.ts";
 

@@ -4,7 +4,7 @@
  * change of the gateway would break masqueraded connections again. Pure.
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type AnnouncedRoute, termMax } from "./announcement.ts";
 
 /** An announced route that is approved. */

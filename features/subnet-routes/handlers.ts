@@ -4,8 +4,8 @@ import type { RoutesView, RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
-import { keyBytes } from "../../base/peer-name.ts";
-import { peerNameOf } from "../../crypto/identity.ts";
+import { keyBytes } from "../../base/host-id.ts";
+import { hostIdOf } from "../../crypto/identity.ts";
 import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRoute } from "./announcements.ts";
@@ -78,7 +78,7 @@ function approvedSubnets(parts: RoutesParts): readonly RouteView[] {
   const { range } = parts.ipam();
   return (range === undefined ? [] : parts.routes.announcements.approvedWithin(range)).map(({ host, network }) => ({
     network: destinationText(network),
-    host: { name: peerNameOf(parts.crypto, keyBytes(host)), nickname: parts.host(host)?.nickname ?? "" },
+    host: { id: hostIdOf(parts.crypto, keyBytes(host)), name: parts.host(host)?.name ?? "" },
     state: "active",
     twoWay: true,
     conflict: null,
@@ -93,7 +93,7 @@ function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Ele
   const conflict = isForHost ? conflictOf(network, { networks: parts.routes.networks() }) : undefined;
   return {
     network: destinationText(network),
-    host: { name: peerNameOf(parts.crypto, keyBytes(host)), nickname: parts.host(host)?.nickname ?? "" },
+    host: { id: hostIdOf(parts.crypto, keyBytes(host)), name: parts.host(host)?.name ?? "" },
     state,
     twoWay,
     conflict: conflict === undefined ? null : formatCidr(conflict),

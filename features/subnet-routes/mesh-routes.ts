@@ -4,8 +4,8 @@
  */
 
 import { type Cidr, formatCidr, type Ipv4, parseIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { setOutsideNetworks } from "../../datapath/kernel/routed.ts";
 import type { Attachment } from "../../host/attachment.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
@@ -273,7 +273,7 @@ export class MeshRoutes {
     const gateways = new Map(elections.map(({ network, gateway }) => [destinationText(network), gateway.host]));
     for (const [network, host] of gateways) {
       if (this.#gateways.get(network) === host) continue;
-      this.#deps.event(event("info", "route-gateway", { network, peer: this.#deps.host(host)?.name ?? host }));
+      this.#deps.event(event("info", "route-gateway", { network, peer: this.#deps.host(host)?.id ?? host }));
     }
     this.#gateways = gateways;
   }

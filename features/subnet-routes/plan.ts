@@ -1,6 +1,6 @@
 /** Plans this host's kernel state for the routes of a bridged mesh (gateway-routes.ts). Pure. */
 import { type Cidr, cidrContains, formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import { joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
 import type { AnnouncedRoute } from "./announcement.ts";

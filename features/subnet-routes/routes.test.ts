@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr, parseIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import { AddressOwners } from "../../ipam-crdt/address-owners.ts";
 import { rangeOf } from "../../ipam-crdt/range.ts";

@@ -5,8 +5,9 @@
  * Limits: this host is described once in `freshMs`, and only while a question is open or a user looks here. Each host has one open
  * question; all together ask `questionsPerSecond`.
  */
+
+import type { HostId, PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 import { bounded, type Description, outlineOf } from "./description.ts";
 import { lookMs } from "./questions.ts";
@@ -28,7 +29,7 @@ interface Encoded {
 export class Answers {
   answered = 0;
   unanswered = 0;
-  readonly #self: PeerName;
+  readonly #self: HostId;
   readonly #isAdmin: (host: PeerKey) => boolean;
   #own: Encoded | undefined;
   #outline = "";
@@ -46,7 +47,7 @@ export class Answers {
   /** Rate limit: each question advances this time. */
   #paidUntil: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(self: PeerName, isAdmin: (host: PeerKey) => boolean) {
+  constructor(self: HostId, isAdmin: (host: PeerKey) => boolean) {
     this.#isAdmin = isAdmin;
     this.#self = self;
   }

@@ -8,12 +8,12 @@
  * `keptBytesMax` of answers are kept.
  */
 import { bytesEqual } from "../../base/bytes.ts";
+import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { peerNameOf } from "../../crypto/identity.ts";
+import { hostIdOf } from "../../crypto/identity.ts";
 import { type Description, outlineOf } from "./description.ts";
 import type { SurveyOutput } from "./survey-types.ts";
 import { type Answer, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
@@ -112,7 +112,7 @@ export class Questions {
     this.kept.set(source, { at: now, description, bytes: bytes.length });
     this.#dropOldest();
     if (before !== undefined && outlineOf(before.description) === outlineOf(description)) return [];
-    return [event("debug", "host-changed", { peer: peerNameOf(crypto, keyBytes(source)) })];
+    return [event("debug", "host-changed", { peer: hostIdOf(crypto, keyBytes(source)) })];
   }
 
   /** Asks hosts that were never asked first, then those asked longest ago. */

@@ -1,6 +1,7 @@
 /** Inputs and outputs of the survey machine. */
+
+import type { PeerKey } from "../../base/host-id.ts";
 import type { EventOutput, Wake } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "./description.ts";
 

@@ -1,6 +1,6 @@
 /** Hosts are asked while a user looks at the map, and sign their own answers. */
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import { identityOf } from "../../crypto/identity.ts";

@@ -6,8 +6,9 @@
  * the hosts that it concerns notice it. An answer repeats the question's nonce, so an old answer is not accepted. Malformed answers, and
  * answers without a question, are counted.
  */
+
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Machine } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -35,7 +36,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   constructor({ crypto, random, isAdmin, roundTripMs = () => 0 }: SurveyDeps, identity: Identity) {
     this.#identity = identity;
     this.#questions = new Questions({ crypto, random, roundTripMs });
-    this.#answers = new Answers(identity.name, isAdmin);
+    this.#answers = new Answers(identity.id, isAdmin);
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {

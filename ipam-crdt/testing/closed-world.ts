@@ -1,5 +1,5 @@
 /** A world whose mesh is closed: the first hosts are admins. */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Authority, type HostTerms, openMesh } from "../ipam-types.ts";
 import { small, started } from "./started-world.ts";
 import type { World } from "./world.ts";

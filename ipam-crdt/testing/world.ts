@@ -4,8 +4,8 @@
  * tracks the holder of each address. Everything is drawn from one seed.
  */
 import { type Cidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -44,7 +44,7 @@ export interface NodeOptions {
   readonly defaultSubnet?: Cidr;
   readonly range: Cidr;
   /** Undefined: `h1` for the first, and so on. */
-  readonly nickname?: string | undefined;
+  readonly name?: string | undefined;
   readonly mode?: MeshMode | undefined;
   readonly authority?: Authority;
 }
@@ -65,8 +65,8 @@ export class WorldNode {
     this.options = options;
   }
 
-  get nickname(): string {
-    return this.options.nickname ?? `h${this.index + 1}`;
+  get name(): string {
+    return this.options.name ?? `h${this.index + 1}`;
   }
 }
 
@@ -113,14 +113,14 @@ export class World {
   }
 
   start(node: WorldNode): void {
-    const { identity, nickname } = node;
+    const { identity, name } = node;
     const { range, init, initialPeerCount, defaultSubnet, mode, authority } = node.options;
     node.failAfter = undefined;
     node.ipam = new Ipam(
       { random: this.random, crypto: this.crypto, durable: node.disk, ...(authority && { authority }) },
       {
         identity,
-        nickname,
+        name,
         range,
         rangeExplicit: false,
         init,
@@ -155,9 +155,9 @@ export class World {
   refreshPeers(): void {
     for (const node of this.nodes) {
       this.at(randomBelow(this.random, 100), () => {
-        const nicknames = new Map(this.nodes.map((other) => [other.identity.key, other.nickname]));
+        const names = new Map(this.nodes.map((other) => [other.identity.key, other.name]));
         const present = new Set([node, ...this.reachable(node)].map((other) => other.identity.key));
-        if (node.ipam) this.step(node, { kind: "peers", present, nicknames });
+        if (node.ipam) this.step(node, { kind: "peers", present, names });
       });
     }
   }
@@ -186,7 +186,7 @@ export class World {
     if (!ipam) return;
     const outputs = ipam.step(this.now, input);
     if (outputs.some(({ kind }, i) => kind === "persist" && i > 0)) {
-      this.violations.push(`${Math.round(this.now)}: ${node.nickname} spoke of what was not durable yet`);
+      this.violations.push(`${Math.round(this.now)}: ${node.name} spoke of what was not durable yet`);
     }
     for (const output of outputs) {
       if (node.ipam !== ipam) return;
@@ -230,7 +230,7 @@ export class World {
       case "owners-changed":
         return;
       case "event":
-        this.events.push(`${Math.round(this.now)} ${node.nickname} ${output.name} ${JSON.stringify(output.facts)}`);
+        this.events.push(`${Math.round(this.now)} ${node.name} ${output.name} ${JSON.stringify(output.facts)}`);
     }
   }
 
@@ -284,19 +284,19 @@ export class World {
   /** Passes the reply for `container` to the checker. */
   note(node: WorldNode, container: string, reply: IpamReply): void {
     if (!reply.ok || !("addresses" in reply)) return;
-    for (const { address } of reply.addresses) this.#given(address, `${node.nickname}/${container}`);
+    for (const { address } of reply.addresses) this.#given(address, `${node.name}/${container}`);
   }
 
   /** Frees the addresses of `container`. The checker forgets them at once, because a crash may swallow the answer. */
   release(node: WorldNode, container: string): void {
     if (!node.ipam) return;
-    const holder = `${node.nickname}/${container}`;
+    const holder = `${node.name}/${container}`;
     for (const [address, who] of this.held) if (who === holder) this.held.delete(address);
     this.request(node, { kind: "release", owner: { container, interface: "eth0" }, address: undefined });
   }
 
   forgetHoldings(node: WorldNode): void {
-    for (const [address, who] of this.held) if (who.startsWith(`${node.nickname}/`)) this.held.delete(address);
+    for (const [address, who] of this.held) if (who.startsWith(`${node.name}/`)) this.held.delete(address);
   }
 
   #given(address: Ipv4, who: string): void {

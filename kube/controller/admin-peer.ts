@@ -41,7 +41,7 @@ export function startAdminPeer(
     { crypto: realCrypto, random: systemRandom, durable, secrets: () => [], validateValue },
     {
       ...coreOptions(config, keys.admin.seed, 0, { found: keys.recovery, unixMs: Date.now() }),
-      nickname: "weave-controller",
+      name: "weave-controller",
       port: noPort,
       targets: [],
       relayKbits: 0,
@@ -49,7 +49,7 @@ export function startAdminPeer(
       // The same at each start. Otherwise a node could show a hello of an earlier start as proof of a clone, and fence its admin.
       bootNonce: new Uint8Array(8),
       // A seeded ring is the same each time, so a crash during first boot cannot leave two meshes.
-      init: founds ? { kind: "seed", peers: [keys.admin.name] } : { kind: "observer" },
+      init: founds ? { kind: "seed", peers: [keys.admin.id] } : { kind: "observer" },
     },
   );
   const driver = drive(core, {
@@ -73,7 +73,7 @@ export function startAdminPeer(
   tellTime();
   driver.start();
   const clock = setInterval(tellTime, tellTimeEveryMs);
-  report(event("info", "admin-started", { name: keys.admin.name, founds }));
+  report(event("info", "admin-started", { id: keys.admin.id, founds }));
   return {
     request: (body) => driver.request(body),
     status: () => driver.status(),

@@ -5,8 +5,8 @@
 import { setTimeout as sleepFor } from "node:timers/promises";
 import { formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
 import { admissionsMax } from "../../mesh/members/statement.ts";
@@ -145,7 +145,7 @@ export class Controller {
   async #admit(peer: AdminPeer): Promise<void> {
     for (const host of newcomers(this.#nodes.all(), peer.status().members.hosts)) {
       await peer.request({ kind: "admit", ...host });
-      this.#options.report(event("info", "node-admitted", { node: host.nickname, key: host.peer }));
+      this.#options.report(event("info", "node-admitted", { node: host.name, key: host.peer }));
     }
   }
 
@@ -170,7 +170,7 @@ export class Controller {
     for (const host of departed(items)) {
       await peer.request({ kind: "eject", ...host, releaseSeconds: 0 });
       if (mayRun(host.peer)) departures.brake(now());
-      this.#options.report(event("info", "node-ejected", { node: host.nickname, key: host.peer }));
+      this.#options.report(event("info", "node-ejected", { node: host.name, key: host.peer }));
     }
   }
 

@@ -1,12 +1,12 @@
 /** Which keys the controller admits and ejects, also when a node lies. */
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import { Departures, newcomers } from "./roster.ts";
 
 const node = (name: string, key?: string) => ({ name, key: key as PeerKey | undefined });
-const host = (nickname: string, peer: string, state: HostStatus["state"] = "member") => ({
-  nickname,
+const host = (name: string, peer: string, state: HostStatus["state"] = "member") => ({
+  name,
   peer: peer as PeerKey,
   state,
 });
@@ -14,7 +14,7 @@ const host = (nickname: string, peer: string, state: HostStatus["state"] = "memb
 test("only new keys are admitted: not an ejected one, and not the admin's", () => {
   const hosts = [host("a", "1"), host("b", "2", "ejected"), host("controller", "0", "admin")];
   const nodes = [node("a", "1"), node("b", "2"), node("c", "0"), node("d"), node("e", "5")];
-  expect(newcomers(nodes, hosts)).toEqual([{ nickname: "e", peer: "5" }]);
+  expect(newcomers(nodes, hosts)).toEqual([{ name: "e", peer: "5" }]);
 });
 
 test.each(["a", "a".repeat(200)])("a node that keeps changing its key waits until former ones are ejected", (name) => {
@@ -31,12 +31,12 @@ test("a member departs when its Node was gone at every look for long enough", ()
   expect(departures.look(50, [node("a", "1")], hosts)).toEqual([]);
   expect(departures.look(100, [], hosts)).toEqual([]);
   expect(departures.look(199, [], hosts)).toEqual([]);
-  expect(departures.look(200, [], hosts)).toEqual([{ nickname: "a", peer: "1" }]);
+  expect(departures.look(200, [], hosts)).toEqual([{ name: "a", peer: "1" }]);
 });
 
 test("a Node with another key loses its former one, and a Node without a key keeps it", () => {
   const hosts = [host("a", "1"), host("b", "2")];
-  expect(new Departures(0).look(0, [node("a", "3"), node("b")], hosts)).toEqual([{ nickname: "a", peer: "1" }]);
+  expect(new Departures(0).look(0, [node("a", "3"), node("b")], hosts)).toEqual([{ name: "a", peer: "1" }]);
 });
 
 test("a node that named the key of another one first cannot have it ejected", () => {
@@ -47,7 +47,7 @@ test("routers that still run depart one at a time, the earliest first, and the o
   const departures = new Departures(100);
   const [a, b, c] = [host("a", "1"), host("b", "2"), host("c", "3")];
   const departed = (now: number, ...hosts: (typeof a)[]) =>
-    departures.look(now, [], hosts, (peer) => peer !== c.peer).map(({ nickname }) => nickname);
+    departures.look(now, [], hosts, (peer) => peer !== c.peer).map(({ name }) => name);
   departed(0, b);
   departed(10, a, b, c);
   expect(departed(110, a, b, c)).toEqual(["b", "c"]);

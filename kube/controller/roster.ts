@@ -4,15 +4,15 @@
  * A node can write any key on its Node. So a key stays as long as any Node names it: a node that names the key of another one
  * for a while cannot have it ejected.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { printable } from "../../base/printable.ts";
 import type { Millis } from "../../base/time.ts";
 import type { HostStatus, NamedPeer } from "../../mesh/members/members-types.ts";
-import { nicknameBytesMax } from "../../mesh/members/statement.ts";
+import { hostNameBytesMax } from "../../mesh/members/statement.ts";
 import type { NodeFacts } from "../nodes.ts";
 
 type Claim = Pick<NodeFacts, "name" | "key">;
-type Host = Pick<HostStatus, "peer" | "nickname" | "state">;
+type Host = Pick<HostStatus, "peer" | "name" | "state">;
 
 /** A node with this many former keys gets no new one until they are ejected. All hosts store each key that was admitted. */
 const formerKeysMax = 2;
@@ -20,11 +20,11 @@ const formerKeysMax = 2;
 /** Keys on Nodes that were never admitted or ejected. */
 export function newcomers(nodes: readonly Claim[], hosts: readonly Host[]): readonly NamedPeer[] {
   const known = new Set(hosts.map(({ peer }) => peer));
-  const former = Map.groupBy(unclaimed(nodes, hosts), ({ nickname }) => nickname);
+  const former = Map.groupBy(unclaimed(nodes, hosts), ({ name }) => name);
   return nodes.flatMap((node) => {
-    const nickname = nicknameOf(node);
-    const hasRoom = (former.get(nickname)?.length ?? 0) < formerKeysMax;
-    return node.key !== undefined && !known.has(node.key) && hasRoom ? [{ peer: node.key, nickname }] : [];
+    const name = nameOf(node);
+    const hasRoom = (former.get(name)?.length ?? 0) < formerKeysMax;
+    return node.key !== undefined && !known.has(node.key) && hasRoom ? [{ peer: node.key, name }] : [];
   });
 }
 
@@ -52,7 +52,7 @@ export class Departures {
     this.#since = new Map(departed.map(({ peer, since }) => [peer, since]));
     const due = departed.filter(({ since }) => now - since >= this.#afterMs).toSorted((a, b) => a.since - b.since);
     const next = now < this.#brakedUntil ? undefined : due.find(({ peer }) => mayRun(peer));
-    return due.filter((host) => host === next || !mayRun(host.peer)).map(({ peer, nickname }) => ({ peer, nickname }));
+    return due.filter((host) => host === next || !mayRun(host.peer)).map(({ peer, name }) => ({ peer, name }));
   }
 
   /** A router that may still run was ejected. The next one waits for `afterMs`. */
@@ -64,10 +64,10 @@ export class Departures {
 /** A Node without a key keeps its members: it was created again, and its agent has not written yet. */
 function unclaimed(nodes: readonly Claim[], hosts: readonly Host[]): readonly Host[] {
   const claimed = new Set(nodes.map(({ key }) => key));
-  const silent = new Set(nodes.filter(({ key }) => key === undefined).map(nicknameOf));
-  return hosts.filter(({ peer, nickname, state }) => state === "member" && !claimed.has(peer) && !silent.has(nickname));
+  const silent = new Set(nodes.filter(({ key }) => key === undefined).map(nameOf));
+  return hosts.filter(({ peer, name, state }) => state === "member" && !claimed.has(peer) && !silent.has(name));
 }
 
-function nicknameOf({ name }: Claim): string {
-  return printable(name, nicknameBytesMax);
+function nameOf({ name }: Claim): string {
+  return printable(name, hostNameBytesMax);
 }

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { ConnectionChoice, cyclesFor } from "./connection-choice.ts";
 

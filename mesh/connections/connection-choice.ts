@@ -8,7 +8,7 @@
  * that was cut. A peer's links matter only for its reachability. Cost: O(peers) when a peer comes or goes, O(cycles) a
  * choice.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { RandomCycles } from "./random-cycles.ts";
 
 /** More cycles make no better graph. */

@@ -10,7 +10,7 @@
  *
  * Without a limit, or when only the user's targets are dialled, only the limit itself applies.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Need } from "../wire.ts";
 import type { Connection } from "./connection.ts";

@@ -10,7 +10,7 @@
 import type { Endpoint } from "../../base/address.ts";
 import { formatEndpoint } from "../../base/address.ts";
 import { type DialTarget, isTunnel, parseTarget } from "../../base/dial-target.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, randomFraction } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId, SpareAddress } from "../mesh-types.ts";

@@ -5,8 +5,8 @@
 
 import type { Endpoint } from "../../base/address.ts";
 import type { DialTarget } from "../../base/dial-target.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, isIp } from "../../base/ip.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionEnd } from "./connection.ts";
 
@@ -77,7 +77,7 @@ const userActionCodes: ReadonlySet<string> = new Set([
   "other-mesh",
   "other-range",
   "other-mode",
-  "duplicate-name",
+  "duplicate-id",
   "cloned-identity",
   "not-a-member",
   "invitation-invalid",

@@ -7,7 +7,7 @@
  * latest `answeredMax` answers.
  */
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 
 const ownMax = 64;

@@ -12,7 +12,7 @@
  */
 import { formatEndpoint } from "../../base/address.ts";
 import { bytesEqual, compareBytes, concatBytes } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Connection, ConnectionEvent } from "./connection.ts";
 

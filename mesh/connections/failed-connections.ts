@@ -12,8 +12,8 @@
  */
 import { parseHostPort } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import { type RefusalCode, refusalMeanings } from "../../crypto/refusal.ts";
 import { EventRateLimit } from "../event-rate-limit.ts";
@@ -66,9 +66,9 @@ export class FailedConnections {
         refusalRow(now, connection, address, end),
       );
     if (end.code === "other-mesh" && remote && hello && remote.meshId.length > 0) {
-      const { key: peer, name, meshId } = remote;
-      const { nickname, mesh: summary } = hello;
-      this.#foreignMeshes.set(now, toHex(meshId), { meshId, summary, peer, name, nickname, address, metAt: now });
+      const { key: peer, id, meshId } = remote;
+      const { name, mesh: summary } = hello;
+      this.#foreignMeshes.set(now, toHex(meshId), { meshId, summary, peer, id, name, address, metAt: now });
     }
     const isHarmless = isUneventful(end) || end.code === "duplicate-connection" || isPeerFull(end);
     if (isHarmless || !this.#eventRateLimit.allows(now)) return undefined;
@@ -123,8 +123,8 @@ function refusalRow(now: Millis, connection: Connection, address: string, end: C
     target: undefined,
     state: "failed",
     peer: remote?.key,
-    name: remote?.name,
-    nickname: hello?.nickname,
+    id: remote?.id,
+    name: hello?.name,
     reason: end,
     failedAt: now,
     retryInMs: undefined,

@@ -1,6 +1,6 @@
 /** Records that a member signs for peers that do not exist, and their cost to real peers. */
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
@@ -15,7 +15,7 @@ const invented = Array.from({ length: 40 }, (_, i) => identityOf(crypto, seededR
 
 function content({ publicKey }: Identity, linkedTo: readonly PeerKey[]) {
   const links = linkedTo.map((peer, i) => ({ peer, remote: `10.9.9.${i + 1}:6783`, outbound: true }));
-  return { publicKey, nickname: "x", shortId: 7, incarnation: 1, version: 1, port: 6783, links, withdrawn: false };
+  return { publicKey, name: "x", shortId: 7, incarnation: 1, version: 1, port: 6783, links, withdrawn: false };
 }
 
 /** Linked only to each other. */

@@ -6,7 +6,7 @@
  */
 import type { Endpoint } from "../../base/address.ts";
 import { type DialTarget, isTunnel } from "../../base/dial-target.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";

@@ -12,7 +12,7 @@ const [ours, theirs] = [1, 2].map((seed) => identityOf(crypto, seededRandom(seed
 
 /** The payload that a neighbour holds after a handshake with a router of this identity, launch and role. */
 function signedBy(identity: Identity, bootNonce: Uint8Array, role: "dialer" | "listener"): SignedPayload {
-  const facts = { nickname: "h", port: 6783, range: "", rangeExplicit: false, mesh: undefined };
+  const facts = { name: "h", port: 6783, range: "", rangeExplicit: false, mesh: undefined };
   const payload = encodeHello({ ...facts, bootNonce, connectionNonce: random.bytes(8) });
   const common = { secrets: [], versionMin: 1, versionMax: 1, meshId: new Uint8Array(0), payload };
   const sides = {

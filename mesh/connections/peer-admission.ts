@@ -12,8 +12,8 @@ import type { PeerRecord } from "../peer-record.ts";
 import {
   encodeHello,
   type Hello,
+  hostNameBytesMax,
   type MeshSummary,
-  nicknameBytesMax,
   protocolVersion,
   summaryNamesMax,
 } from "../wire.ts";
@@ -56,7 +56,7 @@ export class PeerAdmission {
   ): Handshake {
     const secrets = this.#deps.secrets();
     const first = secret % Math.max(1, secrets.length);
-    const { identity, nickname, bootNonce, port, rangeText, rangeExplicit } = this.#options;
+    const { identity, name, bootNonce, port, rangeText, rangeExplicit } = this.#options;
     return new Handshake(this.#deps, {
       role: outbound ? "dialer" : "listener",
       identity,
@@ -65,7 +65,7 @@ export class PeerAdmission {
       versionMax: protocolVersion,
       meshId: this.meshId,
       payload: encodeHello({
-        nickname: printable(nickname, nicknameBytesMax),
+        name: printable(name, hostNameBytesMax),
         bootNonce,
         port,
         ...facts,
@@ -81,10 +81,10 @@ export class PeerAdmission {
   /** Describes our mesh to hosts of others. */
   #summary(): MeshSummary | undefined {
     if (this.meshId.length === 0) return undefined;
-    const { nickname } = this.#options;
+    const { name } = this.#options;
     const others = this.#reachable();
-    const named = others.slice(0, summaryNamesMax - 1).map((record) => record.nickname);
-    const own = printable(nickname, nicknameBytesMax);
+    const named = others.slice(0, summaryNamesMax - 1).map((record) => record.name);
+    const own = printable(name, hostNameBytesMax);
     return { range: this.#meshRange, hosts: others.length + 1, names: [own, ...named] };
   }
 
@@ -93,7 +93,7 @@ export class PeerAdmission {
     if (remote.key === identity.key) return bytesEqual(hello.bootNonce, bootNonce) ? "self" : "cloned-identity";
     const isNoMember = this.#deps.members?.whyRefuse(remote.key, hello.credentials ?? new Uint8Array(0));
     if (isNoMember) return isNoMember;
-    if (remote.name === identity.name || isNameTaken(this.#reachable(), remote)) return "duplicate-name";
+    if (remote.id === identity.id || isIdTaken(this.#reachable(), remote)) return "duplicate-id";
     const [isFounded, isTheirsFounded] = [this.meshId.length > 0, remote.meshId.length > 0];
     if (isFounded && isTheirsFounded) return bytesEqual(this.meshId, remote.meshId) ? undefined : "other-mesh";
     const routes = this.#mode === "routed";
@@ -109,7 +109,7 @@ export class PeerAdmission {
 }
 
 /** A name has 48 bits, so an attacker can find another key with the same name. The reachable peer keeps it. */
-function isNameTaken(reachable: readonly PeerRecord[], remote: RemoteIdentity): boolean {
-  for (const record of reachable) if (record.name === remote.name && record.key !== remote.key) return true;
+function isIdTaken(reachable: readonly PeerRecord[], remote: RemoteIdentity): boolean {
+  for (const record of reachable) if (record.hostId === remote.id && record.key !== remote.key) return true;
   return false;
 }

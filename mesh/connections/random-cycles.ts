@@ -8,7 +8,7 @@
  * changes two positions of each cycle. Computed incrementally: the `windowMax` nearest peers in each direction are kept. Cost:
  * O(cycles) for a peer that comes or goes, and a pass over all peers when a window runs empty.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 
 /** The nearest peers that are kept in each direction. */
 export const windowMax = 12;

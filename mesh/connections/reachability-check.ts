@@ -5,7 +5,7 @@
  * later if the dial failed. Our pings carry the result, so that both ends can show it. Nothing else depends on it.
  */
 import type { Endpoint } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId, MeshOutput } from "../mesh-types.ts";
 import { noPort } from "../wire.ts";

@@ -1,7 +1,7 @@
 /** Refusals and their reasons at both ends; duplicates, twins, invalid data and floods. */
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../../base/random.ts";
-import { peerNameOf } from "../../crypto/identity.ts";
+import { hostIdOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { latencyMs, type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { encodeTopologyDelta } from "../wire.ts";
@@ -90,18 +90,18 @@ describe("refusals", () => {
     };
     const world = new ToyWorld(3, crypto);
     const a = world.launch({ host: "10.0.0.1", identitySeed: 1 });
-    const nameOf = (seed: number) => peerNameOf(crypto, crypto.signingPublicKey(new Uint8Array(32).fill(seed)));
-    const other = Array.from({ length: 200 }, (_, i) => i + 2).find((seed) => nameOf(seed) === nameOf(1)) as number;
+    const idOf = (seed: number) => hostIdOf(crypto, crypto.signingPublicKey(new Uint8Array(32).fill(seed)));
+    const other = Array.from({ length: 200 }, (_, i) => i + 2).find((seed) => idOf(seed) === idOf(1)) as number;
     const b = world.launch({ host: "10.0.0.2", identitySeed: other, targets: ["10.0.0.1"] });
     world.run(3_000);
     expect(a.key).not.toBe(b.key);
-    expectRefusedAtBothEnds(a, b, "duplicate-name");
+    expectRefusedAtBothEnds(a, b, "duplicate-id");
   });
 
   it("refuses another mesh, and another explicit range while there is no mesh", () => {
     const world = new ToyWorld(4);
-    const [a, b] = [1, 2].map((i) => world.launch({ host: `10.0.0.${i}`, nickname: `h${i}` })) as [ToyHost, ToyHost];
-    world.launch({ host: "10.0.0.3", nickname: "h3", targets: ["10.0.0.2"], discovery: false });
+    const [a, b] = [1, 2].map((i) => world.launch({ host: `10.0.0.${i}`, name: `h${i}` })) as [ToyHost, ToyHost];
+    world.launch({ host: "10.0.0.3", name: "h3", targets: ["10.0.0.2"], discovery: false });
     world.run(2_000);
     a.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(1), range: "10.1.0.0/16" });
     b.step({ kind: "mesh-id", meshId: new Uint8Array(16).fill(2), range: "10.2.0.0/16" });

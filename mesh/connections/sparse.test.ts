@@ -1,6 +1,6 @@
 /** Many meshes with fewer connections than there are hosts: users see one mesh, even when hosts leave or are cut off. */
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { type HostOptions, type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { headroomFor } from "./connection-choice.ts";

@@ -4,7 +4,7 @@
  * a silent datapath, it is gone. Soon after the connection came up our datapath may not have reported on the peer's yet; then
  * the neighbour is stale until it does.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ConnectionEnd } from "./connection.ts";
 

@@ -2,8 +2,9 @@
  * The targets that a router keeps over a restart, and at which of them an ejected host answered last. The router still dials
  * those, because the ejection may be taken back and a new host may get the address, but it does not report their failures.
  */
+
+import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, PersistOutput } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { MeshDeps } from "../mesh-types.ts";
 import { decodeTargetList, encodeTargetList } from "../wire.ts";

@@ -2,7 +2,7 @@
  * Finds an admin's ephemeral hosts that have been absent longer than their limit. The times are kept in memory, so they
  * restart with the admin's router.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Membership } from "./membership.ts";
 

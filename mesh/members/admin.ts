@@ -1,5 +1,5 @@
 /** The actions of an admin, and of a user with the recovery phrase. Each one checks its request and signs statements. */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
@@ -31,7 +31,7 @@ export interface AdminContext {
   readonly crypto: Crypto;
   readonly mesh: ClosedMesh;
   readonly identity: Identity;
-  readonly nickname: string;
+  readonly name: string;
   readonly present: ReadonlySet<PeerKey>;
   /** This host has no invitation, as on a Kubernetes node. */
   readonly joinsByKey: boolean;
@@ -61,7 +61,7 @@ export class Admin {
           "this host is not an admin. In Kubernetes, run `kubectl delete node NAME` to eject a host",
         );
       }
-      const names = this.#membership.admins().map(({ value }) => value.nickname);
+      const names = this.#membership.admins().map(({ value }) => value.name);
       return refused("NOT_AN_ADMIN", `this host is not an admin: run the command on ${names.join(" or ") || "one"}`);
     }
     switch (request.kind) {
@@ -86,7 +86,7 @@ export class Admin {
     const { present, seconds } = this.#context;
     const others = before.appointments().flatMap(({ value }) => (value.peer === this.#self ? [] : value));
     // Hosts accept address tokens only from keys that are or were admins.
-    const dismissals = others.map(({ peer, nickname }) => appointmentOf(peer, nickname, true, seconds));
+    const dismissals = others.map(({ peer, name }) => appointmentOf(peer, name, true, seconds));
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
     const dismissed = new Set(others.map(({ peer }) => peer));
     const succession = successionOf(before, { self: this.#self, dismissed, present, seconds });
@@ -108,8 +108,8 @@ export class Admin {
 
   /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
   ejectGone(peers: readonly PeerKey[]): void {
-    const nicknameOf = (peer: PeerKey) => this.#membership.nicknameOf(peer);
-    this.#sign(peers.map((peer) => this.#ejectionOf({ peer, nickname: nicknameOf(peer) }, releaseSeconds, true)));
+    const nameOf = (peer: PeerKey) => this.#membership.nameOf(peer);
+    this.#sign(peers.map((peer) => this.#ejectionOf({ peer, name: nameOf(peer) }, releaseSeconds, true)));
   }
 
   #invite({
@@ -159,8 +159,8 @@ export class Admin {
     this.#sign([this.#statementOf(host)]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
     if (!ejection || this.#membership.isMember(host.peer)) return done;
-    const admin = this.#membership.nicknameOf(ejection.author);
-    return refused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.nickname}: run the command there too`);
+    const admin = this.#membership.nameOf(ejection.author);
+    return refused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.name}: run the command there too`);
   }
 
   #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
@@ -168,10 +168,7 @@ export class Admin {
     if (host.peer === this.#self)
       return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
     if (this.#membership.isAdmin(host.peer))
-      return refused(
-        "HOST_IS_ADMIN",
-        `${host.nickname} is an admin: dismiss it first with weave recover --dismiss HOST`,
-      );
+      return refused("HOST_IS_ADMIN", `${host.name} is an admin: dismiss it first with weave recover --dismiss HOST`);
     let cancelled = done;
     // First the invitation: after a crash in between, the host must not return with it under a new key.
     for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
@@ -181,7 +178,7 @@ export class Admin {
     this.#sign([this.#ejectionOf(host, host.releaseSeconds, keepsToken)]);
     return cancelled.ok
       ? done
-      : refused(cancelled.code, `${host.nickname} is ejected, but its token is still valid: ${cancelled.message}`);
+      : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
   }
 
   /** Another admission of a host, on the terms that it had. */
@@ -212,16 +209,14 @@ export class Admin {
       );
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
-      return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nicknameOf(stranger)}: it is not an admin`);
+      return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
     const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
     if (dismissed.size === 0) return done;
     this.#sign(successionOf(this.#membership, { self: this.#self, dismissed, present, seconds }));
     const cancelled = this.#membership.cancelledOfOthers(dismissed);
     if (cancelled.length > 0) this.#sign([this.#invitationsWith((open) => open, cancelled)]);
-    const dismissals = [...dismissed].map((peer) =>
-      appointmentOf(peer, this.#membership.nicknameOf(peer), true, seconds),
-    );
+    const dismissals = [...dismissed].map((peer) => appointmentOf(peer, this.#membership.nameOf(peer), true, seconds));
     // Our appointment is the newest: if two admins dismiss each other on two sides of a partition, one remains.
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
     return done;
@@ -232,7 +227,7 @@ export class Admin {
   }
 
   #ownAppointment(): Statement {
-    return appointmentOf(this.#self, this.#context.nickname, false, this.#context.seconds);
+    return appointmentOf(this.#self, this.#context.name, false, this.#context.seconds);
   }
 
   #invitationsWith(change: InvitationsChange, cancelled: readonly Invitation[] = []): InvitationsStatement {

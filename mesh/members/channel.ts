@@ -3,7 +3,7 @@
  * of the recovery key, and hosts with different keys exchange nothing.
  */
 import { bytesEqual, concatBytes } from "../../base/bytes.ts";
-import { keyBytes } from "../../base/peer-name.ts";
+import { keyBytes } from "../../base/host-id.ts";
 import type { ChannelState } from "../../gossip/gossip-types.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
 

@@ -9,8 +9,8 @@
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
+import { keyBytes, type PeerKey, parsePeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
-import { keyBytes, type PeerKey, parsePeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";

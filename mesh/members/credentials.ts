@@ -4,9 +4,9 @@
  */
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
-import { nicknameBytesMax } from "./statement.ts";
+import { hostNameBytesMax } from "./statement.ts";
 
 export interface ShownInvitation {
   readonly invitation: PeerKey;
@@ -23,7 +23,7 @@ export interface Credentials {
 /** A member asks an admin to admit a host. */
 export interface AdmissionRequest extends ShownInvitation {
   readonly peer: PeerKey;
-  readonly nickname: string;
+  readonly name: string;
 }
 
 export function encodeCredentials({ records, invitation }: Credentials): Uint8Array {
@@ -39,8 +39,8 @@ export function decodeCredentials(bytes: Uint8Array): Credentials {
   return { records: plain(records), invitation: shownIn(invitation, signature) };
 }
 
-export function encodeAdmissionRequest({ peer, nickname, invitation, signature }: AdmissionRequest): Uint8Array {
-  const fields = { key: keyBytes(peer), nickname, invitation: keyBytes(invitation), signature };
+export function encodeAdmissionRequest({ peer, name, invitation, signature }: AdmissionRequest): Uint8Array {
+  const fields = { key: keyBytes(peer), name, invitation: keyBytes(invitation), signature };
   return plain(wire.AdmissionRequest.encode(fields).finish());
 }
 
@@ -48,10 +48,10 @@ export function encodeAdmissionRequest({ peer, nickname, invitation, signature }
 export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.AdmissionRequest.decode(input));
   if (!decoded.ok) return undefined;
-  const { key, nickname, invitation, signature } = decoded.value;
+  const { key, name, invitation, signature } = decoded.value;
   const shown = shownIn(invitation, signature);
-  if (shown === undefined || key.length !== 32 || !isPrintable(nickname, nicknameBytesMax)) return undefined;
-  return { peer: peerKeyOf(key), nickname, ...shown };
+  if (shown === undefined || key.length !== 32 || !isPrintable(name, hostNameBytesMax)) return undefined;
+  return { peer: peerKeyOf(key), name, ...shown };
 }
 
 function shownIn(invitation: Uint8Array, signature: Uint8Array): ShownInvitation | undefined {

@@ -1,6 +1,7 @@
 /** The events that every host reports when the state of a host changes. */
+
+import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { MemberRecord, Membership, Standing } from "./membership.ts";
 
 /** A host that joins receives the whole history, and reports only its end. */
@@ -19,15 +20,15 @@ export class MemberEvents {
   after(membership: Membership, added: readonly MemberRecord[], seconds: number): readonly EventOutput[] {
     return added.flatMap(({ value }) => {
       if (value.kind === "invitations") return [];
-      const { peer, nickname, at } = value;
+      const { peer, name, at } = value;
       const [before = "unknown", standing] = [this.#states.get(peer), membership.standingOf(peer)];
       this.#note(peer, standing);
       const { state, proof } = standing;
       if (state === before || at + recentSeconds < seconds) return [];
-      const byPhrase = { peer, nickname, by: "recovery phrase" };
+      const byPhrase = { peer, name, by: "recovery phrase" };
       if (state === "admin") return event("warn", "admin-appointed", byPhrase);
       const events = before === "admin" ? [event("warn", "admin-dismissed", byPhrase)] : [];
-      const facts = { peer, nickname, by: membership.nicknameOf(proof.at(-1)?.author ?? peer) };
+      const facts = { peer, name, by: membership.nameOf(proof.at(-1)?.author ?? peer) };
       if (state === "ejected") events.push(event("warn", "host-ejected", facts));
       else if (state === "member" && before !== "admin") events.push(event("info", "host-admitted", facts));
       return events;

@@ -3,8 +3,8 @@
  * because a wall clock may be days off, or jump. A restart loses the time since the last write, so it can only lengthen a period.
  */
 import { utf8Encode } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Membership } from "./membership.ts";
 

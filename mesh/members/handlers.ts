@@ -6,7 +6,7 @@ import type { MembersView, MemberView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { formatCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { formatToken, invitationKeys, tokenSecretBytes } from "./invitation.ts";
@@ -135,8 +135,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
 
 function membersView(parts: MembersOperations): MembersView {
   const { recoveryKey, hosts, invitations, adminHeardMs } = parts.status();
-  const nicknames = new Map(hosts.map(({ peer, nickname }) => [peer, nickname]));
-  const shown = (peer: PeerKey) => nicknames.get(peer) || peer.slice(0, 12);
+  const names = new Map(hosts.map(({ peer, name }) => [peer, name]));
+  const shown = (peer: PeerKey) => names.get(peer) || peer.slice(0, 12);
   return {
     mesh: recoveryKey !== undefined ? "closed" : parts.hasPassword ? "password" : "open",
     fingerprint: recoveryKey ?? null,
@@ -144,10 +144,10 @@ function membersView(parts: MembersOperations): MembersView {
     adminHeardMs: adminHeardMs === undefined ? null : Math.round(adminHeardMs),
     members: hosts
       .map(
-        ({ peer, name, nickname, state, by, at, invitation, terms }): MemberView => ({
+        ({ peer, id, name, state, by, at, invitation, terms }): MemberView => ({
           key: peer,
+          id,
           name,
-          nickname,
           state,
           by: by === undefined ? null : shown(by),
           at,
@@ -156,7 +156,7 @@ function membersView(parts: MembersOperations): MembersView {
           ...termsView(terms),
         }),
       )
-      .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.nickname < b.nickname ? -1 : 1)),
+      .toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || (a.name < b.name ? -1 : 1)),
     invitations: invitations.map(({ invitation, issuer, uses, used, expires, terms }) => ({
       id: shortId(invitation),
       by: shown(issuer),
@@ -184,21 +184,20 @@ function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "net
 const states = ["admin", "member", "ejected"];
 
 /**
- * A hostile host can call itself anything, so nicknames that an admin signed come first, of hosts in the `expected` states.
+ * A hostile host can call itself anything, so names that an admin signed come first, of hosts in the `expected` states.
  * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
  */
 function hostCalled(parts: MembersOperations, text: string, expected: readonly string[]): NamedPeer {
   const { hosts } = parts.status();
-  const exact = hosts.filter(({ peer, name }) => peer === text || name === text);
-  const found =
-    exact.length > 0 ? exact : hosts.filter((host) => host.nickname === text && expected.includes(host.state));
+  const exact = hosts.filter(({ peer, id }) => peer === text || id === text);
+  const found = exact.length > 0 ? exact : hosts.filter((host) => host.name === text && expected.includes(host.state));
   if (found.length > 1)
     throw ambiguousHost(
       text,
-      found.map(({ name, peer }) => ({ name, reachable: parts.isReachable(peer) })),
+      found.map(({ id, peer }) => ({ id, reachable: parts.isReachable(peer) })),
     );
   const peer = found[0]?.peer ?? parts.peerKeyOf(text);
-  return { peer, nickname: [...hosts, ...parts.known()].find((host) => host.peer === peer)?.nickname ?? "" };
+  return { peer, name: [...hosts, ...parts.known()].find((host) => host.peer === peer)?.name ?? "" };
 }
 
 /** For display: 12 digits are enough to distinguish invitations. */

@@ -5,7 +5,7 @@
 import { base64urlnopad } from "@scure/base";
 import { concatBytes, decodeSafely, plain, utf8Encode } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";

@@ -1,6 +1,7 @@
 /** Inputs and outputs of the membership machine. */
+
+import type { HostId, PeerKey } from "../../base/host-id.ts";
 import type { EventOutput, PersistOutput, Wake } from "../../base/machine.ts";
-import type { PeerKey, PeerName } from "../../base/peer-name.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import type { Token } from "./invitation.ts";
@@ -8,7 +9,7 @@ import type { Terms } from "./terms.ts";
 
 export interface MembersOptions {
   readonly identity: Identity;
-  readonly nickname: string;
+  readonly name: string;
   /** Founds a closed mesh with this recovery key, unless this host is in a closed mesh already. */
   readonly found?: Identity | undefined;
   /** Joins the mesh of the token, unless this host is in a closed mesh already. */
@@ -21,7 +22,7 @@ export interface MembersOptions {
 
 export interface NamedPeer {
   readonly peer: PeerKey;
-  readonly nickname: string;
+  readonly name: string;
 }
 
 export type MembersRequest =
@@ -97,7 +98,7 @@ export interface MembersStatus {
 }
 
 export interface HostStatus extends NamedPeer {
-  readonly name: PeerName;
+  readonly id: HostId;
   readonly state: "admin" | "member" | "ejected";
   /** The admin that admitted or ejected it; undefined for an admin. */
   readonly by: PeerKey | undefined;

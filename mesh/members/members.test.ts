@@ -1,6 +1,6 @@
 /** Single histories of a closed mesh; random ones are in test/members/. */
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { never } from "../../base/time.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
@@ -14,7 +14,7 @@ const recoveryKey = identityOf(crypto, new Uint8Array(32).fill(99));
 
 class Host {
   readonly identity;
-  readonly nickname: string;
+  readonly name: string;
   disk = new Map<string, Uint8Array>();
   members: Members;
   sent: MembersOutput[] = [];
@@ -22,7 +22,7 @@ class Host {
 
   constructor(number: number, options: Partial<MembersOptions> = {}) {
     this.identity = identityOf(crypto, new Uint8Array(32).fill(number));
-    this.nickname = `h${number}`;
+    this.name = `h${number}`;
     this.members = this.launch(options);
   }
 
@@ -31,10 +31,10 @@ class Host {
       get: (key: string) => this.disk.get(key),
       keys: (prefix: string) => [...this.disk.keys()].filter((key) => key.startsWith(prefix)).toSorted(),
     };
-    const { identity, nickname } = this;
+    const { identity, name } = this;
     this.members = new Members(
       { crypto, durable, clockAheadMs: (peer) => this.clocksAheadMs.get(peer) },
-      { identity, nickname, unixMs: nowMs, ...options },
+      { identity, name, unixMs: nowMs, ...options },
     );
     this.take(this.members.step(0, { kind: "unix-time", unixMs: nowMs }));
     return this.members;
@@ -67,7 +67,7 @@ class Host {
       this.members.step(0, {
         kind: "credentials",
         peer: other.identity.key,
-        nickname: other.nickname,
+        name: other.name,
         credentials: theirs,
       }),
     );
@@ -75,7 +75,7 @@ class Host {
       other.members.step(0, {
         kind: "credentials",
         peer: this.identity.key,
-        nickname: this.nickname,
+        name: this.name,
         credentials: ours,
       }),
     );
@@ -103,7 +103,7 @@ class Host {
   states(): readonly string[] {
     return this.members
       .status()
-      .hosts.map(({ nickname, state }) => `${nickname} ${state}`)
+      .hosts.map(({ name, state }) => `${name} ${state}`)
       .toSorted();
   }
 
@@ -129,7 +129,7 @@ test("a host with a token is admitted by the admin that it dials, and keeps its 
   expect(joiner.members.status().adminHeardMs).toBe(0);
   const hosts = admin.launch().status().hosts;
   expect(hosts.map(({ at }) => at)).toEqual([unixMs / 1_000, unixMs / 1_000]);
-  expect(hosts.map(({ nickname, state }) => `${nickname} ${state}`).toSorted()).toEqual(["h1 admin", "h2 member"]);
+  expect(hosts.map(({ name, state }) => `${name} ${state}`).toSorted()).toEqual(["h1 admin", "h2 member"]);
 });
 
 test("a host whose invitation expired before an admin answered joins with another one", () => {
@@ -180,17 +180,17 @@ test("an ejected host is refused by all that know of it, with the records that s
     host.meet(admin);
     host.exchange(admin);
   }
-  expect(admin.request({ kind: "eject", peer: first.key, nickname: "h2", releaseSeconds: 0 })).toBe("done");
+  expect(admin.request({ kind: "eject", peer: first.key, name: "h2", releaseSeconds: 0 })).toBe("done");
   second.exchange(admin);
   expect(second.members.whyRefuse(first.key, first.members.credentials())).toBe("ejected");
   const credentials = second.members.refusalProof(first.key);
-  first.take(first.members.step(0, { kind: "credentials", peer: second.key, nickname: "h3", credentials }));
+  first.take(first.members.step(0, { kind: "credentials", peer: second.key, name: "h3", credentials }));
   expect(first.members.isMember(first.key)).toBe(false);
   // Without an admin it cannot know whether the invitation is cancelled or new.
   expect(new Host(4, { join }).meet(second)[1]).toBe("admission-pending");
   second.members.step(0, { kind: "peers", present: new Set([admin.key]) });
   expect(new Host(4, { join }).meet(second)[1]).toBe("invitation-invalid");
-  expect(second.request({ kind: "eject", peer: admin.key, nickname: "h1", releaseSeconds: 0 })).toBe("NOT_AN_ADMIN");
+  expect(second.request({ kind: "eject", peer: admin.key, name: "h1", releaseSeconds: 0 })).toBe("NOT_AN_ADMIN");
 });
 
 test("the recovery key makes another admin; the hosts of the dismissed one stay", () => {
@@ -247,8 +247,8 @@ test("of two admins that dismiss each other on two sides of a partition one stay
 test("an ejection holds although the admin's disk was restored to an older copy", () => {
   const [first, , member] = withTwoAdmins();
   const copy = new Map(first.disk);
-  const eject = { kind: "eject", peer: member.key, nickname: "h3", releaseSeconds: 0 } as const;
-  const admit = { kind: "admit", peer: member.key, nickname: "h3" } as const;
+  const eject = { kind: "eject", peer: member.key, name: "h3", releaseSeconds: 0 } as const;
+  const admit = { kind: "admit", peer: member.key, name: "h3" } as const;
   for (const body of [eject, admit, eject, admit]) expect(first.request(body)).toBe("done");
   member.exchange(first);
   first.disk = copy;
@@ -258,14 +258,14 @@ test("an ejection holds although the admin's disk was restored to an older copy"
   expect(first.members.isMember(member.key)).toBe(false);
 });
 
-const ejection = ({ key, nickname }: Host) => ({ kind: "eject", peer: key, nickname, releaseSeconds: 0 }) as const;
+const ejection = ({ key, name }: Host) => ({ kind: "eject", peer: key, name, releaseSeconds: 0 }) as const;
 
 test("a stolen admin that learns of its dismissal cannot make another admin keep its last records", () => {
   const [stolen, other, successor] = withTwoAdmins();
   const accomplice = new Host(4);
   successor.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
   other.exchange(successor);
-  stolen.request({ kind: "admit", peer: accomplice.key, nickname: "h4" });
+  stolen.request({ kind: "admit", peer: accomplice.key, name: "h4" });
   other.exchange(stolen);
   expect(other.members.isMember(accomplice.key)).toBe(true);
   other.wait();
@@ -280,7 +280,7 @@ test("a host that a dismissed admin ejected keeps its addresses for a day, and t
   successor.members.step(0, { kind: "peers", present: new Set([successor.key]) });
   expect(successor.states()).toContain("h3 ejected");
   expect(successor.members.mayTakeOver(member.key)).toBe(false);
-  expect(successor.request({ kind: "admit", peer: member.key, nickname: "h3" })).toBe("done");
+  expect(successor.request({ kind: "admit", peer: member.key, name: "h3" })).toBe("done");
 });
 
 test("every host reports each change once", () => {
@@ -292,8 +292,8 @@ test("every host reports each change once", () => {
   member.exchange(second);
   member.wait();
   expect(member.sent.filter(({ kind }) => kind === "event")).toMatchObject([
-    { name: "admin-dismissed", facts: { nickname: "h1" } },
-    { name: "host-ejected", facts: { nickname: "h1", by: "h2" } },
+    { name: "admin-dismissed", facts: { name: "h1" } },
+    { name: "host-ejected", facts: { name: "h1", by: "h2" } },
   ]);
 });
 
@@ -345,7 +345,7 @@ test("a wrong fingerprint changes nothing", () => {
 
 test.each([true, false])("a mesh without admins never gets any (open: %s)", (open) => {
   const [admin, host] = [new Host(1, { found: recoveryKey }), new Host(2, { open })];
-  admin.request({ kind: "admit", peer: host.key, nickname: "h2" });
+  admin.request({ kind: "admit", peer: host.key, name: "h2" });
   for (const output of admin.sent)
     if (output.kind === "publish") host.take(host.members.step(0, { kind: "merge", payload: output.payload }));
   host.wait();
@@ -383,9 +383,7 @@ test("a token stays cancelled when a host that has not heard of this dismisses t
 
 test("a host that joined by its key, as a Kubernetes node does, advises to delete the Node", () => {
   const node = new Host(2, { join: { recoveryKey: recoveryKey.key, secret: new Uint8Array(0), addresses: [] } });
-  expect(node.request({ kind: "eject", peer: new Host(3).key, nickname: "h3", releaseSeconds: 0 })).toBe(
-    "NOT_AN_ADMIN",
-  );
+  expect(node.request({ kind: "eject", peer: new Host(3).key, name: "h3", releaseSeconds: 0 })).toBe("NOT_AN_ADMIN");
   expect(JSON.stringify(node.sent)).toContain("kubectl delete node");
 });
 
@@ -473,7 +471,7 @@ test("a confined host stays confined through an undone ejection, another token, 
   const [first, second, third] = withTwoAdmins();
   const robot = joined(4, inviteOn(first, 1, { networks: [robots, cameras] }), first);
   const usable = ({ members }: Host) => [0, 7, 8, 9].filter((number) => members.mayUseNetwork(robot.key, number));
-  const admission = { kind: "admit", peer: robot.key, nickname: "h4" } as const;
+  const admission = { kind: "admit", peer: robot.key, name: "h4" } as const;
   expect(usable(first)).toEqual([7, 8]);
   first.request(ejection(robot));
   expect(usable(first)).toEqual([]);
@@ -499,7 +497,7 @@ test("a confined host that lost its admission with a dismissal is admitted again
   second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
   second.exchange(first);
   expect(second.members.isMember(robot.key)).toBe(false);
-  second.request({ kind: "admit", peer: robot.key, nickname: "h4" });
+  second.request({ kind: "admit", peer: robot.key, name: "h4" });
   expect([0, 7].map((number) => second.members.mayUseNetwork(robot.key, number))).toEqual([false, true]);
 });
 
@@ -530,7 +528,7 @@ test("the grace period of an ejection takes a day of running time, over jumps of
       false,
       true,
     ]);
-    admin.request({ kind: "admit", peer: member.key, nickname: "h2" });
+    admin.request({ kind: "admit", peer: member.key, name: "h2" });
   }
 });
 

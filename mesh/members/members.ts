@@ -3,8 +3,9 @@
  * ejects hosts, and keeps the records that all hosts share (statement.ts). Other machines ask it whether a peer is a
  * member. A host is closed once it knows a recovery key. Cost: O(records) when admins change, otherwise O(admins).
  */
+
+import type { PeerKey } from "../../base/host-id.ts";
 import { type DurableState, type DurableWrite, event, type Machine } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { ChannelState } from "../../gossip/gossip-types.ts";
@@ -156,7 +157,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** The text for the refusal `invitation-expired`. */
   expiryText(credentials: Uint8Array): string | undefined {
-    return this.#mesh && expiryText(this.#mesh, credentials, this.#options.nickname, this.#seconds());
+    return this.#mesh && expiryText(this.#mesh, credentials, this.#options.name, this.#seconds());
   }
 
   refusalProof(peer: PeerKey, credentials: Uint8Array = none): Uint8Array {
@@ -335,12 +336,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   #adminOf(mesh: ClosedMesh, write?: AdminContext["write"]): Admin {
-    const { identity, nickname } = this.#options;
+    const { identity, name } = this.#options;
     return new Admin({
       crypto: this.#deps.crypto,
       mesh,
       identity,
-      nickname,
+      name,
       present: this.#present,
       joinsByKey: this.#joinsByKey,
       seconds: this.#seconds(),

@@ -5,7 +5,7 @@
  * A host is a member if it is an admin, or if an admin admitted it and no admin ejects it. The recovery key alone
  * appoints and dismisses admins. Statements of a dismissed admin are ignored.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
 import {
   type AdminStatement,
@@ -138,10 +138,10 @@ export class Membership {
     };
   }
 
-  /** The nickname that an admin signed; empty: unknown. */
-  nicknameOf(peer: PeerKey): string {
+  /** The name that an admin signed; empty: unknown. */
+  nameOf(peer: PeerKey): string {
     const statement = (this.standingOf(peer).proof.at(-1) ?? this.#statements.get(peer)?.[0])?.value;
-    return statement && statement.kind !== "invitations" ? statement.nickname : "";
+    return statement && statement.kind !== "invitations" ? statement.name : "";
   }
 
   /** The statements of current admins, each with the admin's appointment. */

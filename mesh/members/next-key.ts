@@ -4,7 +4,7 @@
  * The host collects the key's records in memory, and changes only after they made it a member. So connections stay up, and a
  * wrong key changes nothing.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { type ClosedMesh, settleMs } from "./closed-mesh.ts";
 

@@ -1,5 +1,5 @@
 /** Why a closed mesh refuses an authenticated peer, and the records that show it to the peer. */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
@@ -26,18 +26,18 @@ export function whyRefuse(
   return mesh.lacks(withoutDismissed(mesh, records)) ? "admission-pending" : "not-a-member";
 }
 
-/** Names the clock that dated an invitation and that of this host, which is called `nickname` and shows `seconds`. */
+/** Names the clock that dated an invitation and that of this host, which is called `name` and shows `seconds`. */
 export function expiryText(
   { membership }: ClosedMesh,
   credentials: Uint8Array,
-  nickname: string,
+  name: string,
   seconds: number,
 ): string | undefined {
   const shown = decodeCredentials(credentials).invitation;
   const open = shown && membership.invitation(shown.invitation);
   if (!open) return undefined;
   const time = (unixTime: number) => `${new Date(1_000 * unixTime).toISOString().slice(0, 19).replace("T", " ")} UTC`;
-  return `the invitation expired at ${time(open.expires)} by the clock of ${membership.nicknameOf(open.issuer)}; the clock of ${nickname} shows ${time(seconds)}`;
+  return `the invitation expired at ${time(open.expires)} by the clock of ${membership.nameOf(open.issuer)}; the clock of ${name} shows ${time(seconds)}`;
 }
 
 /** Credentials with the host's ejection, and with dismissals of itself or of the admin that admitted it; empty: there is none. */

@@ -10,7 +10,7 @@
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { failed, ok, type Result } from "../../base/error.ts";
 import { members as wire } from "../../base/generated/members.js";
-import { keyBytes, type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable, printable } from "../../base/printable.ts";
 import type { RecordKind } from "../../gossip/record-set.ts";
 import { noTerms, type Terms, termsIn, termsOut } from "./terms.ts";
@@ -20,7 +20,7 @@ export interface AdminStatement {
   readonly kind: "admin";
   readonly peer: PeerKey;
   readonly dismissed: boolean;
-  readonly nickname: string;
+  readonly name: string;
   readonly at: number;
 }
 
@@ -28,7 +28,7 @@ export interface HostStatement {
   readonly kind: "host";
   readonly peer: PeerKey;
   readonly ejected: boolean;
-  readonly nickname: string;
+  readonly name: string;
   readonly at: number;
   /** For an ejected host: how long its addresses rest (grace-periods.ts). */
   readonly releaseSeconds: number;
@@ -58,7 +58,7 @@ export type InvitationsChange = (open: readonly Invitation[]) => readonly Invita
 export type Statement = AdminStatement | HostStatement | InvitationsStatement;
 
 export const membersKindName = "member";
-export const nicknameBytesMax = 63;
+export const hostNameBytesMax = 63;
 export const invitationsMax = 1_024;
 /** Dismissed ones too. */
 export const adminsMax = 256;
@@ -88,16 +88,16 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
   };
 }
 
-export function appointmentOf(peer: PeerKey, nickname: string, dismissed: boolean, at: number): AdminStatement {
-  return { kind: "admin", peer, dismissed, nickname, at };
+export function appointmentOf(peer: PeerKey, name: string, dismissed: boolean, at: number): AdminStatement {
+  return { kind: "admin", peer, dismissed, name, at };
 }
 
-export function admissionOf({ peer, nickname }: Pick<HostStatement, "peer" | "nickname">, at: number): HostStatement {
+export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">, at: number): HostStatement {
   return {
     kind: "host",
     peer,
     ejected: false,
-    nickname,
+    name,
     at,
     releaseSeconds: 0,
     invitation: undefined,
@@ -151,19 +151,18 @@ export function encodeStatement(statement: Statement): Uint8Array {
 function statementOut(statement: Statement): wire.Statement.$Properties {
   switch (statement.kind) {
     case "admin": {
-      const { peer, dismissed, nickname, at } = statement;
-      return { admin: { key: keyBytes(peer), dismissed, nickname: printable(nickname, nicknameBytesMax), at } };
+      const { peer, dismissed, name, at } = statement;
+      return { admin: { key: keyBytes(peer), dismissed, name: printable(name, hostNameBytesMax), at } };
     }
     case "host": {
-      const { peer, ejected, nickname, at, releaseSeconds, invitation, keepsToken } = statement;
+      const { peer, ejected, name, at, releaseSeconds, invitation, keepsToken } = statement;
       const cameBy = invitation === undefined ? {} : { invitation: keyBytes(invitation) };
-      const name = printable(nickname, nicknameBytesMax);
       const terms = termsOut(statement.terms);
       return {
         host: {
           key: keyBytes(peer),
           ejected,
-          nickname: name,
+          name: printable(name, hostNameBytesMax),
           at,
           releaseSeconds,
           ...cameBy,
@@ -188,20 +187,20 @@ export function decodeStatement(bytes: Uint8Array): Result<Statement> {
   if (!decoded.ok) return decoded;
   const { admin, host, invitations } = decoded.value;
   if (admin) {
-    const nickname = admin.nickname ?? "";
-    if (admin.key?.length !== 32 || !isPrintable(nickname, nicknameBytesMax)) return failed("admin");
+    const name = admin.name ?? "";
+    if (admin.key?.length !== 32 || !isPrintable(name, hostNameBytesMax)) return failed("admin");
     const peer = peerKeyOf(admin.key);
-    return ok({ kind: "admin", peer, dismissed: admin.dismissed ?? false, nickname, at: admin.at ?? 0 });
+    return ok({ kind: "admin", peer, dismissed: admin.dismissed ?? false, name, at: admin.at ?? 0 });
   }
   if (host) {
-    const nickname = host.nickname ?? "";
+    const name = host.name ?? "";
     const terms = termsIn(host.terms);
-    if (host.key?.length !== 32 || !isPrintable(nickname, nicknameBytesMax) || !terms) return failed("host");
+    if (host.key?.length !== 32 || !isPrintable(name, hostNameBytesMax) || !terms) return failed("host");
     return ok({
       kind: "host",
       peer: peerKeyOf(host.key),
       ejected: host.ejected ?? false,
-      nickname,
+      name,
       at: host.at ?? 0,
       releaseSeconds: host.releaseSeconds ?? 0,
       invitation: host.invitation?.length === 32 ? peerKeyOf(host.invitation) : undefined,

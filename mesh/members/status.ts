@@ -1,7 +1,7 @@
 /** The members of a mesh, for display. */
-import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
+import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { peerNameOf } from "../../crypto/identity.ts";
+import { hostIdOf } from "../../crypto/identity.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
 import type { HostStatus, MembersStatus } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
@@ -28,8 +28,8 @@ function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): Host
   const { state, proof, terms } = membership.standingOf(peer);
   const record = proof.at(-1);
   if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
-  const { nickname, at } = record.value;
-  const name = peerNameOf(crypto, keyBytes(peer));
+  const { name, at } = record.value;
+  const id = hostIdOf(crypto, keyBytes(peer));
   const invitation = record.value.kind === "host" ? record.value.invitation : undefined;
-  return { peer, name, nickname, state, at, by: state === "admin" ? undefined : record.author, invitation, terms };
+  return { peer, id, name, state, at, by: state === "admin" ? undefined : record.author, invitation, terms };
 }

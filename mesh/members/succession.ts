@@ -2,7 +2,7 @@
  * The statements with which an admin succeeds others. Records of a dismissed admin do not count, because an attacker may have
  * its key. So the successor first signs the state of every host itself (docs/decisions/0036-members.md).
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Membership } from "./membership.ts";
 import { admissionOf, type HostStatement } from "./statement.ts";
 
@@ -50,7 +50,7 @@ export function formerMembersOf(membership: Membership, seconds: number): readon
     .filter((peer) => membership.standingOf(peer).state === "unknown")
     .slice(0, inheritedMax)
     .map((peer) => ({
-      ...admissionOf({ peer, nickname: membership.nicknameOf(peer) }, seconds),
+      ...admissionOf({ peer, name: membership.nameOf(peer) }, seconds),
       ...membership.originOf(peer),
       ejected: true,
       releaseSeconds,

@@ -5,7 +5,7 @@
  *
  * Peers are ordered by name, then by key, so that routers with the same records compute the same routes.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { lists, type PeerRecord } from "../peer-record.ts";
 import { LinkRows, type Slot } from "./link-rows.ts";
 
@@ -166,5 +166,5 @@ function claimsOf(record: PeerRecord | undefined): readonly PeerKey[] {
 }
 
 function isBefore(a: PeerRecord, b: PeerRecord): boolean {
-  return a.name < b.name || (a.name === b.name && a.key < b.key);
+  return a.id < b.id || (a.id === b.id && a.key < b.key);
 }

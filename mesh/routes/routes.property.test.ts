@@ -1,7 +1,7 @@
 /** Routes against a dumb twin (Floyd and Warshall), and the laws of the broadcast tree. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { keyOf, recordOf } from "../testing/records.ts";
 import { LinkGraph } from "./link-graph.ts";
 import { nextHopsMax } from "./neighbour-paths.ts";

@@ -7,7 +7,7 @@
  * gossip, so it prefers neighbours with a control connection to stale ones. Frames use `nextHops`, where a stale
  * neighbour is as good as the others, because its datapath answers.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { TopologyView } from "../mesh-types.ts";
 import type { GraphSnapshot, LinkGraph } from "./link-graph.ts";
 import type { Slot } from "./link-rows.ts";

@@ -1,6 +1,6 @@
 /** Signed records for tests: small universes of peers that a property can draw from. */
 
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
@@ -19,7 +19,7 @@ export function recordOf(peer: number, links: readonly number[], change: Partial
   const identity = identities[peer] as Identity;
   const content = {
     publicKey: identity.publicKey,
-    nickname: `h${peer}`,
+    name: `h${peer}`,
     shortId: peer + 1,
     incarnation: 1,
     version: 1,

@@ -5,8 +5,8 @@
  */
 import type { Endpoint } from "../../base/address.ts";
 import { concatBytes, toHex } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, EventOutput } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
@@ -76,7 +76,7 @@ export class ToyHost {
         secrets: () => options.secrets ?? [],
       },
       {
-        nickname: options.host,
+        name: options.host,
         bootNonce: random.bytes(8),
         port: 6783,
         targets: [],

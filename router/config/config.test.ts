@@ -26,7 +26,7 @@ function codeOf(words: readonly string[], file = ""): string {
 describe("configuration", () => {
   test("all defaults are valid; a value may be the next word, and a switch may have one", () => {
     const config = read([]);
-    expect(config).toMatchObject({ nickname: "h1", discovery: true, rangeExplicit: false, password: undefined });
+    expect(config).toMatchObject({ name: "h1", discovery: true, rangeExplicit: false, password: undefined });
     expect(read(["--port", "6783", "--open=false", "--log-file", "-"])).toEqual({ ...config, logFile: undefined });
   });
 
@@ -72,7 +72,7 @@ describe("configuration", () => {
     [["--ipalloc-default-subnet=10.32.1.0/31"]],
     [["--ipalloc-init=consensus=0"]],
     [["--ipalloc-init=seed="]],
-    [["--nickname=a b"]],
+    [["--name=a b"]],
     [["--flows=maybe"]],
     [["--relay=0"]],
     [["--relay=10"]],

@@ -58,7 +58,7 @@ export interface RouterConfig extends ServerOptions {
   /** Where containers that ask for no subnet get their addresses; undefined: the whole range. */
   readonly defaultSubnet: Cidr | undefined;
   readonly init: IpamInit;
-  readonly nickname: string;
+  readonly name: string;
   readonly restartWindowMs: number;
   readonly port: number;
   /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
@@ -111,7 +111,7 @@ export interface ConfigSources {
   readonly file?: string;
   /** A text to use in place of that file's. */
   readonly configuration?: string;
-  /** The host's name, for the nickname. */
+  /** The machine's host name, the default for `name`. */
   readonly hostName?: string;
 }
 
@@ -168,7 +168,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     mode: mode && choice(mode, meshModes),
     defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), learnsRange ? undefined : range),
     init: checkInit(settings.given("ipalloc-init")),
-    nickname: checkNickname(settings.given("nickname"), sources.hostName ?? hostname()),
+    name: checkName(settings.given("name"), sources.hostName ?? hostname()),
     // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
     restartWindowMs: 1_000 * integer(settings.get("restart-window"), 5, 540),
     port: integer(settings.get("port"), 1, 65_535),
@@ -340,7 +340,7 @@ function checkRelay(setting: Setting): number | undefined {
   );
 }
 
-function checkNickname(setting: Setting | undefined, hostName: string): string {
+function checkName(setting: Setting | undefined, hostName: string): string {
   if (setting === undefined) return hostName.replace(/[^A-Za-z0-9_.-]/g, "-").slice(0, 63) || "host";
   if (/^[A-Za-z0-9_.-]{1,63}$/.test(setting.value)) return setting.value;
   throw invalidSetting(

@@ -12,7 +12,7 @@ export function coreOptions(
   membership: RouterOptions["membership"],
 ): RouterOptions {
   return {
-    nickname: config.nickname,
+    name: config.name,
     identitySeed,
     bootNonce: new Uint8Array(randomBytes(8)),
     suites: suitePreference({

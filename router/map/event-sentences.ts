@@ -4,9 +4,9 @@ import type { DescribedEvent } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 
 interface Subjects {
-  /** The nickname of this host. */
+  /** The name of this host. */
   readonly self: string;
-  /** The nickname of the host that the event is about. */
+  /** The name of the host that the event is about. */
   readonly peer: string;
   readonly facts: EventView["facts"];
 }
@@ -54,12 +54,11 @@ export function inSentences(
   { mesh, ipam }: RouterStatus,
 ): readonly DescribedEvent[] {
   // Events identify a host by its key or by its MAC.
-  const nicknames = new Map<unknown, string>();
-  for (const [key, { name, nickname }] of [...ipam.remembered, ...mesh.peers])
-    nicknames.set(key, nickname || name).set(name, nickname || name);
-  const self = nicknames.get(mesh.key) ?? mesh.name;
+  const names = new Map<unknown, string>();
+  for (const [key, { id, name }] of [...ipam.remembered, ...mesh.peers]) names.set(key, name || id).set(id, name || id);
+  const self = names.get(mesh.key) ?? mesh.id;
   return events.flatMap(({ name, level, facts, time: then }) => {
-    const peer = String(facts["nickname"] || (nicknames.get(facts["peer"]) ?? "a former host"));
+    const peer = String(facts["name"] || (names.get(facts["peer"]) ?? "a former host"));
     const text = sentences[name]?.({ self, peer, facts });
     if (text === undefined) return [];
     return { ageMs: Math.max(0, time - then), warning: level === "warn" || level === "error", text };

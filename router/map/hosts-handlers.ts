@@ -1,7 +1,7 @@
 /** Asks the other hosts and probes the paths to them, because an idle mesh knows neither (decision 0082). */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Handlers } from "../../api/routes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";

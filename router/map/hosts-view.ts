@@ -2,7 +2,7 @@
 import { type HostPath, pathTo } from "../../api/host-path.ts";
 import type { HostView } from "../../api/hosts.ts";
 import { formatIpv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import { isConnected, knownHosts } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
@@ -16,7 +16,7 @@ export function listedHosts(status: RouterStatus): readonly (readonly [PeerKey, 
     isConnected(status, key) || (states.has(key) ? states.get(key) !== "ejected" : inUse.has(key));
   return [...knownHosts(status)]
     .filter(([key]) => isListed(key))
-    .toSorted(([, a], [, b]) => (a.nickname < b.nickname ? -1 : Number(a.nickname > b.nickname)));
+    .toSorted(([, a], [, b]) => (a.name < b.name ? -1 : Number(a.name > b.name)));
 }
 
 /** Returns a function that gives the path to a peer of the datapath. */

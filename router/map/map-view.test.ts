@@ -1,19 +1,19 @@
 /** The map's view of hosts with and without a description, and rates between two readings. */
 import { expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { mapView } from "./map-view.ts";
 import { SelfDescription } from "./self-description.ts";
 
-const nameOf = (key: string) => `02:00:00:00:00:0${key}`;
+const idOf = (key: string) => `02:00:00:00:00:0${key}`;
 
 function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }): RouterStatus {
   const peer = (key: string, rest: object) => ({
     key,
-    name: nameOf(key),
-    nickname: `h${key}`,
+    id: idOf(key),
+    name: `h${key}`,
     underlay: undefined,
     connections: [{ peer: "1" }],
     reachable: true,
@@ -23,7 +23,7 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
   const peers = [peer("3", { reachable: false }), peer("1", {}), peer("2", {}), peer("4", { stale: true })];
   const counts = { framesIn: 0, framesOut: 0, bytesIn: bytes, bytesOut: 2 * bytes, probes: bytes / 100, probesLost: 1 };
   return {
-    mesh: { key: "1", name: nameOf("1"), connections: [], peers: new Map(peers.map((one) => [one.key, one])) },
+    mesh: { key: "1", id: idOf("1"), connections: [], peers: new Map(peers.map((one) => [one.key, one])) },
     ipam: {
       owners: [],
       allocations: [],
@@ -58,8 +58,8 @@ const facts = {
   routed: undefined,
   events: [
     { time: 1_000, level: "debug", name: "mac-learned", facts: {} } as const,
-    { time: 8_000, level: "info", name: "host-admitted", facts: { nickname: "office", by: "h1" } } as const,
-    { time: 9_000, level: "info", name: "direct-path-died", facts: { peer: nameOf("2") } } as const,
+    { time: 8_000, level: "info", name: "host-admitted", facts: { name: "office", by: "h1" } } as const,
+    { time: 9_000, level: "info", name: "direct-path-died", facts: { peer: idOf("2") } } as const,
   ],
   flows: [],
   refusals: [],
@@ -71,7 +71,7 @@ test("rates are those of the last two seconds; without two readings, or after a 
   const after = (at: number, bytes: number, path?: object) =>
     self.describe(statusWith(bytes, at, path), at, facts).paths[0];
   const first = after(1_000, 0);
-  expect(first).toMatchObject({ to: nameOf("2"), path: "sleeve", encrypted: true, loss: null, bytesInPerSecond: null });
+  expect(first).toMatchObject({ to: idOf("2"), path: "sleeve", encrypted: true, loss: null, bytesInPerSecond: null });
   expect(after(1_300, 9_000)).toMatchObject({ loss: null, bytesInPerSecond: null });
   expect(after(2_000, 10_000)).toMatchObject({ loss: 0, bytesInPerSecond: 10_000, bytesOutPerSecond: 20_000 });
   expect(after(3_000, 10_000)).toMatchObject({ bytesInPerSecond: 5_000 });
@@ -96,7 +96,7 @@ test("rates are those of the last two seconds; without two readings, or after a 
   expect(routedAt(8_000, 100)?.bytesInPerSecond).toBeNull();
   expect(routes.describe(statusWith(900_000, 10_000), 10_000, facts).paths[0]?.bytesInPerSecond).toBeNull();
   const [relayed] = new SelfDescription().describe(statusWith(0, 0, { kind: "relay", via: "4" }), 0, facts).paths;
-  expect(relayed).toMatchObject({ path: "relay", via: nameOf("4") });
+  expect(relayed).toMatchObject({ path: "relay", via: idOf("4") });
 });
 
 test("a container is one whatever interfaces it has, and gone ones are none", () => {
@@ -128,7 +128,7 @@ test("the map has all hosts, what they said and how old that is, with names and 
     flows: ["10.32.0.9", "10.32.0.9", "10.32.0.7"].map((to) => ({ ...flow, to })),
     more: { containers: 3, paths: 0 },
   };
-  const name = { owner: "b", services: {}, host: { name: nameOf("2"), nickname: "" }, away: false };
+  const name = { owner: "b", services: {}, host: { id: idOf("2"), name: "" }, away: false };
   const map = mapView(statusWith(0), {
     time: 10_000,
     events: facts.events,
@@ -137,31 +137,29 @@ test("the map has all hosts, what they said and how old that is, with names and 
     descriptions: new Map([["2" as PeerKey, { at: 1_000, description: said }]]),
     names: [{ ...name, name: "db.weave.internal", addresses: ["10.32.0.9"] }],
   });
-  expect(map).toMatchObject({ self: nameOf("1"), time: 10_000 });
+  expect(map).toMatchObject({ self: idOf("1"), time: 10_000 });
   expect(map.events.map(({ time, text }) => [time, text])).toEqual([
     [9_000, "h1 lost its direct path to h2"],
     [8_000, "office joined, invited by h1"],
     [5_500, "h2 started"],
   ]);
   // The last flow of h2's report is between two addresses of h3.
-  expect(map.flows).toMatchObject([{ from: { host: nameOf("3") }, to: { name: "db.weave.internal" } }]);
-  expect(map.hosts.map(({ nickname, state, describedMs, version }) => [nickname, state, describedMs, version])).toEqual(
-    [
-      ["h1", "self", 0, expect.any(String)],
-      ["h2", "reachable", 4_000, "9"],
-      ["h3", "away", null, null],
-      ["h4", "stale", null, null],
-    ],
-  );
+  expect(map.flows).toMatchObject([{ from: { host: idOf("3") }, to: { name: "db.weave.internal" } }]);
+  expect(map.hosts.map(({ name, state, describedMs, version }) => [name, state, describedMs, version])).toEqual([
+    ["h1", "self", 0, expect.any(String)],
+    ["h2", "reachable", 4_000, "9"],
+    ["h3", "away", null, null],
+    ["h4", "stale", null, null],
+  ]);
   expect(map.hosts[1]).toMatchObject({
-    connections: [nameOf("1")],
+    connections: [idOf("1")],
     more: { containers: 3 },
     containers: [{ id: "b", name: "db", names: ["db.weave.internal"] }],
   });
   expect(map.ring).toEqual({
     range: "10.32.0.0/24",
     parts: [
-      { first: "10.32.0.0", last: "10.32.0.127", owner: nameOf("2"), free: 127, disputed: false },
+      { first: "10.32.0.0", last: "10.32.0.127", owner: idOf("2"), free: 127, disputed: false },
       { first: "10.32.0.128", last: "10.32.0.255", owner: "", free: 128, disputed: false },
     ],
   });

@@ -45,17 +45,17 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
   const namesAt = namesByAddress(names);
   const hosts = [...mesh.peers.values()].map((peer): MapHostView => {
     const said = peer.key === mesh.key ? own && { at: now, description: own } : descriptions.get(peer.key);
-    if (said) reports.push({ ...said, host: peer.name });
+    if (said) reports.push({ ...said, host: peer.id });
     const { version, containers, paths, warnings, address, exposed, behindNat, more } =
       said?.description ?? nothingSaid;
     return {
+      id: peer.id,
       name: peer.name,
-      nickname: peer.nickname,
       state: peer.key === mesh.key ? "self" : stateOf(peer),
       underlay: peer.underlay ? formatEndpoint(peer.underlay) : null,
       describedMs: said ? Math.max(0, Math.round(now - said.at)) : null,
       version,
-      connections: peer.connections.map(({ peer: other }) => named(other).name),
+      connections: peer.connections.map(({ peer: other }) => named(other).id),
       containers: containers.map((one) => ({
         ...one,
         names: [...new Set(one.addresses.flatMap((ip) => namesAt.get(ip) ?? []))],
@@ -69,7 +69,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
     };
   });
   return {
-    self: mesh.name,
+    self: mesh.id,
     time,
     hosts: hosts.toSorted(inOrder),
     ring: ringView(status, named),
@@ -80,7 +80,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
 
 function eventsIn(reports: readonly Report[], status: RouterStatus, facts: MapFacts): readonly MapEventView[] {
   const { time, now } = facts;
-  const common = { host: status.mesh.name, at: now, description: { events: inSentences(aboutMesh, facts, status) } };
+  const common = { host: status.mesh.id, at: now, description: { events: inSentences(aboutMesh, facts, status) } };
   const events = [common, ...reports].flatMap(({ host, at, description }) =>
     description.events.map(({ ageMs, ...event }) => ({ ...event, host, time: Math.round(time - (now - at) - ageMs) })),
   );
@@ -97,7 +97,7 @@ function flowsIn(reports: readonly Report[], status: RouterStatus, { names }: Ma
     if (flows.size === listedMax) break;
     const key = [flow.from, flow.to, flow.protocol, flow.port].join();
     const [from, to] = [endOf(flow.from), endOf(flow.to)];
-    if (!flows.has(key) && [from.host, to.host, status.mesh.name].includes(host)) flows.set(key, { ...flow, from, to });
+    if (!flows.has(key) && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, { ...flow, from, to });
   }
   return [...flows.values()];
 }
@@ -137,7 +137,7 @@ function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named
     parts: ipam.parts().map(({ start, end, owner, isDisputed, free }) => ({
       first: formatIpv4(start),
       last: formatIpv4(end - 1),
-      owner: owner === undefined ? "" : named(owner).name,
+      owner: owner === undefined ? "" : named(owner).id,
       free,
       disputed: isDisputed,
     })),
@@ -146,5 +146,5 @@ function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named
 
 /** A stable order, so that hosts do not move between refreshes. */
 function inOrder(a: MapHostView, b: MapHostView): number {
-  return a.name < b.name ? -1 : 1;
+  return a.id < b.id ? -1 : 1;
 }

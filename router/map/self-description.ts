@@ -61,14 +61,14 @@ export class SelfDescription {
     const named = namesIn(status);
     const peers = status.datapath.peers.map((peer) => {
       const { path } = peer;
-      const via = path.kind === "relay" ? named(path.via).name : null;
+      const via = path.kind === "relay" ? named(path.via).id : null;
       const routed = facts.routed?.get(peer.key);
       return { ...datapathPeerView(peer, status.datapath, { ...facts, now }, named), via, routed };
     });
     const at = status.datapath.asOf - (status.datapath.process?.answeredMs ?? 0);
-    const rates = this.#count({ at, passed: new Map(peers.map((peer) => [peer.name, passedOf(peer)])) });
+    const rates = this.#count({ at, passed: new Map(peers.map((peer) => [peer.id, passedOf(peer)])) });
     const paths = peers.map((peer): MapPathView => {
-      const { name: to, path: last } = peer;
+      const { id: to, path: last } = peer;
       // As in `weave status`: an idle pair may have found a direct path since its last packet.
       const { path: next, rttMicros } = pathTo(peer);
       const isFound = next === "direct" && last === "relay";

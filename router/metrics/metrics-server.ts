@@ -130,7 +130,7 @@ function labelsText(names: readonly string[], given: Readonly<Record<string, str
   return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
 }
 
-/** A nickname is a user's text. */
+/** A name is a user's text. */
 function escaped(value: string): string {
   return value.replaceAll("\\", "\\\\").replaceAll("\n", "\\n").replaceAll('"', '\\"');
 }

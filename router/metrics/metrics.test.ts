@@ -15,8 +15,8 @@ import type { Reading } from "./reading.ts";
 import { Times } from "./times.ts";
 
 const peerView = (number: number): DatapathPeerView => ({
-  name: `02:00:00:00:00:${String(number).padStart(2, "0")}`,
-  nickname: `h${number}`,
+  id: `02:00:00:00:00:${String(number).padStart(2, "0")}`,
+  name: `h${number}`,
   path: "sleeve",
   via: null,
   why: "the direct path answers",
@@ -93,7 +93,7 @@ test("a distribution has a series for each bound, one for all, and sum and count
 
 test("a scrape has the numbers in base units, with reasons and directions as labels", () => {
   const { text } = metricsText(reading([peerView(1)]));
-  const labels = 'peer="02:00:00:00:00:01",nickname="h1"';
+  const labels = 'peer="02:00:00:00:00:01",name="h1"';
   for (const line of [
     'weave_build_info{version="1.2.3"} 1',
     "weave_uptime_seconds 1.5",
@@ -114,14 +114,14 @@ test("a scrape has the numbers in base units, with reasons and directions as lab
 test("the peers with most traffic have series, and the others are counted", () => {
   const { text } = metricsText(reading(Array.from({ length: peersMax + 5 }, (_, at) => peerView(at))));
   expect(text.split("\n").filter((line) => line.startsWith("weave_peer_rtt_seconds{"))).toHaveLength(peersMax);
-  expect(text).toContain(`nickname="h${peersMax + 4}"`);
-  expect(text).not.toContain('nickname="h0"');
+  expect(text).toContain(`name="h${peersMax + 4}"`);
+  expect(text).not.toContain('name="h0"');
   expect(text).toContain("weave_peers_omitted 5");
 });
 
-test("a nickname of any text stays within its quotes", () => {
-  const { text } = metricsText(reading([{ ...peerView(1), nickname: 'a"b\\c\nd' }]));
-  expect(text.split("\n")).toContain('weave_peer_mtu_bytes{peer="02:00:00:00:00:01",nickname="a\\"b\\\\c\\nd"} 1500');
+test("a name of any text stays within its quotes", () => {
+  const { text } = metricsText(reading([{ ...peerView(1), name: 'a"b\\c\nd' }]));
+  expect(text.split("\n")).toContain('weave_peer_mtu_bytes{peer="02:00:00:00:00:01",name="a\\"b\\\\c\\nd"} 1500');
 });
 
 const inForce = { state: "in-force", trouble: null } as const;

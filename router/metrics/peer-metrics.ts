@@ -8,7 +8,7 @@ import type { Reading } from "./reading.ts";
 export const peersMax = 256;
 
 const paths = ["fast", "sleeve", "relay", "idle", "none"];
-const perPeerLabels = ["peer", "nickname"];
+const perPeerLabels = ["peer", "name"];
 
 export const peerMetrics: readonly Metric<Reading>[] = [
   gauge(
@@ -146,12 +146,12 @@ export const peerMetrics: readonly Metric<Reading>[] = [
 function perPeer(read: (peer: DatapathPeerView) => readonly Sample[]): (reading: Reading) => readonly Sample[] {
   return ({ status }) =>
     shownPeers(status).flatMap((peer) =>
-      read(peer).map(([value, labels]) => [value, { peer: peer.name, nickname: peer.nickname, ...labels }] as const),
+      read(peer).map(([value, labels]) => [value, { peer: peer.id, name: peer.name, ...labels }] as const),
     );
 }
 
 function shownPeers({ datapath }: StatusView): readonly DatapathPeerView[] {
   const traffic = (peer: DatapathPeerView) =>
     peer.bytesIn + peer.bytesOut + (peer.fast?.bytesIn ?? 0) + (peer.fast?.bytesOut ?? 0);
-  return datapath.peers.toSorted((a, b) => traffic(b) - traffic(a) || (a.name < b.name ? -1 : 1)).slice(0, peersMax);
+  return datapath.peers.toSorted((a, b) => traffic(b) - traffic(a) || (a.id < b.id ? -1 : 1)).slice(0, peersMax);
 }

@@ -9,8 +9,8 @@ export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "m
   if (members.recoveryKey === undefined && mesh.meshId !== undefined) return undefined;
   const own = members.hosts.find(({ peer }) => peer === mesh.key);
   if (own?.state === "ejected") {
-    const admin = members.hosts.find(({ peer }) => peer === own.by)?.nickname || "an admin";
-    return `${admin} ejected this host from the mesh. To join again, ${join}. After a mistake, run \`weave host rm --undo ${own.name}\` on ${admin}`;
+    const admin = members.hosts.find(({ peer }) => peer === own.by)?.name || "an admin";
+    return `${admin} ejected this host from the mesh. To join again, ${join}. After a mistake, run \`weave host rm --undo ${own.id}\` on ${admin}`;
   }
   // Only signed records count against a member: any host can send a refusal.
   if (own !== undefined || mesh.refusedAs === undefined) return undefined;

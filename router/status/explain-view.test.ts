@@ -48,10 +48,8 @@ describe("an address", () => {
     });
     const seen = explain(world, 1, held);
     expect(seen.sentence).toMatch(new RegExp(`^${held} was given to a container by h1$`));
-    expect(seen.address).toMatchObject({ holding: "elsewhere", saidUsedBy: [{ nickname: "h1" }] });
-    expect(seen.address?.claims).toMatchObject([
-      { nickname: "h1", self: false, range: expect.stringMatching(/^10\./) },
-    ]);
+    expect(seen.address).toMatchObject({ holding: "elsewhere", saidUsedBy: [{ name: "h1" }] });
+    expect(seen.address?.claims).toMatchObject([{ name: "h1", self: false, range: expect.stringMatching(/^10\./) }]);
     expect(seen.address?.claims[0]?.origin).toMatch(/^first boot gave it to h1$/);
     world.request(world.node(0), { kind: "release", owner: owner("web"), address: undefined });
     world.runFor(1_000);

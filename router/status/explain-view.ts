@@ -6,9 +6,9 @@
 import type { ClaimView, ExplainView, PeerExplainView } from "../../api/diagnosis.ts";
 import { formatCidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { AddressExplanation, ClaimExplanation, Origin, PeerExplanation } from "../../ipam-crdt/ipam-types.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { peerKeyOf } from "./peer-lookup.ts";

@@ -6,7 +6,7 @@ import type { RouterStatus } from "./router-status.ts";
 
 test("an end is known by its name, as a container here, or by the host that owns its address", () => {
   const status = {
-    mesh: { name: "n1", nickname: "h1", peers: new Map([["2", { name: "n2", nickname: "h2" }]]) },
+    mesh: { id: "n1", name: "h1", peers: new Map([["2", { id: "n2", name: "h2" }]]) },
     ipam: {
       owners: [],
       allocations: [],
@@ -17,7 +17,7 @@ test("an end is known by its name, as a container here, or by the host that owns
       }),
     },
   } as unknown as RouterStatus;
-  const web = { owner: "c", services: {}, host: { name: "n3", nickname: "" }, away: false, name: "web.weave.internal" };
+  const web = { owner: "c", services: {}, host: { id: "n3", name: "" }, away: false, name: "web.weave.internal" };
   const container = { id: "c1", addresses: ["10.32.0.1/12"], ipv6: ["fd00::1/64"] } as unknown as ContainerView;
   const host = { ...container, id: "weave:expose", addresses: ["10.32.0.3/12"], ipv6: [] };
   const endOf = endsKnown(status, [{ ...web, addresses: ["10.32.0.2"] }], [container, host]);

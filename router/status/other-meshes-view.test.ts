@@ -1,11 +1,11 @@
 /** Both ends of two joined meshes give the same advice. */
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const id = (byte: number) => new Uint8Array(16).fill(byte);
-const named = (key: PeerKey) => ({ name: `02:${key}`, nickname: key });
+const named = (key: PeerKey) => ({ id: `02:${key}`, name: key });
 
 /** `own` hosts of a mesh, that met `others` at a handshake. */
 function end(
@@ -14,15 +14,15 @@ function end(
   otherByte: number,
   others: readonly string[] | undefined,
 ): RouterStatus {
-  const peers = own.map((nickname) => ({ key: nickname, name: `02:${nickname}`, nickname, reachable: true }));
+  const peers = own.map((name) => ({ key: name, id: `02:${name}`, name, reachable: true }));
   const summary = others && { range: "10.40.0.0/16", hosts: others.length, names: others.slice(0, 8) };
-  const met = { meshId: id(otherByte), summary, peer: "x", name: "02:x", nickname: "x", address: "10.0.0.9:6783" };
+  const met = { meshId: id(otherByte), summary, peer: "x", id: "02:x", name: "x", address: "10.0.0.9:6783" };
   return {
     members: {},
     mesh: {
       key: own[0],
       meshId: Buffer.from(id(byte)).toString("hex"),
-      nickname: own[0],
+      name: own[0],
       peers: new Map(peers.map((one) => [one.key, one])),
       otherMeshes: [{ ...met, metAt: 2_000 }],
     },

@@ -7,14 +7,14 @@
 import type { OtherMeshView, RouterView } from "../../api/status.ts";
 import { formatCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const namesMax = 8;
 
 interface Named {
+  readonly id: string;
   readonly name: string;
-  readonly nickname: string;
 }
 
 /** `now`: of the clock that drives the machines. */
@@ -39,16 +39,15 @@ export function otherMeshesView(
       metMs: null,
     });
   }
-  for (const { meshId, summary, name, nickname, address, metAt } of mesh.otherMeshes) {
+  for (const { meshId, summary, id: hostId, name, address, metAt } of mesh.otherMeshes) {
     const id = toHex(meshId);
     const known = rows.get(id);
     rows.set(id, {
       meshId: id,
       range: known?.range ?? (summary?.range || null),
       hosts: Math.max(known?.hosts ?? 0, summary?.hosts ?? 0) || null,
-      names:
-        summary && summary.names.length > (known?.names.length ?? 0) ? summary.names : (known?.names ?? [nickname]),
-      via: [...(known?.via ?? []), `${nickname || name} at ${address}`],
+      names: summary && summary.names.length > (known?.names.length ?? 0) ? summary.names : (known?.names ?? [name]),
+      via: [...(known?.via ?? []), `${name || hostId} at ${address}`],
       connected: known !== undefined,
       metMs: Math.max(0, Math.round(now - metAt)),
     });
@@ -70,7 +69,7 @@ function ownMesh({ mesh, ipam }: RouterStatus): { readonly id: string; readonly 
   const own = peers.filter(({ key }) => key === mesh.key);
   const others = peers.filter(({ key }) => key !== mesh.key);
   const names = [...own, ...others].map(nameOf);
-  return { id: mesh.meshId ?? "", names: names.length > 0 ? names : [mesh.nickname] };
+  return { id: mesh.meshId ?? "", names: names.length > 0 ? names : [mesh.name] };
 }
 
 /** Both ends count alike, and so name the same mesh. */
@@ -121,7 +120,7 @@ function meshText(id: string, range: string | null, hosts: string): string {
   return `${id.slice(0, 8)}${range === null ? "" : `, range ${range}`}, with ${hosts}`;
 }
 
-/** The nickname where there is one. */
-export function nameOf({ name, nickname }: Named): string {
-  return nickname === "" ? name : nickname;
+/** The name where there is one. */
+export function nameOf({ id, name }: Named): string {
+  return name === "" ? id : name;
 }

@@ -2,10 +2,10 @@
 
 import { apiError } from "../../api/error.ts";
 import { ambiguousHost } from "../../api/host-label.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** By key, name, or a nickname that only one peer has. Peers that are ejected or gone count only if no other peer matches. */
+/** By key, id, or a name that only one peer has. Peers that are ejected or gone count only if no other peer matches. */
 export function peerKeyOf(status: RouterStatus, peer: string): PeerKey {
   const { ipam, members } = status;
   const known = matching(knownHosts(status), peer);
@@ -19,8 +19,8 @@ export function peerKeyOf(status: RouterStatus, peer: string): PeerKey {
   if (matches.length === 1) return only[0];
   throw ambiguousHost(
     peer,
-    matches.map(([key, { name }]) => ({
-      name,
+    matches.map(([key, { id }]) => ({
+      id,
       reachable: isConnected(status, key),
     })),
   );
@@ -30,10 +30,10 @@ export function peerKeyOf(status: RouterStatus, peer: string): PeerKey {
 export function knownHosts({ members, mesh, ipam }: RouterStatus): ReadonlyMap<PeerKey, Called> {
   const known = new Map<PeerKey, Called>();
   for (const key of ipam.disputed.flatMap(({ claimants }) => claimants))
-    known.set(key, { name: key.slice(0, 12), nickname: "" });
-  for (const { peer, name, nickname } of members.hosts) known.set(peer, { name, nickname });
-  for (const { key, name, nickname } of ipam.owners) known.set(key, { name, nickname });
-  for (const { key, name, nickname } of mesh.peers.values()) known.set(key, { name, nickname });
+    known.set(key, { id: key.slice(0, 12), name: "" });
+  for (const { peer, id, name } of members.hosts) known.set(peer, { id, name });
+  for (const { key, id, name } of ipam.owners) known.set(key, { id, name });
+  for (const { key, id, name } of mesh.peers.values()) known.set(key, { id, name });
   return known;
 }
 
@@ -43,10 +43,10 @@ export function isConnected({ mesh }: RouterStatus, key: PeerKey): boolean {
   return key === mesh.key || (peer?.reachable === true && !peer.stale);
 }
 
-type Called = { readonly name: string; readonly nickname: string };
+type Called = { readonly id: string; readonly name: string };
 
 function matching(known: ReadonlyMap<PeerKey, Called>, peer: string): readonly (readonly [PeerKey, Called])[] {
   const text = peer.toLowerCase();
-  const exact = [...known].filter(([key, { name }]) => name === text || (text.length >= 12 && key.startsWith(text)));
-  return exact.length > 0 ? exact : [...known].filter(([, { nickname }]) => nickname === peer);
+  const exact = [...known].filter(([key, { id }]) => id === text || (text.length >= 12 && key.startsWith(text)));
+  return exact.length > 0 ? exact : [...known].filter(([, { name }]) => name === peer);
 }

@@ -13,7 +13,7 @@ function warningsOf(links: readonly string[], relayKbits: number | undefined): r
     mesh: { key: "a", peers },
     datapath: { relayKbits },
   } as unknown as RouterStatus;
-  return relayWarnings(status, (key) => ({ name: key, nickname: `h-${key}` }));
+  return relayWarnings(status, (key) => ({ id: key, name: `h-${key}` }));
 }
 
 test("the warning names the hosts that are separated", () => {

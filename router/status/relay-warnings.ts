@@ -1,5 +1,5 @@
 /** Warns if this host does not relay, but is the only connection between other hosts. Pure, O(links) with `--relay off`. */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { nameOf } from "./other-meshes-view.ts";
 import type { RouterStatus } from "./router-status.ts";
 

@@ -22,9 +22,9 @@ import type {
 import { version } from "../../api/version.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, isLoopback } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../datapath/datapath-types.ts";
 import type { FastPathCounters } from "../../datapath/kernel/fast-path-entries.ts";
 import type { PortDrops } from "../../host/spoof.ts";
@@ -75,8 +75,8 @@ export function statusView(status: RouterStatus, facts: ShellFacts): StatusView 
 }
 
 export interface Named {
+  readonly id: string;
   readonly name: string;
-  readonly nickname: string;
 }
 
 /** An unknown peer is shown by the beginning of its key. */
@@ -85,7 +85,7 @@ export function namesIn(status: RouterStatus): (key: PeerKey) => Named {
   return (key) => {
     const peer = status.mesh.peers.get(key);
     const owner = owners.get(key) ?? status.ipam.remembered.get(key);
-    return { name: peer?.name ?? owner?.name ?? key.slice(0, 12), nickname: peer?.nickname ?? owner?.nickname ?? "" };
+    return { id: peer?.id ?? owner?.id ?? key.slice(0, 12), name: peer?.name ?? owner?.name ?? "" };
   };
 }
 
@@ -132,8 +132,8 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
   return {
     version,
     protocol: { min: mesh.protocolMin, max: mesh.protocolMax },
+    id: mesh.id,
     name: mesh.name,
-    nickname: mesh.nickname,
     key: mesh.key,
     pid: facts.pid,
     uptimeMs: facts.uptimeMs,
@@ -204,8 +204,8 @@ function forgeryTexts(status: RouterStatus): readonly string[] {
 function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): PeerView[] {
   return [...mesh.peers.values()]
     .map((peer) => ({
+      id: peer.id,
       name: peer.name,
-      nickname: peer.nickname,
       key: peer.key,
       self: peer.key === mesh.key,
       reachable: peer.reachable || peer.key === mesh.key,
@@ -217,7 +217,7 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
         outbound,
       })),
     }))
-    .sort((a, b) => Number(b.self) - Number(a.self) || compare(a.nickname, b.nickname) || compare(a.name, b.name));
+    .sort((a, b) => Number(b.self) - Number(a.self) || compare(a.name, b.name) || compare(a.id, b.id));
 }
 
 function connectionView(
@@ -227,15 +227,15 @@ function connectionView(
 ): ConnectionView {
   const { peer, reason, failedAt } = connection;
   // The topology soon forgets a host that is gone.
-  const called = connection.name === undefined && peer !== undefined ? ipam.remembered.get(peer) : connection;
+  const called = connection.id === undefined && peer !== undefined ? ipam.remembered.get(peer) : connection;
   const overlay = datapath.peers.find(({ key }) => key === peer);
   const isFallback = overlay?.candidates.some(({ state, blocked }) => state === "in-use" && blocked !== undefined);
   return {
     remote: connection.address,
     outbound: connection.outbound,
     state: connection.state,
+    id: called?.id ?? null,
     name: called?.name ?? null,
-    nickname: called?.nickname ?? null,
     encrypted: mesh.encrypted,
     oneWay: connection.oneWay ?? false,
     translated: connection.translated ?? false,
@@ -294,7 +294,7 @@ function ipamView(
     allocated: ipam.allocations.reduce((sum, allocation) => sum + allocation.addresses.length, 0),
     otherMeshes,
     disputed: ipam.disputed.map(({ first, last }) => `${formatIpv4(first)}-${formatIpv4(last)}`),
-    owners: owners.sort((a, b) => Number(b.self) - Number(a.self) || compare(a.nickname, b.nickname)),
+    owners: owners.sort((a, b) => Number(b.self) - Number(a.self) || compare(a.name, b.name)),
   };
 }
 
@@ -438,8 +438,8 @@ function pathOf(peer: DatapathPeerStatus): DatapathPeerView["path"] {
   return peer.path.kind === "relay" ? "relay" : "sleeve";
 }
 
-export function shown({ name, nickname }: Named): string {
-  return nickname || name;
+export function shown({ id, name }: Named): string {
+  return name || id;
 }
 
 function compare(a: string, b: string): number {

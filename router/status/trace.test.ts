@@ -1,6 +1,6 @@
 /** The path to a host in the states that users meet. */
 import { expect, test } from "vitest";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { PathCandidate } from "../../datapath/datapath-types.ts";
 import type { RouterStatus } from "./router-status.ts";
 import { traceView } from "./trace.ts";
@@ -10,11 +10,11 @@ const candidate = (kind: PathCandidate["kind"], state: PathCandidate["state"], w
 const noFast = candidate("fast", "unavailable", "not here");
 
 function statusWith(candidates: readonly PathCandidate[] | undefined, link?: object): RouterStatus {
-  const peer = (key: string, nickname: string, links: readonly string[]) => ({
-    name: `02:00:00:00:00:0${key}`,
-    nickname,
+  const peer = (key: string, name: string, links: readonly string[]) => ({
+    id: `02:00:00:00:00:0${key}`,
+    name,
     key,
-    reachable: nickname !== "h4",
+    reachable: name !== "h4",
     connections: links.map((other) => ({ peer: other })),
   });
   const peers = [peer("1", "h1", ["2"]), peer("2", "h2", ["1", "3"]), peer("3", "h3", ["2"]), peer("4", "h4", [])];

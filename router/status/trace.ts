@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TraceView } from "../../api/diagnosis.ts";
 import { pathTo } from "../../api/host-path.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { RouterStatus } from "./router-status.ts";
 import { datapathPeerView, namesIn, reasonOf, shown } from "./status-view.ts";

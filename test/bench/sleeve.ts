@@ -77,7 +77,7 @@ async function launch(ground: Ground, index: number, program: string, words: rea
   const { host } = ground.hosts[index] as Host;
   const folder = folderOf(ground, index);
   mkdirSync(folder, { recursive: true });
-  const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--nickname=h${index + 1}`];
+  const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--name=h${index + 1}`];
   const quiet = ["--metrics-addr="];
   await ground.start(
     host,

@@ -224,7 +224,7 @@ test("a new controller ejects a deleted node, which comes back with a new key", 
   await kubectl("--namespace=weave", "patch", "deployment/weave-controller", `--patch=${JSON.stringify(patch)}`);
   await kubectl("--namespace=weave", "rollout", "status", "deployment/weave-controller", "--timeout=120s");
   const isOwner = async () =>
-    (await statusOf<IpamView>("ipam")).owners.some(({ nickname, addresses }) => nickname === "h3" && addresses > 0);
+    (await statusOf<IpamView>("ipam")).owners.some(({ name, addresses }) => name === "h3" && addresses > 0);
   expect(await isOwner()).toBe(true);
   await kubectl("delete", "node", "h3");
   await until(async () => !(await isOwner()), { what: "its addresses", timeoutMs: 120_000, everyMs: 2_000 });
@@ -238,7 +238,7 @@ test("a new controller ejects a deleted node, which comes back with a new key", 
   const { spec } = await get<{ readonly spec: { readonly clusterIP: string } }>("service", "web");
   for (const { metadata } of await webPods()) await askAll(`${spec.clusterIP}:${servicePort}`, metadata.name);
   const { members } = await statusOf<MembersView>("members");
-  expect(members.filter(({ nickname }) => nickname === "h3").map(({ state }) => state)).toEqual(["member", "ejected"]);
+  expect(members.filter(({ name }) => name === "h3").map(({ state }) => state)).toEqual(["member", "ejected"]);
 });
 
 describe("beside MetalLB", () => metalLbTests(running));

@@ -102,7 +102,7 @@ test("the API server calls a webhook behind a NAT", async () => {
 test("packets take the fast path within a site, and go directly and encrypted between sites", async () => {
   const pathsAre = async () => {
     const { peers } = await across.statusOf<DatapathView>("datapath", "h3");
-    const paths = peers.map(({ nickname, path }) => `${nickname} ${path}`).toSorted();
+    const paths = peers.map(({ name, path }) => `${name} ${path}`).toSorted();
     return paths.join();
   };
   const [from, to] = [await podOn("h3"), await podOn("h2")];

@@ -60,7 +60,7 @@ export async function rebootNode(cluster: Cluster): Promise<void> {
     await apply([isolation(meanwhile)]);
     const isMissed = async () =>
       !(await askRouter<StatusView>(cluster, "h1", "status")).connections.some(
-        ({ nickname, state }) => nickname === rebooted && state === "established",
+        ({ name, state }) => name === rebooted && state === "established",
       );
     await until(isMissed, { ...patience, what: `h1 to lose its connection to ${rebooted}` });
   });

@@ -32,7 +32,7 @@ export class FaultyHost {
   /** Has power. Its router may be dead. */
   isUp = false;
   /** The name of its identity, known once its router answered. */
-  peerName = "";
+  hostId = "";
   /** The most that a process of it was seen to have in memory, in MB. */
   readonly memoryMb: Record<ProcessKind, number> = { router: 0, datapath: 0 };
 
@@ -57,16 +57,14 @@ export class FaultyHost {
     try {
       await startRouter(this.#lab, this.host);
       await awaitRouter(this.#lab, this.host, performance.now() + startMsMax);
-      this.peerName = (await this.client(startMsMax).call("GET /v1/status")).router.name;
+      this.hostId = (await this.client(startMsMax).call("GET /v1/status")).router.id;
     } catch (error) {
       this.#ledger.violation(`the router of ${this.host.name} did not come up: ${(error as Error).message}`);
       return;
     }
     this.#struck.clear();
     [this.#expected.router] = await processesOf(this.host, "router");
-    this.#ledger.note(
-      `${this.host.name} is ready as ${this.peerName} after ${Math.round(performance.now() - since)} ms`,
-    );
+    this.#ledger.note(`${this.host.name} is ready as ${this.hostId} after ${Math.round(performance.now() - since)} ms`);
   }
 
   async kill(kind: ProcessKind): Promise<void> {

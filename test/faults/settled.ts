@@ -73,8 +73,8 @@ async function notConnected(hosts: readonly FaultyHost[], isFullMesh: boolean): 
       const own = peers.find(({ self }) => self);
       const others = hosts.filter((other) => other !== host);
       return others.flatMap((other) => {
-        const seen = peers.find(({ name }) => name === other.peerName);
-        const isLinked = own?.connections.some(({ name }) => name === other.peerName) === true;
+        const seen = peers.find(({ id }) => id === other.hostId);
+        const isLinked = own?.connections.some(({ id }) => id === other.hostId) === true;
         if (seen?.reachable === true && !seen.stale && (!isFullMesh || isLinked)) return [];
         const how = seen === undefined ? "does not know" : seen.stale ? "has as stale" : "has no way or connection to";
         return [`${host.host.name} ${how} ${other.host.name}`];
@@ -104,11 +104,11 @@ async function notAgreed(hosts: readonly FaultyHost[], ledger: Ledger): Promise<
     }
     if (ipam.state !== "ready") missing.push(`${name} is ${ipam.state}: ${ipam.detail}`);
     if (ipam.disputed.length > 0) missing.push(`${name} says that ${ipam.disputed.join()} is disputed`);
-    const shares = ipam.owners.map((owner) => `${owner.name} ${owner.addresses} ${owner.used}`).toSorted();
+    const shares = ipam.owners.map((owner) => `${owner.id} ${owner.addresses} ${owner.used}`).toSorted();
     rings.add(`${ipam.meshId} ${shares.join(", ")}`);
     for (const owner of ipam.owners) {
-      const which = hosts.find(({ peerName }) => peerName === owner.name);
-      if (which === undefined) missing.push(`${name} says that ${owner.name}, which is gone, has ${owner.addresses}`);
+      const which = hosts.find(({ hostId }) => hostId === owner.id);
+      if (which === undefined) missing.push(`${name} says that ${owner.id}, which is gone, has ${owner.addresses}`);
     }
     missing.push(...leaksOf(host, ledger, listed, ipam.allocated));
   }

@@ -96,7 +96,7 @@ export class Strikes {
   async #losePower(host: FaultyHost, { kind, forMs }: Strike): Promise<void> {
     const { lab, loads, witnesses } = this.#deps;
     const load = loads[host.number - 1] as ContainerLoad;
-    const before = host.peerName;
+    const before = host.hostId;
     const power = host.losePower();
     // Do not wait before `loseAll`: an attach that fails now would drop its container without notifying the router.
     const [, lost] = await Promise.all([witnesses.end(host.number), load.loseAll()]);

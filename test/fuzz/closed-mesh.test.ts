@@ -1,7 +1,7 @@
 /** Messages of a member, an ejected host and a dismissed admin to a closed mesh's admin: a router without its shell. */
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { keyBytes } from "../../base/peer-name.ts";
+import { keyBytes } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { payloadBytesMax } from "../../crypto/handshake.ts";
@@ -49,7 +49,7 @@ class Victim {
   constructor() {
     this.router = this.#launch({ found: recoveryKey, unixMs: startMs });
     this.pass(100);
-    for (const { key: peer } of [hostile, other]) this.request({ kind: "admit", peer, nickname: "" });
+    for (const { key: peer } of [hostile, other]) this.request({ kind: "admit", peer, name: "" });
   }
 
   restart(): void {
@@ -70,7 +70,7 @@ class Victim {
   }
 
   eject({ key: peer }: Identity): void {
-    this.request({ kind: "eject", peer, nickname: "", releaseSeconds: 0 });
+    this.request({ kind: "eject", peer, name: "", releaseSeconds: 0 });
   }
 
   connect(identity: Identity, credentials?: Uint8Array) {
@@ -155,14 +155,14 @@ function statementBy(author: Identity, statement: Statement) {
 }
 
 function statementAbout({ key: peer }: Identity): Statement {
-  return admissionOf({ peer, nickname: "" }, 0);
+  return admissionOf({ peer, name: "" }, 0);
 }
 
 /** `hostile` connects, and claims to be the neighbour of these hosts. */
 function connectWith(victim: Victim, neighbours: readonly Identity[]) {
   const { member, send } = victim.connect(hostile);
   const links = [{ peer: hostile.key, remote: "192.0.2.1", outbound: false }];
-  const facts = { nickname: "", port: 6_783, withdrawn: false, incarnation: 1, version: 1, links };
+  const facts = { name: "", port: 6_783, withdrawn: false, incarnation: 1, version: 1, links };
   const records = neighbours.map(
     ({ seed, publicKey }, i) => signPeerRecord(crypto, seed, { ...facts, publicKey, shortId: i + 1 }).bytes,
   );

@@ -4,7 +4,7 @@
  * drive it.
  */
 import { utf8Encode } from "../../base/bytes.ts";
-import { type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { Handshake, type HandshakeOutput } from "../../crypto/handshake.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
@@ -66,7 +66,7 @@ export class Member {
     this.#random = random;
     this.#identity = identity;
     const bootNonce = random.bytes(8);
-    const facts = { nickname: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, mesh: undefined };
+    const facts = { name: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, mesh: undefined };
     const payload = encodeHello({ ...facts, credentials, bootNonce, connectionNonce: random.bytes(8) });
     const versions = { versionMin: 1, versionMax: 2, meshId: new Uint8Array(0) };
     const secrets = password ? [password] : [];
@@ -161,7 +161,7 @@ export class Member {
     const random = this.#random;
     const numbers = { shortId: random.uint32(), incarnation: 1 + this.#told, version: 1 + randomBelow(random, 9) };
     const { publicKey, seed } = this.#identity;
-    const content = { publicKey, nickname: "hostile", port, withdrawn: false, links, ...numbers };
+    const content = { publicKey, name: "hostile", port, withdrawn: false, links, ...numbers };
     const { bytes } = signRecord(crypto, seed, content);
     return encodeTopologyDelta({ records: [bytes], patches: [] });
   }

@@ -66,7 +66,7 @@ test("all options of a launch can be values, but for those that the pods decide"
     "ipalloc-init",
     "kubernetes",
     "log-file",
-    "nickname",
+    "name",
     "no-host-address",
     "password-file",
     "port-mapping",

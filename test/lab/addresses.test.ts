@@ -25,7 +25,7 @@ const patienceMs = 60_000;
 /** A router's view of the ring: the mesh id, the owners' shares, and the disputes. */
 async function ringOf(lab: Lab, host: string): Promise<string> {
   const { owners, disputed, meshId } = (await clientOf(hostNamed(lab, host)).call("GET /v1/status")).ipam;
-  const shares = owners.map(({ name, addresses, share }) => `${name} ${addresses} ${share}`).toSorted();
+  const shares = owners.map(({ id, addresses, share }) => `${id} ${addresses} ${share}`).toSorted();
   return JSON.stringify({ meshId, shares, disputed });
 }
 
@@ -60,7 +60,7 @@ const client = (host: string) => clientOf(hostNamed(lab, host));
 const weave = (host: string, ...args: string[]) =>
   labRun({ lab: mesh.name, member: host, command: "weave", args }, { timeoutMs: patienceMs });
 const share = async (host: string, of: string) =>
-  (await client(host).call("GET /v1/status")).ipam.owners.find(({ nickname }) => nickname === of)?.addresses ?? 0;
+  (await client(host).call("GET /v1/status")).ipam.owners.find(({ name }) => name === of)?.addresses ?? 0;
 
 describe("a mesh of 4 hosts and 4,096 addresses", () => {
   const allocated = async (host: string, container: string) => {

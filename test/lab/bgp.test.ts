@@ -154,7 +154,7 @@ describe("a bridged mesh behind two hosts", () => {
     const [gateway = "", standby = ""] = await until(
       async () => {
         const { routes } = await lab.client("h1").call("GET /v1/routes");
-        return routes.map(({ state }) => state).join() === "active,standby" && routes.map(({ host }) => host.nickname);
+        return routes.map(({ state }) => state).join() === "active,standby" && routes.map(({ host }) => host.name);
       },
       { what: "a gateway and a standby" },
     );

@@ -182,8 +182,8 @@ describe("launch", () => {
   });
 
   test("returns when the router is ready, and its supervisor starts it again", async () => {
-    const launched = await json<StatusView>("launch", "--open", "h2", "--nickname=first");
-    expect(launched.router).toMatchObject({ nickname: "first", encryption: false, port: 6783, mtu: 1376 });
+    const launched = await json<StatusView>("launch", "--open", "h2", "--name=first");
+    expect(launched.router).toMatchObject({ name: "first", encryption: false, port: 6783, mtu: 1376 });
     const { router } = await json<StatusView>("status");
     expect(router.pid).toBe(launched.router.pid);
     process.kill(router.pid, "SIGKILL");
@@ -194,7 +194,7 @@ describe("launch", () => {
       },
       { what: "the supervisor to start the router again" },
     );
-    expect(again).toMatchObject({ nickname: "first", name: router.name });
+    expect(again).toMatchObject({ name: "first", id: router.id });
     expect(again.pid).not.toBe(router.pid);
   });
 });
@@ -277,7 +277,7 @@ describe("status, report, logs and version", () => {
     const text = await done("status");
     expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/12/);
     expect(text).toMatch(/^h2 .* direct +NO /m);
-    expect(await done("host", "ls")).toMatch(new RegExp(`^first +${whole.router.name}`, "m"));
+    expect(await done("host", "ls")).toMatch(new RegExp(`^first +${whole.router.id}`, "m"));
     const views: Readonly<Record<string, readonly string[]>> = {
       peers: ["first", "h2", "10.99.0.2"],
       connections: ["10.99.0.2", "established", "unencrypted", "h2"],
@@ -298,7 +298,7 @@ describe("status, report, logs and version", () => {
 
   test("a report holds all of it, and no secret", async () => {
     const report = JSON.parse(await done("report", "--json")) as ReportView;
-    expect(report.status.router.nickname).toBe("first");
+    expect(report.status.router.name).toBe("first");
     expect(report.options["password"]).toBe(false);
     expect(report.containers.length).toBe(1);
     expect(Object.keys(report.events)).toContain("connection-up");
@@ -344,25 +344,25 @@ describe("set", () => {
     await othersRemembered(async () => [await mesh.client("h1").call("GET /v1/status")]);
     const ping = await startPing(mesh, "h1c1", "h2c1");
     const exposed = await mesh.ok("h1", "weave", "expose");
-    expect(await json("set", "nickname=second")).toEqual({ restarted: true });
+    expect(await json("set", "name=second")).toEqual({ restarted: true });
     const lookUp = (name: string) => mesh.ok("h2c1", "dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`);
     await expect.poll(() => Promise.all(["h1", "second"].map(lookUp)), { timeout: 30_000 }).toEqual(["", exposed]);
     await mesh.ok("h1", "weave", "hide");
-    const [{ nickname, pid }, text] = [await router(), await stored()];
-    expect(nickname).toBe("second");
-    expect(text).toMatch(/^nickname = second$.*^# mine$/ms);
-    expect(await done("set")).toMatch(/^nickname +second /m);
+    const [{ name, pid }, text] = [await router(), await stored()];
+    expect(name).toBe("second");
+    expect(text).toMatch(/^name = second$.*^# mine$/ms);
+    expect(await done("set")).toMatch(/^name +second /m);
 
     for (const wrong of ["mtu=12", "identity=keep", "state-dir=/var/lib/weave/other"])
       expect(await statusOf("h1", "set", wrong), wrong).toBe(2);
     expect((await router()).pid).toBe(pid);
     // Only the router knows that its mesh is open.
-    const refused = await on("h1", "set", "nickname=third", "open=false");
+    const refused = await on("h1", "set", "name=third", "open=false");
     expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining("previous settings") });
-    expect([(await router()).nickname, await stored()]).toEqual(["second", text]);
+    expect([(await router()).name, await stored()]).toEqual(["second", text]);
 
-    await json("set", "--default", "nickname");
-    expect((await router()).nickname).toBe("h1");
+    await json("set", "--default", "name");
+    expect((await router()).name).toBe("h1");
     expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
   });
 });
@@ -390,10 +390,10 @@ describe("stop, launch and reset", () => {
       "h1",
       "sh",
       "-c",
-      "printf 'open = true\\nmtu = 1200\\nnickname = fromfile\\npeers = h2\\n' >/etc/weave/weave.conf",
+      "printf 'open = true\\nmtu = 1200\\nname = fromfile\\npeers = h2\\n' >/etc/weave/weave.conf",
     );
-    const launched = await json<StatusView>("launch", "--nickname=fromflag");
-    expect(launched.router).toMatchObject({ name: router.name, nickname: "fromflag", mtu: 1200 });
+    const launched = await json<StatusView>("launch", "--name=fromflag");
+    expect(launched.router).toMatchObject({ id: router.id, name: "fromflag", mtu: 1200 });
     expect(launched.targets.map(({ target }) => target)).toEqual(["h2"]);
     expect(await address()).toEqual(before);
     expect((await done("attach", blue)).trim()).toBe(before?.[0]?.split("/")[0]);
@@ -420,7 +420,7 @@ describe("stop, launch and reset", () => {
     expect(await json("reset", "--force")).toMatchObject({ wasRunning: false });
     // As new: another identity, and the mesh's ring.
     const launched = await json<StatusView>("launch", "--open", "h2");
-    expect(launched.router).toMatchObject({ nickname: "h1", mtu: 1376 });
+    expect(launched.router).toMatchObject({ name: "h1", mtu: 1376 });
     expect((await done("attach", blue)).trim()).toMatch(/^10\.\d+\.\d+\.\d+$/);
   });
 });

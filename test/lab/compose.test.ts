@@ -176,7 +176,7 @@ async function webIsOn(asked: string, host: string): Promise<void> {
     return (
       names
         .filter(isWeb)
-        .map((one) => one.host.nickname)
+        .map((one) => one.host.name)
         .join() === host
     );
   };

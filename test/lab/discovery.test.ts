@@ -114,7 +114,7 @@ test("DDS participants find those of their own network, by a group that only the
           .map(
             ({ network, hosts: all }) =>
               `${network}: ${all
-                .map(({ nickname }) => nickname)
+                .map(({ name }) => name)
                 .sort()
                 .join(",")}`,
           );

@@ -148,7 +148,7 @@ test("a container reaches the DNS server of a host that is not exposed, and noth
   await send("h2", server, "last");
   await service.printed("last");
   expect(service.stdout()).not.toContain("intruder");
-  const mac = (await lab.json<StatusView>("h2", "status")).router.name;
+  const mac = (await lab.json<StatusView>("h2", "status")).router.id;
   expect(await lab.ok("h2c1", "ip", "neighbour", "show", server)).toContain(mac);
 });
 
@@ -173,7 +173,7 @@ test("another program can have port 53 of all addresses, and its NAT does not ta
 });
 
 test("the DNS server answers neither the underlay nor containers of other hosts", async () => {
-  const { name: mac } = (await lab.json<StatusView>("h1", "status")).router;
+  const { id: mac } = (await lab.json<StatusView>("h1", "status")).router;
   await lab.ok("h3c1", "ip", "neighbour", "replace", server, "lladdr", mac, "dev", "ethwe");
   // The local route of h3 would take the question.
   await lab.ok("h3", "ip", "route", "add", server, "via", "10.99.0.1", "table", "7");

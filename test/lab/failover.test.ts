@@ -14,7 +14,7 @@ const outageMsMax = 3 * 5_000;
 // Asked often, so not through the command.
 const peerOf = async (host: string, peer: string) => {
   const { peers } = (await lab.client(host).call("GET /v1/status")).datapath;
-  return peers.find(({ nickname }) => nickname === peer);
+  return peers.find(({ name }) => name === peer);
 };
 
 const pathBecomes = (path: string) =>
@@ -27,7 +27,7 @@ const pathBecomes = (path: string) =>
   );
 
 const connectionTo = async (host: string, peer: string) =>
-  (await lab.client(host).call("GET /v1/status")).connections.filter(({ nickname }) => nickname === peer);
+  (await lab.client(host).call("GET /v1/status")).connections.filter(({ name }) => name === peer);
 
 /** The reason that `weave trace PEER` gives for the direct path's state. */
 async function whyOf(host: string, peer: string): Promise<string> {
@@ -46,7 +46,7 @@ const bothSay = (atH1: RegExp, atH2: RegExp) =>
 /** Whether `host` still announces its connection to `peer`. */
 async function isLinked(host: string, peer: string): Promise<boolean> {
   const peers = (await lab.client(host).call("GET /v1/status")).peers;
-  return peers.some(({ self, connections }) => self && connections.some(({ nickname }) => nickname === peer));
+  return peers.some(({ self, connections }) => self && connections.some(({ name }) => name === peer));
 }
 
 const addressOfH1 = { ip: "10.99.0.1", ip6: "fd99::1" };

@@ -92,7 +92,7 @@ let cutsMade = 0;
 
 export async function peerOf(lab: MeshLab, host: string, peer: string) {
   const { peers } = (await lab.client(host).call("GET /v1/status")).datapath;
-  return peers.find(({ nickname }) => nickname === peer);
+  return peers.find(({ name }) => name === peer);
 }
 
 export function pathBecomes(lab: MeshLab, path: string, ...pairs: readonly (readonly [string, string])[]) {

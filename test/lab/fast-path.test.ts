@@ -212,7 +212,7 @@ describe("a mesh without encryption", () => {
 
     // A host with another port: the router updates the kernel.
     await lab.ok("h4", "weave", "stop");
-    const launch = ["launch", "--open", "--foreground", "--port=7000", "--nickname=h4", `${addressOf(lab, "h1")}:6783`];
+    const launch = ["launch", "--open", "--foreground", "--port=7000", "--name=h4", `${addressOf(lab, "h1")}:6783`];
     const router = lab.start("h4", "weave", ...launch);
     await lab.ok("h4", "weave", "status", "--ready", "--wait", "60");
     const anotherPort = (from: string) => connects(from, addressOf(lab, "h4"), 7_000);

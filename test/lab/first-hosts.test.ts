@@ -32,7 +32,7 @@ test("the admin is reset only by force; after a refused token the right one work
   await lab.ok("h1", "weave", "invite", "--cancel", id);
   expect(await lab.exec("h2", "weave", "join", token)).toMatchObject(failure(3, "in a mesh already"));
   await lab.ok("h2", "weave", "reset");
-  expect(await lab.exec("h2", "weave", "join", "--nickname=office", token)).toMatchObject(failure(5, "cancelled"));
+  expect(await lab.exec("h2", "weave", "join", "--name=office", token)).toMatchObject(failure(5, "cancelled"));
 
   expect(await lab.exec("h1", "weave", "reset")).toMatchObject(failure(5, "the only admin"));
   expect(await lab.ok("h1", "weave", "reset", "--force")).toContain("weave recover");

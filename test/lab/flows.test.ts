@@ -17,8 +17,8 @@ const bytes = 1_000;
 /** With IP's and UDP's headers. */
 const packetBytes = bytes + 28;
 
-const nameOf = async (lab: MeshLab, host: string) =>
-  (await lab.json<readonly PeerView[]>(host, "status", "peers")).find(({ self }) => self)?.name;
+const idOf = async (lab: MeshLab, host: string) =>
+  (await lab.json<readonly PeerView[]>(host, "status", "peers")).find(({ self }) => self)?.id;
 
 /** The flow as a host reports it, once `isWhole` is true. */
 function flowTo(lab: MeshLab, host: string, address: string, port: number, isWhole: (flow: FlowView) => boolean) {
@@ -58,8 +58,8 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
       expect(flow.packetsOut).toBeLessThanOrEqual(datagrams);
       if (!isJoined) expect([flow.packetsOut, flow.bytesOut]).toEqual([datagrams, datagrams * packetBytes]);
       expect(flow).toMatchObject({
-        from: { address: lab.address("h1c1"), name: expect.stringContaining("h1c1"), host: await nameOf(lab, "h1") },
-        to: { name: expect.stringContaining(to), host: await nameOf(lab, to.slice(0, 2)) },
+        from: { address: lab.address("h1c1"), name: expect.stringContaining("h1c1"), host: await idOf(lab, "h1") },
+        to: { name: expect.stringContaining(to), host: await idOf(lab, to.slice(0, 2)) },
         protocol: "udp",
         bytesIn: 0,
         verdict: "unjudged",

@@ -22,12 +22,12 @@ describe("a mesh of three hosts", () => {
     await lab.ok("h1", "weave", "status", "--wait", "20");
     await lab.ok("h1c1", "ping", "-c3", "-i0.1", lab.address("h2c1"));
     const { status, answer } = await trace("h2");
-    expect(answer).toMatchObject({ reachable: true, path: "sleeve", to: { nickname: "h2" } });
+    expect(answer).toMatchObject({ reachable: true, path: "sleeve", to: { name: "h2" } });
     expect(answer.candidates.map(({ path }) => path)).toEqual(["fast", "sleeve", "relay"]);
     expect(status).toBe(0);
     const traffic = async () => {
       const { answer: datapath } = await ask<DatapathView>("status", "datapath");
-      const h2 = datapath.peers.find(({ nickname }) => nickname === "h2");
+      const h2 = datapath.peers.find(({ name }) => name === "h2");
       return (
         h2 !== undefined &&
         h2.framesIn >= 3 &&
@@ -48,8 +48,8 @@ describe("a mesh of three hosts", () => {
       { what: "times of allocations and round trips" },
     );
     expect(text).toContain("weave_ready 1");
-    expect(text).toMatch(/weave_peer_path\{[^}]*nickname="h2",path="sleeve"\} 1/);
-    expect(text).toMatch(/weave_peer_frames_total\{[^}]*nickname="h2",direction="out"\} [1-9]/);
+    expect(text).toMatch(/weave_peer_path\{[^}]*name="h2",path="sleeve"\} 1/);
+    expect(text).toMatch(/weave_peer_frames_total\{[^}]*name="h2",direction="out"\} [1-9]/);
   });
 
   const sleeveOf = ({ candidates }: TraceView) => candidates.find(({ path }) => path === "sleeve");

@@ -48,7 +48,7 @@ test("inside a host, weave speaks to that host's router", async () => {
   const { stdout, stderr, status } = await inside("h2", "weave", "status", "connections", "--json");
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   const connections = JSON.parse(stdout) as ConnectionView[];
-  expect(connections.map((connection) => connection.nickname ?? "").toSorted((a, b) => a.localeCompare(b))).toEqual([
+  expect(connections.map((connection) => connection.name ?? "").toSorted((a, b) => a.localeCompare(b))).toEqual([
     "h1",
     "h3",
   ]);

@@ -81,7 +81,7 @@ async function reaches(from: string, to: string): Promise<void> {
 
 async function connection(host: string, peer: string) {
   const { connections } = await lab.client(host).call("GET /v1/status");
-  return connections.find(({ nickname, state }) => nickname === peer && state === "established");
+  return connections.find(({ name, state }) => name === peer && state === "established");
 }
 
 beforeAll(async () => {
@@ -151,7 +151,7 @@ test("with the right password and the company's CA, containers reach each other 
   await reaches("h3c1", "h4c1");
   await reaches("h4c1", "h2c1");
   const { peers } = await lab.client("h4").call("GET /v1/status");
-  expect(peers.find(({ nickname }) => nickname === "h2")?.underlay).toBe("10.99.0.2:6783");
+  expect(peers.find(({ name }) => name === "h2")?.underlay).toBe("10.99.0.2:6783");
   expect(await sh("h5", "curl -sk --noproxy '*' https://10.99.0.1")).toBe("site for 10.99.0.5");
 });
 

@@ -79,7 +79,7 @@ describe.runIf(isFull)("a host whose state is lost", () => {
     const state = join(hostNamed(await readLab(lab.name), "h2").folder, "state");
     for (const entry of await readdir(state)) await rm(join(state, entry), { recursive: true });
     const targets = ["h1", "h3", "h4"].map(underlayOf);
-    await lab.ok("h2", "weave", "launch", "--open", "--nickname=h2", "--restart-window=5", ...targets);
+    await lab.ok("h2", "weave", "launch", "--open", "--name=h2", "--restart-window=5", ...targets);
     const warned = await until(
       async () => (await lab.json<StatusView>("h2", "status")).router.warnings.find((text) => text.includes(address)),
       { ...patient, what: "h2 to say what it found on its container" },
@@ -88,11 +88,11 @@ describe.runIf(isFull)("a host whose state is lost", () => {
 
     const twice = await lab.exec("h1", "weave", "rmpeer", "h2", "unknown");
     expect(twice).toMatchObject({ status: 5, stderr: expect.stringMatching(/PEER_UNKNOWN(.*\n)*.*PEER_AMBIGUOUS/) });
-    await until(async () => (await lab.exec("h1", "weave", "rmpeer", old.name)).status === 0, {
+    await until(async () => (await lab.exec("h1", "weave", "rmpeer", old.id)).status === 0, {
       ...patient,
       what: "h1 to remove the old h2",
     });
-    expect((await lab.ok("h1", "weave", "rmpeer", old.name)).trim()).toBe(`took over 0 addresses of ${old.name}`);
+    expect((await lab.ok("h1", "weave", "rmpeer", old.id)).trim()).toBe(`took over 0 addresses of ${old.id}`);
     await until(
       async () => {
         const { answer } = await explain("h2", address);
@@ -110,7 +110,7 @@ describe.runIf(isFull)("a host whose state is lost", () => {
     expect(seen.sentence).toMatch(/was given to a container by h2$/);
     expect(seen.address?.claims[0]?.origin).toMatch(/h1 gave it to h2$/);
     await until(() => reaches("h1c1", address), { ...patient, what: "h1c1 to reach it" });
-    expect((await explain("h3", old.name)).answer.peer?.addresses).toBe(0);
+    expect((await explain("h3", old.id)).answer.peer?.addresses).toBe(0);
     expect((await lab.exec("h1", "weave", "ipam", "unknown")).status).toBe(4);
   });
 });
@@ -137,7 +137,7 @@ describe("hosts launched apart", () => {
         "weave",
         "launch",
         "--open",
-        `--nickname=${host}`,
+        `--name=${host}`,
         `--ipalloc-range=${range}`,
         "--ipalloc-init=consensus=2",
         ...peers,
@@ -156,9 +156,9 @@ describe("hosts launched apart", () => {
   });
 
   test("with a ring each are told both meshes and the way out at both ends, and go on", async () => {
-    await lab.ok("h3", "weave", "launch", "--open", "--nickname=h3", underlayOf("h1"));
+    await lab.ok("h3", "weave", "launch", "--open", "--name=h3", underlayOf("h1"));
     await attach("h3");
-    await lab.ok("h4", "weave", "launch", "--open", "--nickname=h4", "--ipalloc-range=10.40.0.0/16");
+    await lab.ok("h4", "weave", "launch", "--open", "--name=h4", "--ipalloc-range=10.40.0.0/16");
     expect(withoutPrefix((await attach("h4")).addresses[0])).toMatch(/^10\.40\./);
     const pings = await pingAllPairs(lab, ["h1c1", "h2c1"]);
     await lab.ok("h4", "weave", "connect", underlayOf("h1"));

@@ -20,7 +20,7 @@ beforeAll(() => writeFile(file, bytes));
 afterAll(() => rm(file, { force: true }));
 
 async function connection(host: string, peer: string): Promise<ConnectionView | undefined> {
-  return (await lab.client(host).call("GET /v1/status")).connections.find(({ nickname }) => nickname === peer);
+  return (await lab.client(host).call("GET /v1/status")).connections.find(({ name }) => name === peer);
 }
 
 const mtuBecomes = (mtu: number) =>
@@ -43,7 +43,7 @@ test("hosts connect, containers talk over the sleeve and a relay, and nothing ha
   // The packet thread reports its paths once a second.
   const wayToH3 = async () => {
     const { peers } = (await lab.client("h1").call("GET /v1/status")).datapath;
-    return peers.find(({ nickname }) => nickname === "h3")?.path;
+    return peers.find(({ name }) => name === "h3")?.path;
   };
   await until(async () => (await wayToH3()) === "relay", { what: "the relay to be told", timeoutMs: 3_000 });
 });

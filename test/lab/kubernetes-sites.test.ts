@@ -46,7 +46,7 @@ beforeAll(async () => {
     everyMs: 500,
   });
   for (const host of hosts) {
-    const flags = [`--nickname=${host}`, `--join=${token}`, `--fast-path=trusted=${siteNetwork}`];
+    const flags = [`--name=${host}`, `--join=${token}`, `--fast-path=trusted=${siteNetwork}`];
     const variables = [`WEAVE_KUBE_SERVER=${server}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${join(folder, host)}`];
     lab.start(host, "env", ...variables, "weave", "launch", "--foreground", "--kubernetes=primary", ...flags);
   }
@@ -84,7 +84,6 @@ test("the server reaches each node at its address on the mesh, as the API server
 });
 
 test("only packets within a site take the fast path, although both sites have the trusted network", async () => {
-  const paths = async () =>
-    (await statusOf("h3")).datapath.peers.map(({ nickname, path }) => `${nickname} ${path}`).toSorted();
+  const paths = async () => (await statusOf("h3")).datapath.peers.map(({ name, path }) => `${name} ${path}`).toSorted();
   await expect.poll(paths, patient).toEqual(["h1 fast", "h2 sleeve", "h4 sleeve"]);
 });

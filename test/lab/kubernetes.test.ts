@@ -51,7 +51,7 @@ async function createNode(host: string): Promise<void> {
 
 async function ownedBy(host: string, asSeenBy: string): Promise<number> {
   const { owners } = await lab.json<IpamView>(asSeenBy, "status", "ipam");
-  return owners.find(({ nickname }) => nickname === host)?.addresses ?? 0;
+  return owners.find(({ name }) => name === host)?.addresses ?? 0;
 }
 
 /** The path of the container that a host's pod is. */
@@ -67,7 +67,7 @@ function startController(host: string): LabProgram {
 
 function launch(host: string, ...more: string[]): LabProgram {
   const variables = [`WEAVE_KUBE_SERVER=${server}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${join(folder, host)}`];
-  const flags = ["--foreground", `--nickname=${host}`, `--join=${token}`, "--fast-path=trusted=10.99.0.0/24"];
+  const flags = ["--foreground", `--name=${host}`, `--join=${token}`, "--fast-path=trusted=10.99.0.0/24"];
   return lab.start(host, "env", ...variables, "weave", "launch", ...flags, ...more);
 }
 
@@ -80,7 +80,7 @@ async function startRouter(host: string, role = "primary"): Promise<void> {
 /** The states of all keys that the host had, as h1 knows them. */
 async function statesOf(host: string): Promise<readonly string[]> {
   const { members } = await lab.json<MembersView>("h1", "host", "ls");
-  return members.filter(({ nickname }) => nickname === host).map(({ state }) => state);
+  return members.filter(({ name }) => name === host).map(({ state }) => state);
 }
 
 async function soon(what: string, holds: () => Promise<boolean>): Promise<void> {
@@ -229,7 +229,7 @@ test("a controller on another host ejects a node that was deleted meanwhile, and
   await soon("h1 to reach the pod", () => reaches("h1", pod));
   await soon("the kernel to carry its packets", async () => {
     const { connections } = await lab.json<StatusView>("h1", "status");
-    return connections.some(({ nickname, path }) => nickname === "h3" && path === "fast");
+    return connections.some(({ name, path }) => name === "h3" && path === "fast");
   });
   const owned = (await ownedBy("h3", "h1")) + (await ownedBy("weave-controller", "h1"));
   await ask("DELETE", "/api/v1/nodes/h3");

@@ -26,7 +26,7 @@ describe("a line of 3 hosts", () => {
     await expect
       .poll(async () => ((await datapath("h2")).totals["relayed"] ?? 0) - before, { timeout: 10_000 })
       .toBeGreaterThanOrEqual(40);
-    const toH3 = (await datapath("h1")).peers.find((peer) => peer.nickname === "h3");
+    const toH3 = (await datapath("h1")).peers.find((peer) => peer.name === "h3");
     expect(toH3).toMatchObject({ path: "relay", via: "h2" });
     expect(await lab.ok("h1", "weave", "status", "datapath")).toMatch(/h3 +relayed via h2/);
     expect((await lab.exec("h1", "ping", "-n", "-c1", "-W1", "10.99.0.3")).status).toBe(1);
@@ -82,7 +82,7 @@ describe("a triangle of 3 hosts", () => {
   test("while the ways around change a broadcast never arrives twice", async () => {
     const connectionToH3 = async () => {
       const connections = await lab.json<ConnectionView[]>("h1", "status", "connections");
-      return connections.find((one) => one.nickname === "h3" && one.state === "established");
+      return connections.find((one) => one.name === "h3" && one.state === "established");
     };
     await neverTwice(lab, async (arriving) => {
       await lab.lab("cut", "h3", "h1", "--one-way");

@@ -34,7 +34,7 @@ test("top shows a stream to another host, and capture its packets as the contain
     const [line = ""] = (await lab.ok("h1", "weave", "top", "--count", "1", "--json")).split("\n");
     return (JSON.parse(line) as readonly PeerRate[]).find((one) => one.path === "direct" && one.outPerSecond > 10_000);
   };
-  expect((await until(busiest, { what: "the stream" })).nickname).toBe("h2");
+  expect((await until(busiest, { what: "the stream" })).name).toBe("h2");
   const file = `${folder}/packets`;
   const { id } = (await lab.json<readonly { readonly id: string }[]>("h1", "ps"))[0] as { readonly id: string };
   const capture = lab.start("h1", "weave", "capture", id, "icmp", "--write", file);
@@ -83,7 +83,7 @@ test("a report has everything but secrets, also where the program nft crashes", 
   for (const name of ["report.json", "doctor.txt", "router.log", "host/nftables.txt"]) expect(list).toContain(name);
   const everything = (await run("tar", ["-xzOf", archive], { timeoutMs: 30_000 })).stdout;
   const phrase = (await lab.ok("h1", "cat", "/var/lib/weave/recovery-phrase")).trim();
-  expect(everything).toContain('"nickname": "h1"');
+  expect(everything).toContain('"name": "h1"');
   const file = (await run("tar", ["-xzOf", archive, "--wildcards", "*/host/nftables.json"])).stdout;
   expect(JSON.parse(file)).toMatchObject({
     chains: expect.arrayContaining([{ table: flowTable, name: expect.any(String), base: expect.anything() }]),

@@ -6,8 +6,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3, encrypt: true });
 
-const hostIn = ({ hosts }: MapView, nickname: string) =>
-  hosts.find((host) => host.nickname === nickname) as MapHostView;
+const hostIn = ({ hosts }: MapView, name: string) => hosts.find((host) => host.name === name) as MapHostView;
 
 test("who looks at one host sees containers, paths and rates of all, and the ring", async () => {
   const stream = lab.start("h2c1", "ping", "-i0.01", "-s1000", lab.address("h3c1"));
@@ -17,31 +16,31 @@ test("who looks at one host sees containers, paths and rates of all, and the rin
   const map = await until(
     async () => {
       const view = await client.call("GET /v1/map");
-      const path = hostIn(view, "h2").paths.find(({ to }) => to === hostIn(view, "h3").name);
+      const path = hostIn(view, "h2").paths.find(({ to }) => to === hostIn(view, "h3").id);
       return (path?.bytesOutPerSecond ?? 0) > 50_000 && view;
     },
     { what: "h1 to know of the stream from h2 to h3", everyMs: 1_000 },
   );
   await stream.stop();
-  expect(map.self).toBe(hostIn(map, "h1").name);
-  for (const [at, nickname] of ["h1", "h2", "h3"].entries()) {
-    const host = hostIn(map, nickname);
+  expect(map.self).toBe(hostIn(map, "h1").id);
+  for (const [at, name] of ["h1", "h2", "h3"].entries()) {
+    const host = hostIn(map, name);
     expect(host.connections).toHaveLength(2);
-    expect(host.containers.flatMap(({ addresses }) => addresses)).toContain(lab.address(`${nickname}c1`));
+    expect(host.containers.flatMap(({ addresses }) => addresses)).toContain(lab.address(`${name}c1`));
     expect(host.state).toBe(at === 0 ? "self" : "reachable");
   }
-  const path = hostIn(map, "h2").paths.find(({ to }) => to === hostIn(map, "h3").name);
+  const path = hostIn(map, "h2").paths.find(({ to }) => to === hostIn(map, "h3").id);
   expect(path).toMatchObject({ path: "sleeve", encrypted: true, loss: 0, why: expect.stringMatching(/\w/) });
   const parts = map.ring?.parts ?? [];
   expect([parts[0]?.first, parts.at(-1)?.last]).toEqual(["10.32.0.0", "10.47.255.255"]);
-  expect(new Set(parts.map(({ owner }) => owner))).toEqual(new Set(map.hosts.map(({ name }) => name)));
+  expect(new Set(parts.map(({ owner }) => owner))).toEqual(new Set(map.hosts.map(({ id }) => id)));
 });
 
 test("a cut between two other hosts is told by an event, without asking again and again", async () => {
   const client = lab.client("h1");
   const wayOf = async () => {
     const view = await client.call("GET /v1/map");
-    return hostIn(view, "h2").paths.find(({ to }) => to === hostIn(view, "h3").name)?.path;
+    return hostIn(view, "h2").paths.find(({ to }) => to === hostIn(view, "h3").id)?.path;
   };
   await until(async () => (await wayOf()) === "sleeve", { what: "h1 to know the way from h2 to h3" });
   const events = lab.start("h1", "weave", "events", "--json");

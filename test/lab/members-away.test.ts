@@ -16,8 +16,7 @@ const withPhrase = (host: string, command: string) => lab.exec(host, "sh", "-c",
 const membersOf = (host: string) => lab.client(host).call("GET /v1/members");
 
 async function expectStates(host: string, states: string): Promise<void> {
-  const shown = async () =>
-    (await membersOf(host)).members.map(({ nickname, state }) => `${nickname} ${state}`).join(", ");
+  const shown = async () => (await membersOf(host)).members.map(({ name, state }) => `${name} ${state}`).join(", ");
   await expect.poll(shown, { timeout: 60_000, interval: 200 }).toBe(states);
 }
 
@@ -70,18 +69,18 @@ test("a new recovery phrase loses no packet; a host that was away warns until it
 test("the ejected host joins again as a new one, and gets addresses from the ring of the earlier admins", async () => {
   await weave("h1", "reset", "--force");
   const { token } = await lab.json<{ token: string }>("h3", "invite");
-  await weave("h1", "launch", "--nickname=h5", `--join=${token}`);
+  await weave("h1", "launch", "--name=h5", `--join=${token}`);
   await expectStates("h1", "h3 admin, h2 member, h4 member, h5 member, h1 ejected");
   await weave("h1", "expose");
   const pings = async () => (await lab.exec("h1", "ping", "-c1", "-W1", lab.address("h2c1"))).status === 0;
   await until(pings, { what: "the new host to reach h2c1" });
 });
 
-test("a host cannot escape its ejection by taking the nickname of another one", async () => {
+test("a host cannot escape its ejection by taking the name of another one", async () => {
   await weave("h1", "stop");
-  await weave("h1", "launch", "--nickname=h2");
+  await weave("h1", "launch", "--name=h2");
   const namesakes = async () =>
-    (await lab.client("h3").call("GET /v1/status")).peers.filter(({ nickname }) => nickname === "h2");
+    (await lab.client("h3").call("GET /v1/status")).peers.filter(({ name }) => name === "h2");
   await until(async () => (await namesakes()).length === 2, { what: "h3 to know two hosts as h2" });
   await weave("h3", "host", "rm", "h5");
   await expectStates("h3", "h3 admin, h2 member, h4 member, h1 ejected, h5 ejected");

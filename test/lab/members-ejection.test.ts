@@ -39,9 +39,9 @@ test("hosts behind different NATs join with a token each", async () => {
     const container = `/run/netns/${lab.containers().find(({ name }) => name === `${host}c1`)?.netns}`;
     await lab.ok(host, "weave", "reset", "--force");
     const token = await invite();
-    await lab.ok(host, "weave", "launch", `--nickname=${host}`, `--join=${token}`);
+    await lab.ok(host, "weave", "launch", `--name=${host}`, `--join=${token}`);
     await attach(host, container);
-    if (host === "h4") Object.assign(h4, { name: (await statusOf(host)).router.name, token, container });
+    if (host === "h4") Object.assign(h4, { name: (await statusOf(host)).router.id, token, container });
   }
   await reach(lab, "h2c1", "h3c1");
   for (const to of theirContainers) await reach(lab, "h4c1", to);
@@ -56,7 +56,7 @@ test("an ejection ends direct paths and the TCP fallback, and members forget the
   for (const host of members) {
     const { peers, datapath } = await statusOf(host);
     const { hosts } = await lab.client(host).call("GET /v1/map");
-    expect([...peers, ...datapath.peers, ...hosts].map(({ name }) => name)).not.toContain(h4.name);
+    expect([...peers, ...datapath.peers, ...hosts].map(({ id }) => id)).not.toContain(h4.name);
     expect(await namesAt(host)).not.toContain("h4c1");
   }
   await reach(lab, "h2c1", "h3c1");
@@ -88,7 +88,7 @@ test("old session keys work only at a member that has not heard yet, and not thr
   for (const host of ["h1", "h3"]) await lab.lab("cut", "h4", host);
   const isRelayed = async () => {
     await reach(lab, "h4c1", "h1c1");
-    return (await statusOf("h4")).datapath.peers.some(({ nickname, via }) => nickname === "h1" && via?.includes("h2"));
+    return (await statusOf("h4")).datapath.peers.some(({ name, via }) => name === "h1" && via?.includes("h2"));
   };
   await until(isRelayed, { what: "h2 to relay" });
   // Without their routers both datapath processes keep their sessions.
@@ -116,7 +116,7 @@ test("neither a restart nor its disk from before the ejection brings it back", a
 });
 
 test("its addresses rest, and return with --now although the admin reaches no other host", async () => {
-  const owner = async () => (await statusOf("h1")).ipam.owners.find(({ name }) => name === h4.name);
+  const owner = async () => (await statusOf("h1")).ipam.owners.find(({ id }) => id === h4.name);
   expect(await owner()).toMatchObject({ ejected: true });
   for (const host of ["h2", "h3"]) await lab.lab("kill", host);
   await lab.ok("h1", "weave", "host", "rm", "--now", h4.name);
@@ -125,7 +125,7 @@ test("its addresses rest, and return with --now although the admin reaches no ot
 
 test("a new key does not get in with the old token, but with a new one", async () => {
   await lab.ok("h4", "weave", "reset", "--force");
-  const refused = await lab.exec("h4", "weave", "launch", "--nickname=h4", `--join=${h4.token}`);
+  const refused = await lab.exec("h4", "weave", "launch", "--name=h4", `--join=${h4.token}`);
   expect(refused).toMatchObject({ status: 5, stderr: expect.stringContaining("expired, cancelled or used") });
   const reason = await exclusion();
   expect(reason).toContain("expired, cancelled or used");

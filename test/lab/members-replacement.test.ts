@@ -69,7 +69,7 @@ describe("a closed mesh", () => {
 
   async function allAgreeOn(states: string): Promise<void> {
     const statesAt = async (host: string) =>
-      (await lab.client(host).call("GET /v1/members")).members.map(({ nickname, state }) => `${nickname} ${state}`);
+      (await lab.client(host).call("GET /v1/members")).members.map(({ name, state }) => `${name} ${state}`);
     for (const host of hosts)
       await until(async () => (await statesAt(host)).toSorted().join(", ") === states, {
         what: `${host}: ${states}`,

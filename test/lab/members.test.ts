@@ -12,7 +12,7 @@ import { capture, captured, macOf } from "./tap-capture.ts";
 const lab = meshLab({ hosts: 4, encrypt: true });
 const membersOf = (host: string) => lab.json<MembersView>(host, "host", "ls");
 const stateOf = async (host: string, about: string) =>
-  (await membersOf(host)).members.find(({ nickname }) => nickname === about)?.state;
+  (await membersOf(host)).members.find(({ name }) => name === about)?.state;
 const pings = async (from: string, to: string) =>
   (await lab.exec(from, "ping", "-c1", "-W1", lab.address(to))).status === 0;
 
@@ -20,7 +20,7 @@ test("h1 is the admin, and all hosts know the same members", async () => {
   for (const host of ["h1", "h2", "h3", "h4"]) {
     const { mesh, admin, members } = await membersOf(host);
     expect([mesh, admin]).toEqual(["closed", host === "h1"]);
-    expect(members.map(({ nickname, state }) => `${nickname} ${state}`)).toEqual([
+    expect(members.map(({ name, state }) => `${name} ${state}`)).toEqual([
       "h1 admin",
       "h2 member",
       "h3 member",
@@ -51,7 +51,7 @@ test("only an admin invites; a token for one host admits one host, through a mem
   expect(refused.stderr).toContain("run the command on h1");
   await lab.ok("h4", "weave", "reset", "--force");
   const { token } = await lab.json<InvitationView & { token: string }>("h1", "invite", "--address=10.99.0.2");
-  await lab.ok("h4", "weave", "launch", "--nickname=h4", `--join=${token}`);
+  await lab.ok("h4", "weave", "launch", "--name=h4", `--join=${token}`);
   await until(async () => (await stateOf("h3", "h4")) === "member", { what: "h4 to be a member again" });
   expect(await stateOf("h4", "h1")).toBe("admin");
   expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 1)).toEqual([]);
@@ -60,13 +60,10 @@ test("only an admin invites; a token for one host admits one host, through a mem
 test("an ejected host is refused within seconds, also after a restart, and other hosts do not notice", async () => {
   const since = performance.now();
   await lab.ok("h1", "weave", "host", "rm", "h3");
-  await until(
-    async () => !(await lab.client("h2").call("GET /v1/status")).peers.some(({ nickname }) => nickname === "h3"),
-    {
-      what: "h2 to forget h3",
-      everyMs: 50,
-    },
-  );
+  await until(async () => !(await lab.client("h2").call("GET /v1/status")).peers.some(({ name }) => name === "h3"), {
+    what: "h2 to forget h3",
+    everyMs: 50,
+  });
   console.info(`h2 refused h3 ${Math.round(performance.now() - since)} ms after the ejection`);
   await until(async () => !(await pings("h1c1", "h3c1")), { what: "h1c1 to lose h3c1" });
   await lab.ok("h1c1", "ping", "-c1", "-W5", lab.address("h2c1"));
@@ -98,7 +95,7 @@ test("a host deletes its token when it has joined, and starts again without it",
   const words = ["--uses=2", "--network=robots", "--ephemeral", "--address=10.99.0.2"];
   const { token } = await lab.json<{ token: string }>("h1", "invite", ...words);
   await lab.ok("h4", "sh", "-c", 'echo "$0" >/etc/weave/token', token);
-  const launch = () => lab.ok("h4", "weave", "launch", "--nickname=robot", "--join=/etc/weave/token");
+  const launch = () => lab.ok("h4", "weave", "launch", "--name=robot", "--join=/etc/weave/token");
   expect(await launch()).toContain("weave attach --network robots");
   await until(async () => !(await hasFile("h4", "/etc/weave/token")), { what: "the token to be deleted" });
   await lab.ok("h4", "weave", "stop");
@@ -133,7 +130,7 @@ test("a confined host has containers and names in its network, and refuses all o
   ])
     expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave invite --network/);
   // An address outside the mesh is on the default network, so an approval does not help.
-  await lab.ok("h1", "weave", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.name);
+  await lab.ok("h1", "weave", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.id);
   await until(async () => (await lab.client("h4").call("GET /v1/names")).approvals.length > 0, {
     what: "the approval",
   });

@@ -142,8 +142,8 @@ export async function awaitListeners(
   await until(
     async () => {
       const view = await lab.client(host).call("GET /v1/multicast");
-      const found = view.groups.find((one) => one.group === group)?.hosts.map(({ nickname }) => nickname) ?? [];
-      const others = view.unfiltered.map((one) => one.host.nickname);
+      const found = view.groups.find((one) => one.group === group)?.hosts.map(({ name }) => name) ?? [];
+      const others = view.unfiltered.map((one) => one.host.name);
       return found.toSorted().join() === listeners.join() && others.toSorted().join() === unfiltered.join();
     },
     { what: `${host} to know the listeners [${listeners.join()}] of ${group}`, everyMs: 200 },

@@ -35,9 +35,7 @@ async function wayBetween(from: Host, to: Host): Promise<Way> {
   if (path !== "sleeve") return "none";
   if (candidates.some(({ state, why }) => state === "in-use" && why.includes("(TCP)"))) return "TCP";
   const connections = (await client.call("GET /v1/status")).connections;
-  return connections.some(({ nickname, state }) => nickname === to.name && state === "established")
-    ? "direct"
-    : "punched";
+  return connections.some(({ name, state }) => name === to.name && state === "established") ? "direct" : "punched";
 }
 
 /**
@@ -54,7 +52,7 @@ function mayBeDirect(a: NatKind, b: NatKind): boolean {
 /** Whether no link leads from a host to any other. */
 async function seesNoPeer({ name }: Host): Promise<boolean> {
   const peers = (await lab.client(name).call("GET /v1/status")).peers;
-  return peers.every(({ nickname, reachable }) => nickname === name || !reachable);
+  return peers.every((peer) => peer.name === name || !peer.reachable);
 }
 
 /** Every two of them; where kinds come twice, every kind with every kind once. */
@@ -121,7 +119,7 @@ test("every two containers reach each other, and directly where their NATs let t
 test("who cannot be dialled is told at both ends", async () => {
   const oneWayOf = async (at: string, peer: string) => {
     const connections = (await lab.client(at).call("GET /v1/status")).connections;
-    return connections.find(({ nickname, state: now }) => nickname === peer && now === "established")?.oneWay;
+    return connections.find(({ name, state: now }) => name === peer && now === "established")?.oneWay;
   };
   const open = hosts[0] as Host;
   for (const { name, kind } of hosts.slice(1)) {

@@ -113,8 +113,8 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the pods of our manifest
     const status = JSON.parse(
       await lab.ok("h1", "podman", "exec", "router", "weave", "status", "--json"),
     ) as StatusView;
-    expect(status.router.nickname).toBe("h1");
-    expect(status.connections).toContainEqual(expect.objectContaining({ state: "established", nickname: "h2" }));
+    expect(status.router.name).toBe("h1");
+    expect(status.connections).toContainEqual(expect.objectContaining({ state: "established", name: "h2" }));
   });
 
   const replace = async (node: Node, name: string) => {

@@ -25,7 +25,7 @@ test.each(["PCP", "NAT-PMP", "UPnP"] as const)(
   async (protocol) => {
     await homes.startGateway("h1", protocol, "deny 6783 0.0.0.0/0 6783");
     for (const host of ["h2", "h1"]) await homes.sh(host, "weave reset --force");
-    const invited = await homes.sh("h1", "weave launch --port-mapping --nickname h1; weave invite; weave status");
+    const invited = await homes.sh("h1", "weave launch --port-mapping --name h1; weave invite; weave status");
     expect(invited).toMatch(new RegExp(`11.0.0.1:(?!6783)\\d+, by ${protocol}`));
     expect(invited).not.toContain("no public IPv4");
     await homes.sh("h2", /weave join weave-\S+/.exec(invited)?.[0] ?? "false");

@@ -17,12 +17,12 @@ async function lose(host: string): Promise<void> {
   await weave(host, "reset", "--force");
 }
 
-async function expectConnectedTo(nickname: string): Promise<void> {
+async function expectConnectedTo(name: string): Promise<void> {
   for (const host of [home, office]) {
     const status = () => lab.client(host).call("GET /v1/status");
     const isConnected = async () =>
-      (await status()).connections.some((one) => one.nickname === nickname && one.state === "established");
-    await until(isConnected, { what: `${host} to connect to ${nickname}`, everyMs: 250 });
+      (await status()).connections.some((one) => one.name === name && one.state === "established");
+    await until(isConnected, { what: `${host} to connect to ${name}`, everyMs: 250 });
     expect(await weave(host, "status")).not.toMatch(/invitation|admit/);
   }
 }
@@ -40,7 +40,7 @@ test("at the old address the token is enough, also if a member that does not kno
   const { token, warning } = await invite();
   expect(warning).toMatch(/only 192\.168\.1\.2:6783.*weave connect ADDRESS/s);
   await lab.lab("cut", "h1", home);
-  const joining = lab.start("h1", "weave", "join", "--nickname=second", token);
+  const joining = lab.start("h1", "weave", "join", "--name=second", token);
   const wasDialled = async () =>
     (
       await lab.exec(
@@ -62,12 +62,12 @@ test("at a new address the members connect to it", async () => {
   await lose("h1");
   await weave(home, "host", "rm", "second");
   for (const host of [home, office]) await weave(host, "connect", "--replace", "10.99.0.4");
-  await weave("h4", "join", "--nickname=third", (await invite()).token);
+  await weave("h4", "join", "--name=third", (await invite()).token);
   await expectConnectedTo("third");
 });
 
 test("then the tokens of the admin behind the NAT lead to the public host", async () => {
   const { token, warning } = await invite();
   expect(warning).toBe("");
-  await weave("h1", "join", "--nickname=fourth", token);
+  await weave("h1", "join", "--name=fourth", token);
 });

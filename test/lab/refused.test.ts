@@ -43,9 +43,7 @@ async function showsRefusal(host: string, other: string, code: string): Promise<
 async function meshStandsAlone(): Promise<void> {
   for (const host of mesh) {
     const { connections, peers } = await lab.client(host).call("GET /v1/status");
-    const established = connections
-      .filter(({ state }) => state === "established")
-      .map(({ nickname }) => nickname ?? "");
+    const established = connections.filter(({ state }) => state === "established").map(({ name }) => name ?? "");
     expect(established.toSorted((a, b) => a.localeCompare(b))).toEqual(mesh.filter((other) => other !== host));
     expect(peers.filter(({ reachable }) => reachable).length).toBe(mesh.length);
   }
@@ -54,8 +52,8 @@ async function meshStandsAlone(): Promise<void> {
 test("another password, or none, is refused with the reason at both ends", async () => {
   await writeFile(join((await hostOf("h4")).folder, "etc/password"), "not that of the others");
   await Promise.all([
-    lab.ok("h4", "weave", "launch", "--nickname=h4", "--password-file=/etc/weave/password", addressOf("h1")),
-    lab.ok("h5", "weave", "launch", "--open", "--nickname=h5", addressOf("h1")),
+    lab.ok("h4", "weave", "launch", "--name=h4", "--password-file=/etc/weave/password", addressOf("h1")),
+    lab.ok("h5", "weave", "launch", "--open", "--name=h5", addressOf("h1")),
   ]);
   for (const [stranger, code] of [
     ["h4", "wrong-password"],
@@ -94,7 +92,7 @@ test("a host that started its own mesh with the password joins by the advice", a
 });
 
 describe("a copy of h3's state directory on another host", () => {
-  const launch = ["weave", "launch", "--nickname=h5", "--password-file=/etc/weave/password"];
+  const launch = ["weave", "launch", "--name=h5", "--password-file=/etc/weave/password"];
   const fencedAt = async (host: string) => (await lab.client(host).call("GET /v1/status")).router.fenced;
 
   test("does not start without a word on its identity", async () => {
@@ -137,7 +135,7 @@ describe("a copy of h3's state directory on another host", () => {
     await lab.ok("h5", ...launch, "--identity=new", addressOf("h1"));
     const joined = async () =>
       (await lab.client("h1").call("GET /v1/status")).connections.some(
-        ({ nickname, state }) => nickname === "h5" && state === "established",
+        ({ name, state }) => name === "h5" && state === "established",
       );
     await until(joined, { what: "h5 to join" });
     await lab.lab("kill", "h3");

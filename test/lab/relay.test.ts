@@ -33,9 +33,9 @@ beforeAll(async () => {
 const delay = (relay: string, ms: number) =>
   labSetLine({ lab: mesh.name, from: "h1", to: relay, oneWay: false }, { delayUs: 1_000 * ms });
 
-async function peerOf(host: string, nickname: string): Promise<DatapathPeerView | undefined> {
+async function peerOf(host: string, name: string): Promise<DatapathPeerView | undefined> {
   const { peers } = (await clientOf(hostNamed(lab, host)).call("GET /v1/status")).datapath;
-  return peers.find((peer) => peer.nickname === nickname);
+  return peers.find((peer) => peer.name === name);
 }
 
 /** Both ends choose for themselves. */

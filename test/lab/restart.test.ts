@@ -45,7 +45,7 @@ test("no ping is lost while each of 3 routers is killed and started again 10 s l
     await lab.lab("kill", host);
     // Its peers notice, and keep their state for it.
     const isStale = async () =>
-      (await other.call("GET /v1/status")).peers.some(({ nickname, stale }) => nickname === host && stale);
+      (await other.call("GET /v1/status")).peers.some(({ name, stale }) => name === host && stale);
     await until(isStale, { what: `${host} to be stale` });
     await sleep(downMs - (performance.now() - killedAt));
     await lab.lab("start", host);

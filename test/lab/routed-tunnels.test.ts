@@ -35,11 +35,11 @@ const outer = { ipip: "ip protocol 4", vxlan: "udp dport 6785" } as const;
 const flags = ["--mode=routed", "--fast-path=trusted=10.99.0.0/16"];
 const lab = meshLab({ hosts: 2, encrypt: true, words: flags.map((flag) => `--flag=${flag}`) });
 const pair = ["h1", "h2"] as const;
-let peerName = "";
+let hostId = "";
 
 beforeAll(async () => {
   await moveToOwnSegment(lab, "h2");
-  peerName = (await peerOf(lab, "h1", "h2"))?.name ?? "";
+  hostId = (await peerOf(lab, "h1", "h2"))?.id ?? "";
 });
 
 /** With packets of the containers' MTU. */
@@ -80,7 +80,7 @@ packet = ip(17 if tunnel == "vxlan" else 4, source, destination, body)
 socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW).sendto(packet, (destination, 0))`;
 
 async function forge(tunnel: Tunnel, netns: string, source: string, destination = addressOf(lab, "h2")) {
-  const words = [tunnel, source, destination, peerName, lab.address("h1c1"), lab.address("h2c1")];
+  const words = [tunnel, source, destination, hostId, lab.address("h1c1"), lab.address("h2c1")];
   await run("python3", ["-c", forger, ...words], { netns });
 }
 

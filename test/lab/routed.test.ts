@@ -79,8 +79,8 @@ describe("a mesh that routes, without a password", () => {
     await until(
       async () => {
         const { hosts } = await client.call("GET /v1/map");
-        const [from, to] = ["h1", "h3"].map((name) => hosts.find(({ nickname }) => nickname === name));
-        const way = from?.paths.find((path) => path.to === to?.name);
+        const [from, to] = ["h1", "h3"].map((name) => hosts.find((host) => host.name === name));
+        const way = from?.paths.find((path) => path.to === to?.id);
         return (
           way?.path === "fast" && [way.bytesInPerSecond, way.bytesOutPerSecond].every((rate) => (rate ?? 0) > 20_000)
         );

@@ -34,7 +34,7 @@ function attach(container: string, ...options: string[]): Promise<string> {
 
 async function states(host: string, network: string): Promise<string> {
   const { routes } = await lab.client(host).call("GET /v1/routes");
-  return routes.flatMap((one) => (one.network === network ? `${one.host.nickname} ${one.state}` : [])).join(", ");
+  return routes.flatMap((one) => (one.network === network ? `${one.host.name} ${one.state}` : [])).join(", ");
 }
 
 function statesBecome(host: string, network: string, wanted: string): Promise<boolean> {

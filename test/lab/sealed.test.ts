@@ -154,7 +154,7 @@ describe("a relay between 3 hosts in a line", () => {
     const { sender, receiver } = await sendMarker(lab, marker);
     expect(await foundInRelay(windows)).toBe(0);
     const peers = (await lab.json<DatapathView>("h1", "status", "datapath")).peers;
-    expect(peers.find(({ nickname }) => nickname === "h3")).toMatchObject({
+    expect(peers.find(({ name }) => name === "h3")).toMatchObject({
       path: "relay",
       via: expect.stringContaining("h2"),
     });

@@ -12,7 +12,7 @@ describe("with a round trip of 5 s", () => {
     await lab.ok("h1", "weave", "host", "rm", "h2");
     const { token } = await lab.json<{ token: string }>("h1", "invite");
     await lab.lab("delay", "h1", "h2", "2500ms");
-    await lab.ok("h2", "weave", "join", "--nickname=far", token);
+    await lab.ok("h2", "weave", "join", "--name=far", token);
     expect(await lab.ok("h2", "weave", "expose")).toMatch(/^10\./);
     await until(async () => (await lab.exec("h2", "weave", "trace", "h1")).status === 0, { what: "a path" });
     expect(await lab.exec("h2", "weave", "trace", "h1c1")).toMatchObject({ status: 0 });
@@ -87,7 +87,7 @@ describe.each([
     const { router, datapath } = await lab.client("h3").call("GET /v1/status");
     const pids = [router.pid, datapath.pid as number];
     const isGone = async () =>
-      !(await lab.client(sender).call("GET /v1/status")).peers.some((one) => one.name === router.name && one.reachable);
+      !(await lab.client(sender).call("GET /v1/status")).peers.some((one) => one.id === router.id && one.reachable);
     const since = performance.now();
     for (const pid of pids) process.kill(pid, "SIGSTOP");
     try {

@@ -43,7 +43,7 @@ test("a copy of h2 that starts first withdraws its names, and gets one new ident
   await lab.ok("h3", "weave", "reset", "--force");
   await lab.lab("kill", "h2");
   await cp(stateOf("h2"), stateOf("h3"), { recursive: true });
-  await lab.ok("h3", "weave", "launch", "--identity=keep", "--nickname=h2", "10.99.0.1");
+  await lab.ok("h3", "weave", "launch", "--identity=keep", "--name=h2", "10.99.0.1");
   await finds("h1c1", "h2c1", "");
   await lab.lab("start", "h2");
   for (const host of ["h2", "h3"])
@@ -53,9 +53,9 @@ test("a copy of h2 that starts first withdraws its names, and gets one new ident
   expect(status).not.toMatch(/(?<!not )\bready/);
 
   await follow(lab, "h3", /On the copy.*/.exec(status)?.[0] ?? status, { TOKEN: await invite() });
-  const { key, nickname } = (await statusOf("h3")).router;
+  const { key, name } = (await statusOf("h3")).router;
   expect(key).not.toBe((await statusOf("h2")).router.key);
-  expect(nickname).not.toBe("h2");
+  expect(name).not.toBe("h2");
   await crash("h3");
   expect((await statusOf("h3")).router.key).toBe(key);
 });
@@ -120,5 +120,5 @@ test("an admin whose clock is three days behind warns, invites through another m
   expect((await lab.exec("h1", "weave", "host", "rm", "h2")).stderr).toMatch(/warning: .*clock/);
   await lab.ok("h1", "kill", "-USR2", String((await statusOf("h1")).router.pid));
   await until(async () => !(await isOff("h1")), { what: "the clock's correction", everyMs: 300 });
-  expect((await statusOf("h1")).ipam.owners.map(({ nickname }) => nickname)).toContain("h2");
+  expect((await statusOf("h1")).ipam.owners.map(({ name }) => name)).toContain("h2");
 });

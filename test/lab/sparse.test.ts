@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 
 const connectedTo = ({ connections }: StatusView) =>
-  connections.filter(({ state }) => state === "established").map(({ nickname }) => nickname);
+  connections.filter(({ state }) => state === "established").map(({ name }) => name);
 
 /** Every host has as many connections as it may and reaches all `living`; its status by its name. */
 function settled(living: readonly string[]): Promise<ReadonlyMap<string, StatusView>> {
@@ -62,7 +62,7 @@ test("containers of hosts without a connection between them talk directly, and n
   const before = relayedBy(await settled(hosts));
   for (const [from, to] of pairs) {
     await lab.ok(`${from}c1`, "ping", "-n", "-c50", "-i0.01", "-W5", lab.address(`${to}c1`));
-    const path = (await status(from)).datapath.peers.find(({ nickname }) => nickname === to);
+    const path = (await status(from)).datapath.peers.find(({ name }) => name === to);
     expect(path).toMatchObject({ path: "sleeve", why: "the direct path answers" });
   }
   expect(relayedBy(await settled(hosts)) - before).toBeLessThan(50);

@@ -34,13 +34,13 @@ test("a link that fails without traffic is shown as relayed", async () => {
 });
 
 test("a dead host is listed until it is removed, also beside a replacement with its name", async () => {
-  const { name: id } = (await lab.client("h3").call("GET /v1/status")).router;
+  const { id } = (await lab.client("h3").call("GET /v1/status")).router;
   await lab.ok("h3", "weave", "route", "add", "192.168.77.0/24");
   await lab.ok("h1", "weave", "route", "approve", "192.168.77.0/24", "h3");
   await lab.lab("kill", "h3", "--host");
   await lab.ok("h2", "weave", "reset", "--force");
   const { token } = await lab.json<{ token: string }>("h1", "invite");
-  await lab.ok("h2", "weave", "join", "--nickname=h3", token);
+  await lab.ok("h2", "weave", "join", "--name=h3", token);
   await expect
     .poll(() => status("h1"), patient)
     .toMatch(new RegExp(`\nh3 \\(${id}\\) +- +down .*! no answer from`, "s"));
@@ -51,5 +51,5 @@ test("a dead host is listed until it is removed, also beside a replacement with 
   const remove = async (host: string) => (await lab.exec("h1", "weave", "host", "rm", host)).stderr;
   expect(await remove("h3")).toContain(`${id} is down`);
   expect(await remove(id)).toMatch(/goes with h3.*weave route add 192\.168\.77\.0\/24/);
-  expect((await lab.json<Summary>("h1", "status")).hosts.map(({ name }) => name)).not.toContain(id);
+  expect((await lab.json<Summary>("h1", "status")).hosts.map((host) => host.id)).not.toContain(id);
 });

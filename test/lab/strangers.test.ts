@@ -72,7 +72,7 @@ test("strangers on both ports do not disturb the mesh, and cost no memory", asyn
   expect(after.status.router.pid).toBe(before.status.router.pid);
   expect(after.status.datapath).toMatchObject({ running: true, pid: before.status.datapath.pid });
   const established = after.status.connections.filter(({ state }) => state === "established");
-  expect(new Set(established.map(({ nickname }) => nickname))).toEqual(new Set(["h2", "h3"]));
+  expect(new Set(established.map(({ name }) => name))).toEqual(new Set(["h2", "h3"]));
   expect(after.events["connection-down"] ?? 0).toBe(before.events["connection-down"] ?? 0);
   for (const { pair, sent, lost } of counts) expect(lost.length / sent, pair).toBeLessThanOrEqual(lostShareMax);
 

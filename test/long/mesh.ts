@@ -40,7 +40,7 @@ export class Mesh {
     for (const result of installed) if (result.status === "rejected") throw result.reason;
     for (const host of this.hosts) {
       say(`launching ${host.name}`);
-      if (host === this.at(adminPlace)) await host.weave("launch", `--nickname=${host.name}`);
+      if (host === this.at(adminPlace)) await host.weave("launch", `--name=${host.name}`);
       else await this.#join(host);
       await host.attachGuest();
     }
@@ -148,8 +148,8 @@ export class Mesh {
 
   /** The host runs while it is ejected. Then it is reset, and joins as a new member. */
   async #eject(host: Host): Promise<void> {
-    const { name } = (await statusOf(host)).router;
-    await this.at(adminPlace).weave("host", "rm", name);
+    const { id } = (await statusOf(host)).router;
+    await this.at(adminPlace).weave("host", "rm", id);
     const isCutOff = async () => this.pings.silentSince(performance.now() - 5_000).length >= 2 * (hostCount - 1);
     await until(isCutOff, { what: `all hosts to refuse ${host.name}`, timeoutMs: patienceMs, everyMs: 500 });
     this.pings.stop((from) => from === host);
@@ -195,7 +195,7 @@ export class Mesh {
 
   async #join(host: Host): Promise<void> {
     const { token } = JSON.parse(await this.at(adminPlace).weave("invite", "--json")) as { token: string };
-    await host.weave("join", `--nickname=${host.name}`, token);
+    await host.weave("join", `--name=${host.name}`, token);
   }
 
   /** To the new container of this host, from the one that it replaces. */

@@ -1,8 +1,8 @@
 /** A rented server and three machines behind NATs, for the page's tests and the documentation's pictures. The figures are invented. */
 import type { MapHostView, MapPathView } from "../../api/mesh-map.ts";
-import { generatedMesh, type MeshAnswers, nameOf } from "./generated-mesh.ts";
+import { generatedMesh, idOf, type MeshAnswers } from "./generated-mesh.ts";
 
-const nicknames = ["vps", "home", "office", "laptop"];
+const names = ["vps", "home", "office", "laptop"];
 
 /** For each host: name, address and network. */
 const containers: readonly (readonly (readonly [string, string, string?])[])[] = [
@@ -38,7 +38,7 @@ const pairs = [
 
 /** `warnings`: those of `home`. */
 export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
-  const { map, members, networks } = generatedMesh({ hosts: nicknames.length, containersEach: 0 });
+  const { map, members, networks } = generatedMesh({ hosts: names.length, containersEach: 0 });
   const hosts = map.hosts.map((host, number) => ({
     ...host,
     ...hostOf(number),
@@ -46,7 +46,7 @@ export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
   }));
   const endOf = (host: number, at: number) => {
     const [name = "", address = ""] = containers[host]?.[at] ?? [];
-    return { name, address, host: nameOf(host) };
+    return { name, address, host: idOf(host) };
   };
   const flow = { protocol: "tcp", bytesOut: 4e6, bytesIn: 9e7, lastMs: 2_000 };
   const flows = [
@@ -58,12 +58,12 @@ export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
     "office joined, invited by vps",
     "vps became an admin",
   ].map((text, at) => ({ text, time: map.time - 90_000 * at, host: map.self, warning: at === 2 }));
-  const office = { name: nameOf(2), nickname: "office" };
+  const office = { id: idOf(2), name: "office" };
   return {
     map: { ...map, hosts, flows, events },
     members: {
       ...members,
-      members: members.members.map((one, at) => ({ ...one, nickname: nicknames[at] ?? "old", by: one.by && "vps" })),
+      members: members.members.map((one, at) => ({ ...one, name: names[at] ?? "old", by: one.by && "vps" })),
     },
     networks: [
       ...networks,
@@ -73,9 +73,9 @@ export function exampleMesh(warnings: readonly string[] = []): MeshAnswers {
   };
 }
 
-function hostOf(number: number): Pick<MapHostView, "nickname" | "behindNat" | "containers" | "paths"> {
+function hostOf(number: number): Pick<MapHostView, "name" | "behindNat" | "containers" | "paths"> {
   return {
-    nickname: nicknames[number] ?? "",
+    name: names[number] ?? "",
     behindNat: number > 0,
     containers: (containers[number] ?? []).map(([name, address, network = "weave"]) => ({
       id: name,
@@ -91,11 +91,11 @@ function hostOf(number: number): Pick<MapHostView, "nickname" | "behindNat" | "c
 function pathOf(from: number, [a, b, ms, bytes]: (typeof pairs)[number]): MapPathView {
   const way =
     a === 2
-      ? { path: "relay", via: nameOf(0), why: "the direct path does not work, and the relay answers" }
+      ? { path: "relay", via: idOf(0), why: "the direct path does not work, and the relay answers" }
       : { path: "sleeve", via: null, why: "the peer answers probes sent directly to it" };
   return {
     ...way,
-    to: nameOf(from === a ? b : a),
+    to: idOf(from === a ? b : a),
     rttMicros: 1_000 * ms,
     loss: 0,
     bytesInPerSecond: bytes,

@@ -30,7 +30,7 @@ export function generatedMesh({
   const time = Date.now();
   const numbers = Array.from({ length: hosts }, (_, index) => index);
   const map = {
-    self: nameOf(0),
+    self: idOf(0),
     time,
     hosts: numbers.map((number) => hostOf(number, hosts, containersEach, time)),
     ring: { range: "10.32.0.0/12", parts: numbers.map((number) => partOf(number, hosts, containersEach)) },
@@ -51,10 +51,10 @@ function membersOf(hosts: number, time: number): MembersView {
     adminHeardMs: 0,
     members: Array.from({ length: hosts + 1 }, (_, number) => ({
       key: String(number),
+      id: idOf(number),
       name: nameOf(number),
-      nickname: nicknameOf(number),
       state: number === 0 ? "admin" : number < hosts ? "member" : "ejected",
-      by: number === 0 ? null : nicknameOf(0),
+      by: number === 0 ? null : nameOf(0),
       at: seconds - 3_600 * (hosts - number),
       reachable: number < hosts,
       invitation: null,
@@ -64,7 +64,7 @@ function membersOf(hosts: number, time: number): MembersView {
     invitations: [
       {
         id: "3f2a9c0b11de",
-        by: nicknameOf(0),
+        by: nameOf(0),
         uses: 1,
         used: 0,
         networks: null,
@@ -75,7 +75,7 @@ function membersOf(hosts: number, time: number): MembersView {
   };
 }
 
-function nicknameOf(number: number): string {
+function nameOf(number: number): string {
   return `${places[number % places.length]}-${1 + Math.floor(number / places.length)}`;
 }
 
@@ -86,13 +86,13 @@ function hostOf(number: number, hosts: number, containersEach: number, time: num
     .slice(0, pathsEach);
   const isAway = hosts > 3 && number % 97 === 41;
   return {
+    id: idOf(number),
     name: nameOf(number),
-    nickname: nicknameOf(number),
     state: number === 0 ? "self" : isAway ? "away" : "reachable",
     underlay: `192.0.2.${number % 250}:6783`,
     describedMs: isAway ? 610_000 : 900,
     version: "0.3.0",
-    connections: others.map(nameOf),
+    connections: others.map(idOf),
     containers: Array.from({ length: containersEach }, (_, index) => containerOf(number, index)),
     paths: isAway ? [] : others.map((other) => pathOf(number, other, hosts, time)),
     warnings: number % 89 === 7 ? ["the clock is 3 s behind other hosts'"] : [],
@@ -118,9 +118,9 @@ function pathOf(from: number, to: number, hosts: number, time: number): MapPathV
   const wave = 1 + Math.sin(time / 2_000 + pair);
   const path = isRelayed ? "relay" : busy ? (pair % 3 === 0 ? "fast" : "sleeve") : "idle";
   return {
-    to: nameOf(to),
+    to: idOf(to),
     path,
-    via: isRelayed ? nameOf((Math.max(from, to) + 3) % hosts) : null,
+    via: isRelayed ? idOf((Math.max(from, to) + 3) % hosts) : null,
     why: reasons[path] as string,
     rttMicros: busy ? 180 + (pair % 40) * 35 : null,
     loss: busy ? (isLossy ? 0.04 : 0) : null,
@@ -150,13 +150,13 @@ function partOf(number: number, hosts: number, containersEach: number): MapRingP
   return {
     first: addressOf(number * size),
     last: addressOf(last),
-    owner: nameOf(number),
+    owner: idOf(number),
     free: last - number * size + 1 - used,
     disputed: number === 17,
   };
 }
 
-export function nameOf(number: number): string {
+export function idOf(number: number): string {
   return `02:00:00:00:${[number >> 8, number & 255].map((byte) => byte.toString(16).padStart(2, "0")).join(":")}`;
 }
 

@@ -1,6 +1,6 @@
 /** Has the keys of stolen hosts. It signs arbitrary records, replays observed ones, and sends damaged payloads. */
 import { concatBytes } from "../../base/bytes.ts";
-import { keyBytes, type PeerKey } from "../../base/peer-name.ts";
+import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { randomBelow } from "../../base/random.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
@@ -34,7 +34,7 @@ export class Attacker {
     const victim = pick(world.random, world.hosts);
     const ejected = chance(world.random, 0.3);
     if (ejected) accused.add(victim);
-    world.log(`the attacker says as ${from.nickname} that ${victim.nickname} is ${ejected ? "ejected" : "a member"}`);
+    world.log(`the attacker says as ${from.name} that ${victim.name} is ${ejected ? "ejected" : "a member"}`);
     const payloads = [
       this.statement(from, ejected ? victim.key : this.accomplice, ejected),
       this.#appointment(from),
@@ -45,13 +45,13 @@ export class Attacker {
 
   /** With any version, so that it looks old, or nothing replaces it. */
   statement(from: SimHost, peer: PeerKey, ejected: boolean): Uint8Array {
-    const content = { ...admissionOf({ peer, nickname: "" }, 0), ejected };
+    const content = { ...admissionOf({ peer, name: "" }, 0), ejected };
     return this.#signed(from, content);
   }
 
   /** Only the recovery key may sign this. */
   #appointment(from: SimHost): Uint8Array {
-    return this.#signed(from, { kind: "admin", peer: from.key, dismissed: false, nickname: "", at: 0 });
+    return this.#signed(from, { kind: "admin", peer: from.key, dismissed: false, name: "", at: 0 });
   }
 
   #signed({ identity }: SimHost, statement: Statement): Uint8Array {

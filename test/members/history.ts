@@ -3,7 +3,7 @@
  * and loses messages. It records the guarantees given to users; rules.ts compares them with the hosts' final answers.
  */
 
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { randomBelow, seededRandom } from "../../base/random.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
@@ -92,7 +92,7 @@ export class History {
     if (dismiss.length > 0 && on.members.isMember(this.attacker.accomplice)) this.isAccompliceKept = true;
     const body = { kind: "recover", recoveryKey: this.recoveryKey, dismiss: dismiss.map(({ key }) => key) } as const;
     const reply = on.request(world.nowMs, body);
-    world.log(`${on.nickname} recovers, dismisses ${names(dismiss)}: ${reply}`);
+    world.log(`${on.name} recovers, dismisses ${names(dismiss)}: ${reply}`);
     this.pardoned.add(on);
     if (reply === "done" && dismiss.length > 0) {
       this.vouched.set(on, new Set(members));
@@ -149,7 +149,7 @@ export class History {
   join(ticket: Ticket): SimHost {
     const host = this.world.launch({ join: ticket.token });
     ticket.joiners.push(host);
-    this.world.log(`${host.nickname} has a token of ${ticket.issuer.nickname} for ${ticket.uses}`);
+    this.world.log(`${host.name} has a token of ${ticket.issuer.name} for ${ticket.uses}`);
     return host;
   }
 
@@ -162,21 +162,21 @@ export class History {
   }
 
   #eject(admin: SimHost, host: SimHost): void {
-    const { key, nickname } = host;
-    const reply = admin.request(this.world.nowMs, { kind: "eject", peer: key, nickname, releaseSeconds: 60 });
-    this.world.log(`${admin.nickname} ejects ${nickname}: ${reply}`);
+    const { key, name } = host;
+    const reply = admin.request(this.world.nowMs, { kind: "eject", peer: key, name, releaseSeconds: 60 });
+    this.world.log(`${admin.name} ejects ${name}: ${reply}`);
     if (reply?.startsWith("HOST_IS_")) return;
     this.accused.add(host);
-    if (reply === "done") this.ejections.set(`${nickname} by ${admin.nickname}`, [host, admin]);
+    if (reply === "done") this.ejections.set(`${name} by ${admin.name}`, [host, admin]);
   }
 
   #takeBack(admin: SimHost): void {
     if (this.ejections.size === 0) return;
     const [host] = pick(this.world.random, [...this.ejections.values()]);
-    const { key, nickname } = host;
-    const reply = admin.request(this.world.nowMs, { kind: "admit", peer: key, nickname });
-    this.world.log(`${admin.nickname} admits ${nickname}, which was ejected: ${reply}`);
-    this.ejections.delete(`${nickname} by ${admin.nickname}`);
+    const { key, name } = host;
+    const reply = admin.request(this.world.nowMs, { kind: "admit", peer: key, name });
+    this.world.log(`${admin.name} admits ${name}, which was ejected: ${reply}`);
+    this.ejections.delete(`${name} by ${admin.name}`);
     this.pardoned.add(host);
   }
 
@@ -191,7 +191,7 @@ export class History {
     const reply = admin.request(this.world.nowMs, { kind: "cancel-invitation", invitation: ticket.key });
     if (reply !== "done") return;
     ticket.cancelledBy = admin;
-    this.world.log(`${admin.nickname} cancels the token of ${names(ticket.joiners)}`);
+    this.world.log(`${admin.name} cancels the token of ${names(ticket.joiners)}`);
   }
 
   #dismissSome(): void {
@@ -211,10 +211,10 @@ export class History {
     const kind = randomBelow(world.random, 10);
     if (kind === 0 && this.members().length > 2) {
       host.isGone = true;
-      world.log(`${host.nickname} is lost`);
+      world.log(`${host.name} is lost`);
     } else if (kind < 4) this.#copies.set(host, host.disk());
     else if (kind < 6 && copy) {
-      world.log(`${host.nickname} has an older copy of its disk`);
+      world.log(`${host.name} has an older copy of its disk`);
       host.restart(copy);
       host.setTime(world.nowMs);
       this.#forgetNotes(host);
@@ -227,17 +227,17 @@ export class History {
 
   #setClock(host: SimHost): void {
     host.clockOffMs = pick(this.world.random, [0, 0, -5 * hourMs, 5 * hourMs, undefined]);
-    this.world.log(`the clock of ${host.nickname} is off by ${host.clockOffMs} ms`);
+    this.world.log(`the clock of ${host.name} is off by ${host.clockOffMs} ms`);
     if (host.clockOffMs !== 0) this.unreliable.add(host);
   }
 
   #steal(host: SimHost): void {
     if (!host.isHonest) return;
     host.isStolen = true;
-    this.world.log(`${host.nickname} is in the hands of an attacker`);
+    this.world.log(`${host.name} is in the hands of an attacker`);
   }
 }
 
 function names(hosts: readonly SimHost[]): string {
-  return hosts.map(({ nickname }) => nickname).join(" ") || "none";
+  return hosts.map(({ name }) => name).join(" ") || "none";
 }

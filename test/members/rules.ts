@@ -49,7 +49,7 @@ function* ejectionsHold(world: SimWorld): Generator<string> {
       if (one.kind !== "host" || !one.ejected || !admins.has(one.author) || admins.has(one.peer)) continue;
       const ejected = world.hostOf(one.peer);
       if (ejected && host.members.whyRefuse(one.peer, ejected.members.credentials()) !== "ejected")
-        yield `${host.nickname} knows that ${ejected.nickname} is ejected, and does not refuse it`;
+        yield `${host.name} knows that ${ejected.name} is ejected, and does not refuse it`;
     }
   }
 }
@@ -89,11 +89,10 @@ function* hostsAgree(history: History): Generator<string> {
   if (!first) return;
   if (!history.world.hosts.some(({ key }) => first.members.isAdmin(key))) yield "no admin is left";
   const expected = answersOf(first);
-  for (const host of members)
-    if (answersOf(host) !== expected) yield `${host.nickname} and ${first.nickname} do not agree`;
+  for (const host of members) if (answersOf(host) !== expected) yield `${host.name} and ${first.name} do not agree`;
   for (const host of members)
     for (const other of members)
-      if (!host.members.isMember(other.key)) yield `${host.nickname} does not accept ${other.nickname}`;
+      if (!host.members.isMember(other.key)) yield `${host.name} does not accept ${other.name}`;
   if (answersOf(inAnotherOrder(history, first)) !== expected) yield "the order of records matters";
   const [hosts, admins] = [
     history.world.hosts.length + 1,
@@ -135,27 +134,27 @@ function* promisesHold(history: History): Generator<string> {
   for (const [host, admin] of [...ejections.values()].filter((entry) => !history.forgotten.has(entry))) {
     const isInForce = admin.isHonest && judge.members.isAdmin(admin.key) && !unreliable.has(admin);
     if (isInForce && judge.members.isMember(host.key) && !judge.members.isAdmin(host.key))
-      yield `${host.nickname} is a member, although ${admin.nickname} ejected it`;
+      yield `${host.name} is a member, although ${admin.name} ejected it`;
   }
   const counts = (admin: SimHost) => admin.isHonest && judge.members.isAdmin(admin.key) && !unreliable.has(admin);
   for (const [admin, members] of vouched)
     for (const host of members)
       if (counts(admin) && !accused.has(host) && host.isHonest && !judge.members.isMember(host.key))
-        yield `${host.nickname} was a member for ${admin.nickname}, and nobody ejected it`;
+        yield `${host.name} was a member for ${admin.name}, and nobody ejected it`;
   for (const [admin, outcasts] of history.outcasts)
     for (const host of outcasts)
       if (counts(admin) && !pardoned.has(host) && judge.members.isMember(host.key))
-        yield `${host.nickname} was ejected for ${admin.nickname}, and is back`;
+        yield `${host.name} was ejected for ${admin.name}, and is back`;
   for (const { uses, terms, isExcused, joiners } of tickets) {
     const admitted = joiners.filter((host) => !accused.has(host) && judge.members.isMember(host.key));
     if (!isExcused && admitted.length > uses)
-      yield `a token for ${uses} admitted ${admitted.map(({ nickname }) => nickname).join(" ")}`;
+      yield `a token for ${uses} admitted ${admitted.map(({ name }) => name).join(" ")}`;
     // An admin may eject and pardon a key that its token never admitted. That is an admission without a token.
     const cameByKey = (host: SimHost) =>
       pardoned.has(host) && !judge.members.status().hosts.find(({ peer }) => peer === host.key)?.invitation;
-    for (const { key, nickname } of terms.networks ? joiners.filter((host) => !cameByKey(host)) : [])
+    for (const { key, name } of terms.networks ? joiners.filter((host) => !cameByKey(host)) : [])
       if (judge.members.mayUseNetwork(key, 0) && !judge.members.wasAdmin(key))
-        yield `${nickname} was confined, and may use the default network`;
+        yield `${name} was confined, and may use the default network`;
   }
 }
 
@@ -168,8 +167,8 @@ function* attackersAreHarmless(history: History): Generator<string> {
     ({ key, isStolen }) => isStolen && judge?.members.wasAdmin(key) && !judge.members.isAdmin(key),
   );
   if (!judge) return;
-  for (const { key, isStolen, nickname } of world.hosts)
-    if (isStolen && judge.members.isAdmin(key)) yield `${nickname} was dismissed, and is an admin`;
+  for (const { key, isStolen, name } of world.hosts)
+    if (isStolen && judge.members.isAdmin(key)) yield `${name} was dismissed, and is an admin`;
   const before = judge.members.isMember(attacker.accomplice);
   if (before && !history.isAccompliceKept) yield "the attacker's host is a member, and no successor listed it";
   for (const from of dismissed) {
@@ -178,9 +177,9 @@ function* attackersAreHarmless(history: History): Generator<string> {
       host.step(world.nowMs, { kind: "merge", payload: attacker.statement(from, host.key, true) });
     }
     yield* settle(history);
-    if (judge.members.isMember(attacker.accomplice) !== before) yield `${from.nickname} is dismissed, and has a say`;
+    if (judge.members.isMember(attacker.accomplice) !== before) yield `${from.name} is dismissed, and has a say`;
     for (const host of members)
-      if (!judge.members.isMember(host.key)) yield `${from.nickname} is dismissed, and ejected ${host.nickname}`;
+      if (!judge.members.isMember(host.key)) yield `${from.name} is dismissed, and ejected ${host.name}`;
   }
 }
 
@@ -197,9 +196,9 @@ function* ticketsHold(history: History): Generator<string> {
     for (const member of new Set([judge, ...history.admins()])) world.meet(joiner, member);
     while (world.inFlight > 0) world.deliver(world.inFlight);
     const isMember = judge.members.isMember(joiner.key) || joiner.members.isMember(joiner.key);
-    if (isMember && isUsed) yield `${joiner.nickname} came with a token that was used`;
-    if (isMember && isCancelled(ticket, judge)) yield `${joiner.nickname} came with a token that was cancelled`;
-    if (isMember && ticket.expiresMs < world.nowMs) yield `${joiner.nickname} came with a token that had expired`;
+    if (isMember && isUsed) yield `${joiner.name} came with a token that was used`;
+    if (isMember && isCancelled(ticket, judge)) yield `${joiner.name} came with a token that was cancelled`;
+    if (isMember && ticket.expiresMs < world.nowMs) yield `${joiner.name} came with a token that had expired`;
   }
 }
 

@@ -1,5 +1,5 @@
 /** A host of the simulation of membership: one machine, its disk and its clock. It may crash between two outputs. */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
 import { Members } from "../../mesh/members/members.ts";
@@ -10,7 +10,7 @@ export type Sent = Extract<MembersOutput, { readonly kind: "publish" | "unicast"
 
 export class SimHost {
   readonly identity: Identity;
-  readonly nickname: string;
+  readonly name: string;
   readonly options: Partial<MembersOptions>;
   readonly #send: (host: SimHost, output: Sent) => void;
   #disk = new Map<string, Uint8Array>();
@@ -28,7 +28,7 @@ export class SimHost {
     const seed = new Uint8Array(32).fill(1);
     new DataView(seed.buffer).setUint32(0, number);
     this.identity = identityOf(crypto, seed);
-    this.nickname = `h${number}`;
+    this.name = `h${number}`;
     this.options = options;
     this.#send = send;
     this.members = this.#launched();
@@ -87,6 +87,6 @@ export class SimHost {
       get: (key: string) => disk.get(key),
       keys: (prefix: string) => [...disk.keys()].filter((key) => key.startsWith(prefix)).toSorted(),
     };
-    return new Members({ crypto, durable }, { identity: this.identity, nickname: this.nickname, ...this.options });
+    return new Members({ crypto, durable }, { identity: this.identity, name: this.name, ...this.options });
   }
 }

@@ -3,7 +3,7 @@
  * order, and handshakes as the router makes them. A test moves the time.
  */
 import { bytesEqual } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { MembersOptions } from "../../mesh/members/members-types.ts";
 import { type Sent, SimHost } from "./sim-host.ts";
@@ -114,13 +114,10 @@ export class SimWorld {
     if (refusals.some((code) => code !== undefined && code !== "admission-pending"))
       this.#refusals.set(a, (this.#refusals.get(a) ?? new Map()).set(b, { states, retryAtMs: this.nowMs + 300_000 }));
     const proofs = [a.members.refusalProof(b.key, theirs), b.members.refusalProof(a.key, ours)] as const;
-    if (refusals[0])
-      a.step(this.nowMs, { kind: "credentials", peer: b.key, nickname: b.nickname, credentials: theirs });
-    if (refusals[1]) b.step(this.nowMs, { kind: "credentials", peer: a.key, nickname: a.nickname, credentials: ours });
-    if (refusals[0])
-      b.step(this.nowMs, { kind: "credentials", peer: a.key, nickname: a.nickname, credentials: proofs[0] });
-    if (refusals[1])
-      a.step(this.nowMs, { kind: "credentials", peer: b.key, nickname: b.nickname, credentials: proofs[1] });
+    if (refusals[0]) a.step(this.nowMs, { kind: "credentials", peer: b.key, name: b.name, credentials: theirs });
+    if (refusals[1]) b.step(this.nowMs, { kind: "credentials", peer: a.key, name: a.name, credentials: ours });
+    if (refusals[0]) b.step(this.nowMs, { kind: "credentials", peer: a.key, name: a.name, credentials: proofs[0] });
+    if (refusals[1]) a.step(this.nowMs, { kind: "credentials", peer: b.key, name: b.name, credentials: proofs[1] });
     return false;
   }
 

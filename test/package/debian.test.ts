@@ -105,7 +105,7 @@ describe("the Debian package", () => {
       await first.ok("weave", "launch");
       await first.ok("weave", "status", "--ready", "--wait", "60");
       ({ token } = JSON.parse(await first.ok("weave", "invite", "--json")) as { token: string });
-      await second.ok("weave", "join", "--nickname=office", token);
+      await second.ok("weave", "join", "--name=office", token);
       for (const machine of machines) {
         await machine.ok("weave", "status", "--ready", "--wait", "60");
         await machine.ok("ip", "netns", "add", "guest");
@@ -149,13 +149,13 @@ describe("the Debian package", () => {
     test("shows the token to no user, and needs none at the next boot", { timeout: 5 * minute }, async () => {
       const [, second] = machines as [Machine, Machine];
       const visible = await second.ok("sh", "-c", "ps -eww -o args; systemctl show weave; cat /etc/weave/*");
-      expect(visible).toContain("nickname = office");
+      expect(visible).toContain("name = office");
       expect(visible).not.toContain(token);
       expect(await second.ok("weave", "stop")).toContain("starts again at boot");
       await second.ok("sh", "-c", "rm -r /run/weave && systemctl start multi-user.target");
       await second.ok("weave", "status", "--ready", "--wait", "60");
       expect(JSON.parse(await second.ok("weave", "status", "--json"))).toMatchObject({
-        router: { nickname: "office" },
+        router: { name: "office" },
       });
       await second.ok("ip", "netns", "exec", "guest", "ping", "-c1", "-w30", mesh.address(names[0]));
     });

@@ -79,9 +79,9 @@ describe("the npm package", () => {
       expect(await shell("weave launch --mtu 12 || systemctl is-enabled weave || true")).toBe("disabled\n");
       await shell("weave launch --mtu 1300; systemctl is-enabled weave; /usr/local/libexec/netavark/weave info");
       const datapath = await shell("systemctl show -p MainPID weave-datapath");
-      await shell("weave set nickname=office");
+      await shell("weave set name=office");
       expect(await shell("weave set open=true 2>&1 || true")).toContain("previous settings");
-      expect(await router()).toMatchObject({ nickname: "office", mtu: 1300, encryption: true });
+      expect(await router()).toMatchObject({ name: "office", mtu: 1300, encryption: true });
       expect(await shell("systemctl show -p MainPID weave-datapath")).toBe(datapath);
       await shell("weave reset --force");
       expect(await shell("find /etc /usr/local -name '*weave*' -not -type d")).toBe("");

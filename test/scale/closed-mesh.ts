@@ -29,15 +29,15 @@ export function foundClosedMesh(mesh: LargeMesh): void {
 }
 
 /** Also cancels the token, so no host can join afterwards. */
-export function eject(mesh: LargeMesh, { identity, nickname }: Host<LightDatapath>): void {
-  command(mesh, { kind: "eject", peer: identity.key, nickname, releaseSeconds: daySeconds });
+export function eject(mesh: LargeMesh, { identity, name }: Host<LightDatapath>): void {
+  command(mesh, { kind: "eject", peer: identity.key, name, releaseSeconds: daySeconds });
 }
 
 /** The host knows of the ejection, has no connection to the ejected host, and removed it from its datapath process. */
 export function refuses({ members, router, twin }: Host<LightDatapath>, { identity }: Host<LightDatapath>): boolean {
   return (
     members.some(({ peer, state }) => peer === identity.key && state === "ejected") &&
-    ![...(twin.peers?.values() ?? [])].includes(identity.name) &&
+    ![...(twin.peers?.values() ?? [])].includes(identity.id) &&
     !router?.status().mesh.connections.some(({ peer, state }) => peer === identity.key && state === "established")
   );
 }

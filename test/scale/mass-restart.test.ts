@@ -39,8 +39,8 @@ test(`${hosts} hosts restart at once: all reach all within ${limitMs / 1_000} s,
   mesh.run(10_000);
   expect(leftoversOf(mesh)).toEqual(before);
   for (const host of mesh.hosts) {
-    expect(host.waitingMost, host.nickname).toBeLessThan(40 * hosts);
-    expect(mesh.network.backlogOf(host.index), host.nickname).toBeLessThan(64 * 1_024);
+    expect(host.waitingMost, host.name).toBeLessThan(40 * hosts);
+    expect(mesh.network.backlogOf(host.index), host.name).toBeLessThan(64 * 1_024);
   }
 });
 
@@ -48,6 +48,6 @@ test(`${hosts} hosts restart at once: all reach all within ${limitMs / 1_000} s,
 function leftoversOf(mesh: LargeMesh): readonly string[] {
   return mesh.hosts.map((host) => {
     const peers = host.router?.status().topology?.peers.size;
-    return `${host.nickname}: ${peers} peers, ${connectionsOf(host).length} connections`;
+    return `${host.name}: ${peers} peers, ${connectionsOf(host).length} connections`;
   });
 }

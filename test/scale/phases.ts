@@ -4,7 +4,7 @@
  * admin ejects a host, also while the halves are separated. The rates of a phase are over a fixed time from its
  * event, so that sizes can be compared.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { eject, foundClosedMesh, refuses } from "./closed-mesh.ts";
 import { LargeMesh, reachesExactly, viewOf } from "./large-mesh.ts";

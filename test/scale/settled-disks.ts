@@ -5,7 +5,7 @@
  * Other data on the disks stays.
  */
 import { assert } from "../../base/assert.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { ConnectionChoice } from "../../mesh/connections/connection-choice.ts";
 import { rememberedPrefix } from "../../mesh/known-mesh.ts";
@@ -18,10 +18,10 @@ import type { LightDatapath } from "./light-datapath.ts";
 
 export function writeSettledDisks(hosts: readonly Host<LightDatapath>[], connectionLimit: number): void {
   const byKey = new Map(hosts.map((host) => [host.identity.key, host]));
-  const records = hosts.map(({ index, nickname, identity }) =>
+  const records = hosts.map(({ index, name, identity }) =>
     signRecord(standInCrypto, identity.seed, {
       publicKey: identity.publicKey,
-      nickname,
+      name,
       shortId: index + 1,
       incarnation: 2,
       version: 1,

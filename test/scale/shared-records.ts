@@ -5,8 +5,8 @@
  * arrives, in both cases.
  */
 import { bytesEqual } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableWrite } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { linkIdOf } from "../../mesh/packed-links.ts";
 import type { PeerRecord } from "../../mesh/peer-record.ts";

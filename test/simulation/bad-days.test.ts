@@ -81,7 +81,7 @@ function strangersOf(world: World, wanted: readonly Host[] = world.runningHosts)
   return world.runningHosts.flatMap((host) => {
     const peers = host.router?.status().topology?.peers;
     const missing = wanted.filter((other) => peers?.get(other.identity.key)?.reachable !== true);
-    return missing.map((other) => `${host.nickname} does not see ${other.nickname}`);
+    return missing.map((other) => `${host.name} does not see ${other.name}`);
   });
 }
 
@@ -95,7 +95,7 @@ function unconnected(world: World): readonly string[] {
   return world.runningHosts.flatMap((host) => {
     const connections = host.router?.status().mesh.connections ?? [];
     const established = connections.filter(({ state }) => state === "established").length;
-    return established === world.runningHosts.length - 1 ? [] : [`${host.nickname} has ${established}`];
+    return established === world.runningHosts.length - 1 ? [] : [`${host.name} has ${established}`];
   });
 }
 
@@ -164,7 +164,7 @@ test("routers that stop for 25 s are not declared dead, and declare no other dea
   day.run(20_000, look);
   expect([...seen]).toEqual([]);
   const kept = still.filter((host) => isLinked(host, away));
-  expect(kept.map(({ nickname }) => nickname)).toEqual(still.map(({ nickname }) => nickname));
+  expect(kept.map(({ name }) => name)).toEqual(still.map(({ name }) => name));
   // Other hosts closed their connections to the stalled ones. Those must not close connections among themselves for unread data.
   const givenUp = still.length * (hosts - 1 - still.length);
   const down = (world.eventCounts.get("connection-down") ?? 0) - before - givenUp;

@@ -39,7 +39,7 @@ export function checkNothingTwice(world: World, statuses: ReadonlyMap<Host, Rout
   for (const [host, channels] of counts) {
     for (const [name, { broadcastsDelivered }] of channels) {
       if (broadcastsDelivered <= (published.get(name) ?? 0)) continue;
-      world.violate(`${host.nickname} was delivered more broadcasts on ${name} than were ever published`);
+      world.violate(`${host.name} was delivered more broadcasts on ${name} than were ever published`);
     }
   }
 }
@@ -58,7 +58,7 @@ export function checkDeliveries(world: World, before: BroadcastCounts): void {
       const repeats = since(host, channel, "repeats");
       if (delivered === expected && repeats === 0) continue;
       const counts = `${delivered} of ${expected} broadcasts on ${channel}, and ${repeats} again`;
-      world.violate(`${host.nickname} was delivered ${counts}, though the topology rests`);
+      world.violate(`${host.name} was delivered ${counts}, though the topology rests`);
     }
   }
 }

@@ -15,6 +15,6 @@ export function checkAlways(world: World): void {
   for (const [host, status] of statuses) {
     const { fenced } = status.mesh;
     if (!fenced || world.excuses.concerns(host.identity.key)) continue;
-    world.violate(`${host.nickname} takes itself for a twin: ${fenced.reason}`);
+    world.violate(`${host.name} takes itself for a twin: ${fenced.reason}`);
   }
 }

@@ -6,7 +6,7 @@
  * the host gave away without its knowledge. The ranges concerned are excused, and nothing else.
  */
 import type { Ipv4 } from "../../base/address.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { contains, type Range } from "../../ipam-crdt/range.ts";
 import type { Host } from "./host.ts";
 

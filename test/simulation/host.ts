@@ -51,7 +51,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   launches = 0;
   launchedAt: Millis = 0;
   readonly index: number;
-  readonly nickname: string;
+  readonly name: string;
   readonly disk = new Disk();
   readonly twin: Process;
   readonly #deps: HostDeps<Process>;
@@ -74,7 +74,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
 
   constructor(index: number, deps: HostDeps<Process>, launch: LaunchOptions) {
     this.index = index;
-    this.nickname = `h${index + 1}`;
+    this.name = `h${index + 1}`;
     this.#deps = deps;
     this.launch = launch;
     this.twin = deps.twin;
@@ -130,7 +130,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       {
         ...launch,
         ...(launch.membership && closedOptions(launch.membership, disk, unixStartMs + time.now)),
-        nickname: this.nickname,
+        name: this.name,
         suites: suitesOf(this.index, (launch.password ?? launch.membership) !== undefined),
         overlayMtu: undefined,
         identitySeed: this.identity.seed,
@@ -257,7 +257,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     });
   }
 
-  /** A new machine under the old nickname: no state, and another key. */
+  /** A new machine under the old name: no state, and another key. */
   replace(): void {
     assert(!this.router, "a running host is not replaced");
     this.disk.erase();

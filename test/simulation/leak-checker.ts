@@ -43,7 +43,7 @@ function recordsMax(world: World): number {
 }
 
 function bound(world: World, host: Host, what: string, size: number, most: number): void {
-  if (size > most) world.violate(`${host.nickname} has ${size} ${what}, more than ${most}`);
+  if (size > most) world.violate(`${host.name} has ${size} ${what}, more than ${most}`);
 }
 
 /** Runs on for a moment: something always is under way somewhere, but nowhere for long. */

@@ -7,7 +7,7 @@
  *
  * The needed peers are computed here from the running hosts, not taken from a router. Cost O(hosts^2).
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { cyclesFor, headroomFor } from "../../mesh/connections/connection-choice.ts";
 import { RandomCycles } from "../../mesh/connections/random-cycles.ts";
@@ -82,17 +82,15 @@ export function checkLinks(world: World): void {
     for (const other of world.runningHosts) {
       const to = other.identity.key;
       const isHeld = held.has(to);
-      if (isHeld && !truth.get(key)?.has(to))
-        world.violate(`${host.nickname} holds a link to ${other.nickname} that is cut`);
-      if (isHeld && !links.get(to)?.has(key))
-        world.violate(`${host.nickname} holds a link that ${other.nickname} does not`);
+      if (isHeld && !truth.get(key)?.has(to)) world.violate(`${host.name} holds a link to ${other.name} that is cut`);
+      if (isHeld && !links.get(to)?.has(key)) world.violate(`${host.name} holds a link that ${other.name} does not`);
       if (isHeld || !needs.get(key)?.has(to) || !needs.get(to)?.has(key)) continue;
-      world.violate(`${host.nickname} has no link to ${other.nickname}, and both need it`);
+      world.violate(`${host.name} has no link to ${other.name}, and both need it`);
     }
     checkNumber(world, host, links, needs.get(key) ?? new Set());
     const reached = reachedFrom(links, key);
     const apart = [...reachedFrom(truth, key)].filter((to) => !reached.has(to));
-    if (apart.length > 0) world.violate(`over links ${host.nickname} does not reach ${apart.length} that it could`);
+    if (apart.length > 0) world.violate(`over links ${host.name} does not reach ${apart.length} that it could`);
   }
 }
 
@@ -106,13 +104,13 @@ function checkNumber(world: World, host: Host, links: Graph, needed: ReadonlySet
   const held = links.get(key) ?? new Set();
   if (limit === 0 || held.size <= limit) return;
   const targets = host.router?.status().mesh.targets ?? [];
-  const named = world.hosts.filter(({ nickname }) => targets.includes(nickname)).map(({ identity }) => identity.key);
+  const named = world.hosts.filter(({ name }) => targets.includes(name)).map(({ identity }) => identity.key);
   const wanted = new Set([...needed, ...named]);
   const extra = [...held].filter((peer) => !wanted.has(peer));
   const isOnlyWay = (peer: PeerKey) => !reachedFrom(without(links, key, peer), key).has(peer);
   if (extra.every(isOnlyWay) && (extra.length === 0 || held.size <= limit + headroomFor(limit))) return;
   world.violate(
-    `${host.nickname} holds ${held.size} links beyond its limit of ${limit}, of them ${extra.length} that it does not need`,
+    `${host.name} holds ${held.size} links beyond its limit of ${limit}, of them ${extra.length} that it does not need`,
   );
 }
 

@@ -3,7 +3,7 @@
  * ejection has no connection and no session with that key. When the mesh has settled: all hosts show the members that
  * the operator wanted. `ring-checker.ts` checks that the addresses of ejected hosts returned.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { membersKindName } from "../../mesh/members/statement.ts";
 import type { Host } from "./host.ts";
@@ -45,13 +45,13 @@ export class MembersChecker {
     if (world.time.now >= end) world.violate("the operator's commands have no lasting effect");
     const ejected = [...this.#operator.ejections].filter(([, { isUndone }]) => !isUndone);
     for (const host of world.runningHosts) {
-      for (const { identity, nickname } of world.runningHosts) {
+      for (const { identity, name } of world.runningHosts) {
         const state = shownOn(host, identity.key)?.state ?? "unknown";
-        if (state === "ejected" || state === "unknown") world.violate(`${host.nickname} shows ${nickname} as ${state}`);
+        if (state === "ejected" || state === "unknown") world.violate(`${host.name} shows ${name} as ${state}`);
       }
       for (const [peer, ejection] of ejected)
         if (shownOn(host, peer)?.state !== "ejected")
-          world.violate(`${host.nickname} does not know that ${ejection.host.nickname} is ejected`);
+          world.violate(`${host.name} does not know that ${ejection.host.name} is ejected`);
     }
   }
 
@@ -62,7 +62,7 @@ export class MembersChecker {
       const other = byRecords.get(records);
       if (!other) byRecords.set(records, host);
       else if (membersOn(host) !== membersOn(other))
-        this.#world.violate(`${host.nickname} and ${other.nickname} have the same records and show different members`);
+        this.#world.violate(`${host.name} and ${other.name} have the same records and show different members`);
     }
   }
 
@@ -73,7 +73,7 @@ export class MembersChecker {
       const known = [...this.#operator.ejections].filter(([peer]) => shownOn(host, peer)?.state === "ejected");
       const neighbours = known.length > 0 ? neighboursOf(host) : [];
       for (const [peer, { host: ejected }] of known) {
-        const knows = `${host.nickname} knows that ${ejected.nickname} is ejected`;
+        const knows = `${host.name} knows that ${ejected.name} is ejected`;
         if (neighbours.includes(peer)) world.violate(`${knows}, and is connected to it`);
         if (ejected.identity.key !== peer || !isIdle(host) || !host.twin.accepts(ejected.twin)) continue;
         const session = `${host.index} ${host.launches} ${peer}`;

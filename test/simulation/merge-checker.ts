@@ -4,7 +4,7 @@
  * the same (commutative, idempotent, associative).
  */
 import { toHex } from "../../base/bytes.ts";
-import { type PeerKey, peerKeyOf } from "../../base/peer-name.ts";
+import { type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";

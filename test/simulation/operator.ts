@@ -2,7 +2,7 @@
  * The person who runs a closed mesh: invites hosts, ejects them, and recovers the mesh when its admin is lost. A command can be
  * lost with its admin's disk, so the operator reads the status again and again, and repeats lost commands.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
@@ -96,7 +96,7 @@ export class Operator {
     const uses = pick(this.#random, [1, 100]);
     this.#command(admin, { kind: "invite", secret, uses, seconds: hourSeconds }, () => {
       if (!this.#uninvited.delete(host) || host.removed) return;
-      const join = { recoveryKey: this.#recoveryKey.key, secret, addresses: [admin.nickname] };
+      const join = { recoveryKey: this.#recoveryKey.key, secret, addresses: [admin.name] };
       const targets = [...new Set([...host.launch.targets, ...join.addresses])];
       host.launch = { ...host.launch, targets, membership: { join } };
       if (host.running) host.kill();
@@ -164,12 +164,12 @@ export class Operator {
   }
 
   #reviewEjection(peer: PeerKey, ejection: Ejection): void {
-    const { nickname } = ejection.host;
+    const { name } = ejection.host;
     if (ejection.isUndone) {
       for (const admin of this.#runningAdmins()) {
         const shown = shownOn(admin, peer);
         if (shown?.state === "ejected" && shown.by === admin.identity.key)
-          this.#command(admin, { kind: "admit", peer, nickname });
+          this.#command(admin, { kind: "admit", peer, name });
       }
       return;
     }
@@ -178,8 +178,8 @@ export class Operator {
     if (admin !== ejection.admin && ejection.releaseSeconds < hourSeconds) this.#excuseUnseen(admin, peer, ejection);
     ejection.admin = admin;
     if (shownOn(admin, peer)?.state !== "ejected")
-      this.#command(admin, { kind: "eject", peer, nickname, releaseSeconds: ejection.releaseSeconds });
-    else if (this.#isPostponed(admin, peer)) this.#command(admin, { kind: "eject", peer, nickname, releaseSeconds: 0 });
+      this.#command(admin, { kind: "eject", peer, name, releaseSeconds: ejection.releaseSeconds });
+    else if (this.#isPostponed(admin, peer)) this.#command(admin, { kind: "eject", peer, name, releaseSeconds: 0 });
   }
 
   /** The successor of a dismissed admin lets the addresses of ejected hosts rest for another day. */
@@ -224,8 +224,8 @@ export class Operator {
     const world = this.#world;
     this.busyAt = world.time.now;
     admin.request(request, (reply) => {
-      const about = "nickname" in request ? ` ${request.nickname}` : "";
-      world.log(`COMMAND on ${admin.nickname}: ${request.kind}${about}: ${reply.ok ? "done" : reply.code}`);
+      const about = "name" in request ? ` ${request.name}` : "";
+      world.log(`COMMAND on ${admin.name}: ${request.kind}${about}: ${reply.ok ? "done" : reply.code}`);
       if (reply.ok) done?.();
     });
   }

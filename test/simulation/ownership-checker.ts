@@ -76,7 +76,7 @@ export class OwnershipChecker {
     this.looks++;
     for (const [other, theirs] of this.#owned) {
       if (other === host || theirs.mesh === undefined) continue;
-      const pair = `${host.nickname} and ${other.nickname}`;
+      const pair = `${host.name} and ${other.name}`;
       if (theirs.mesh !== own.mesh) this.#deps.violate(`${pair} are of different meshes`);
       const shared = own.assigns && theirs.assigns ? overlapOf(own.ranges, theirs.ranges) : undefined;
       if (shared === undefined || this.#deps.excuses.covers(shared)) continue;

@@ -5,7 +5,7 @@
  */
 import { formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { Outbox } from "../../ipam-crdt/outbox.ts";
 import { contains, type Range, sizeOf } from "../../ipam-crdt/range.ts";
@@ -29,20 +29,19 @@ function checkTakeOvers(world: World): void {
   if (world.excuses.some || (world.faultCounts.get("remove") ?? 0) !== 1) return;
   if (world.runningHosts.every(({ router }) => (router?.status().ipam.voters.length ?? 0) < 3)) return;
   for (const host of world.hosts) {
-    if (host.removed) world.violate(`${host.nickname} is gone for good, and no host could take its space over`);
+    if (host.removed) world.violate(`${host.name} is gone for good, and no host could take its space over`);
   }
 }
 
 /** Each datapath process accepts an address from the host that owns it in its router's ring. */
 function checkDatapaths(world: World): void {
-  for (const { router, twin, nickname } of world.runningHosts)
+  for (const { router, twin, name } of world.runningHosts)
     for (const { start, end, owner, isDisputed } of router?.ipamStatus().parts() ?? []) {
       const isRight = (address: number) => {
         const users = twin.usersOf(address);
         return owner === undefined ? users.length === 0 : users.includes(owner) && (isDisputed || users.length === 1);
       };
-      if (!isRight(start) || !isRight(end - 1))
-        world.violate(`the datapath of ${nickname} has other owners than its ring`);
+      if (!isRight(start) || !isRight(end - 1)) world.violate(`the datapath of ${name} has other owners than its ring`);
     }
 }
 
@@ -55,22 +54,21 @@ function checkShown(world: World): void {
   const [first] = shown;
   if (!first) return;
   for (const { host, ipam, owners } of shown) {
-    const { nickname } = host;
+    const { name } = host;
     const { ipam: model, host: other } = first;
-    if (ipam.state !== "ready") world.violate(`${nickname}: address management is ${ipam.state}, not ready`);
+    if (ipam.state !== "ready") world.violate(`${name}: address management is ${ipam.state}, not ready`);
     const disputed = ipam.disputed.filter(({ first }) => !world.excuses.covers(first));
-    if (disputed.length > 0) world.violate(`${nickname}: ${disputed.length} ranges are disputed`);
-    if (ipam.pending.length > 0) world.violate(`${nickname}: ${ipam.pending.length} requests wait for ever`);
-    if (ipam.quarantined.count > 0) world.violate(`${nickname}: a record is quarantined, but none was forged`);
-    if (ipam.epoch !== model.epoch)
-      world.violate(`${nickname} is in epoch ${ipam.epoch}, ${other.nickname} in ${model.epoch}`);
-    if (meshOf(ipam) !== meshOf(model)) world.violate(`${nickname} and ${other.nickname} are of different meshes`);
-    if (owners !== first.owners) world.violate(`${nickname} shows other owners than ${other.nickname}`);
+    if (disputed.length > 0) world.violate(`${name}: ${disputed.length} ranges are disputed`);
+    if (ipam.pending.length > 0) world.violate(`${name}: ${ipam.pending.length} requests wait for ever`);
+    if (ipam.quarantined.count > 0) world.violate(`${name}: a record is quarantined, but none was forged`);
+    if (ipam.epoch !== model.epoch) world.violate(`${name} is in epoch ${ipam.epoch}, ${other.name} in ${model.epoch}`);
+    if (meshOf(ipam) !== meshOf(model)) world.violate(`${name} and ${other.name} are of different meshes`);
+    if (owners !== first.owners) world.violate(`${name} shows other owners than ${other.name}`);
     const strangers = ipam.owners.filter(
       ({ key }) => !world.hosts.some(({ identity, ejected }) => identity.key === key && !ejected),
     );
     for (const { key } of strangers) {
-      const rule = `${nickname} shows an owner who is gone: ${key}`;
+      const rule = `${name} shows an owner who is gone: ${key}`;
       if (world.takenOver.has(key) && (world.operator || !world.excuses.some)) world.violate(rule);
       else world.log(rule);
     }
@@ -93,38 +91,37 @@ type Owned = ReadonlyMap<PeerKey, readonly Range[]>;
 /** Checks that the rings on the disks are equal and whole. Returns the ownership according to each. */
 function checkDisks(world: World): ReadonlyMap<Host, Owned> {
   const owned = new Map<Host, Owned>();
-  let model: { readonly digest: string; readonly nickname: string } | undefined;
+  let model: { readonly digest: string; readonly name: string } | undefined;
   for (const host of world.runningHosts) {
-    const { nickname } = host;
+    const { name } = host;
     const { ring } = new Replica({ crypto: world.crypto, durable: host.disk }, host.identity, new Outbox());
     if (!ring) {
-      world.violate(`${nickname} has no ring on its disk`);
+      world.violate(`${name} has no ring on its disk`);
       continue;
     }
     const digest = toHex(ring.records.channelState.digest());
-    model ??= { digest, nickname };
-    if (digest !== model.digest)
-      world.violate(`the ring on the disk of ${nickname} differs from that of ${model.nickname}`);
-    if (!world.excuses.some) checkCover(world, nickname, ring.genesis.range, ring.ownership.owned);
+    model ??= { digest, name };
+    if (digest !== model.digest) world.violate(`the ring on the disk of ${name} differs from that of ${model.name}`);
+    if (!world.excuses.some) checkCover(world, name, ring.genesis.range, ring.ownership.owned);
     owned.set(host, ring.ownership.owned);
   }
   return owned;
 }
 
 /** Owned ranges follow one another from the first address of the range to the last. */
-function checkCover(world: World, nickname: string, range: Range, owned: Owned): void {
+function checkCover(world: World, name: string, range: Range, owned: Owned): void {
   const ranges = [...owned.values()].flat().toSorted((a, b) => a.start - b.start);
   let end: number = range.start;
   for (const next of ranges) {
     if (next.start !== end) {
       const wrong = next.start < end ? "is owned twice" : "has no owner";
-      world.violate(`${nickname}: from ${formatIpv4(Math.min(next.start, end))} on the range ${wrong}`);
+      world.violate(`${name}: from ${formatIpv4(Math.min(next.start, end))} on the range ${wrong}`);
       return;
     }
     ({ end } = next);
   }
-  if (end !== range.end) world.violate(`${nickname}: ${range.end - end} addresses at the range's end have no owner`);
-  if (sizeOf(ranges) !== range.end - range.start) world.violate(`${nickname}: the owners' parts are not the whole`);
+  if (end !== range.end) world.violate(`${name}: ${range.end - end} addresses at the range's end have no owner`);
+  if (sizeOf(ranges) !== range.end - range.start) world.violate(`${name}: the owners' parts are not the whole`);
 }
 
 /** No container has an address that another host may assign. */
@@ -133,6 +130,6 @@ function checkHoldings(world: World, owned: ReadonlyMap<Host, Owned>): void {
     const host = world.host(holder.host);
     const ranges = owned.get(host)?.get(host.identity.key);
     if (!ranges || ranges.some((range) => contains(range, address)) || world.excuses.covers(address)) continue;
-    world.violate(`${host.nickname} does not own ${formatIpv4(address)}, which its container ${holder.container} has`);
+    world.violate(`${host.name} does not own ${formatIpv4(address)}, which its container ${holder.container} has`);
   }
 }

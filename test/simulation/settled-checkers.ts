@@ -3,7 +3,7 @@
  * other and have the connections that they should have, routes are correct, rings agree, containers reach each other,
  * broadcasts arrive exactly once, every host can assign addresses, and nothing of the faults is left over.
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { settleMs as inheritedMs } from "../../datapath/tables.ts";
 import { broadcastCounts, checkDeliveries } from "./broadcast-checker.ts";
@@ -85,7 +85,7 @@ function awaitNewcomers(world: World): void {
 
 function checkRequests(world: World): void {
   for (const host of world.runningHosts) {
-    if (host.pendingRequests > 0) world.violate(`${host.nickname} owes ${host.pendingRequests} answers`);
+    if (host.pendingRequests > 0) world.violate(`${host.name} owes ${host.pendingRequests} answers`);
   }
 }
 
@@ -101,7 +101,7 @@ function checkAllReachEachOther(world: World): void {
     for (const pair of missing) if (pair[0].twin.send(pair[1].twin.shortId)) missing.delete(pair);
     world.time.runUntil(world.time.now + sendEveryMs);
   }
-  for (const [from, to] of missing) world.violate(`frames of ${from.nickname} do not reach ${to.nickname}`);
+  for (const [from, to] of missing) world.violate(`frames of ${from.name} do not reach ${to.name}`);
 }
 
 /** On a settled topology every host gets every broadcast, and no copy is sent in vain. */
@@ -112,8 +112,8 @@ function checkBroadcasts(world: World): void {
     for (const [host, component] of components) {
       const broadcast = host.twin.flood(round);
       const missed = component.filter((other) => other !== host && !broadcast.received.has(other.twin));
-      const names = missed.map((other) => other.nickname).join(", ");
-      if (missed.length > 0) world.violate(`a broadcast of ${host.nickname} does not reach ${names}`);
+      const names = missed.map((other) => other.name).join(", ");
+      if (missed.length > 0) world.violate(`a broadcast of ${host.name} does not reach ${names}`);
       checkCopies(world, host, broadcast);
     }
     world.time.runUntil(world.time.now + sendEveryMs);
@@ -131,8 +131,8 @@ function checkCopies(world: World, source: Host, broadcast: Broadcast): void {
     if (sender.launches > 1 && world.time.now - sender.launchedAt <= inheritedMs) continue;
     const before = to === source.twin ? source : parents.get(to);
     if (before) {
-      const twice = `from ${before.nickname} and from ${sender.nickname}`;
-      world.violate(`a broadcast of ${source.nickname} comes to ${world.host(to.host).nickname} ${twice}`);
+      const twice = `from ${before.name} and from ${sender.name}`;
+      world.violate(`a broadcast of ${source.name} comes to ${world.host(to.host).name} ${twice}`);
     }
     parents.set(to, sender);
   }
@@ -152,12 +152,12 @@ function checkAllocation(world: World): void {
           world.judge(address, broken);
         }
       } else if (!reply.ok && isRightlyRefused(world, host, reply.code)) waiting.delete(host);
-      else if (!reply.ok) world.log(`${host.nickname} cannot allocate: ${reply.code} ${reply.message}`);
+      else if (!reply.ok) world.log(`${host.name} cannot allocate: ${reply.code} ${reply.message}`);
     });
   }
   const end = world.time.now + sendWithinMs;
   while (waiting.size > 0 && world.time.now < end) world.time.runUntil(world.time.now + 100);
-  for (const host of waiting) world.violate(`${host.nickname} cannot allocate any more`);
+  for (const host of waiting) world.violate(`${host.name} cannot allocate any more`);
 }
 
 /**

@@ -3,7 +3,7 @@
  * all hosts of a component have the same values, and the last one that each host shared after the faults is among them.
  */
 import { utf8Encode } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { randomBelow } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Host } from "./host.ts";
@@ -74,8 +74,8 @@ export class SharedValuesChecker {
       const last = this.#last.get(host.identity.key);
       const [other] = component.filter((one) => !one.fenced && valuesOf(one).join() !== here.join());
       return [
-        ...(last === undefined || here.includes(last) ? [] : [`${host.nickname} forgot its value ${last}`]),
-        ...(other === undefined ? [] : [`${host.nickname} and ${other.nickname} have different values`]),
+        ...(last === undefined || here.includes(last) ? [] : [`${host.name} forgot its value ${last}`]),
+        ...(other === undefined ? [] : [`${host.name} and ${other.name} have different values`]),
       ];
     });
   }

@@ -4,7 +4,7 @@
  * mesh is whole or cut, and following next hops arrives without a loop. `link-checker.ts` decides which connections
  * must exist. Cost O(hosts^3).
  */
-import type { PeerKey } from "../../base/peer-name.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { gossipDefaults } from "../../gossip/gossip-types.ts";
 import type { TopologyView } from "../../mesh/mesh-types.ts";
@@ -37,7 +37,7 @@ function wrongViews(world: World): readonly string[] {
   const truth = { heard: heard(world), linked: linked(world) };
   return world.runningHosts.flatMap((host) => {
     const view = host.router?.status().topology;
-    return view ? wrongIn(world, host, view, truth) : [`${host.nickname} has no view of the topology`];
+    return view ? wrongIn(world, host, view, truth) : [`${host.name} has no view of the topology`];
   });
 }
 
@@ -46,20 +46,19 @@ function wrongIn(world: World, host: Host, view: TopologyView, truth: Truth): re
   const component = reachedFrom(truth.heard, host.identity.key);
   for (const key of component) {
     const peer = view.peers.get(key);
-    const nickname = nicknameOf(world, key);
-    if (!peer?.reachable) wrong.push(`${host.nickname} does not reach ${nickname}`);
-    if (peer?.stale) wrong.push(`${host.nickname} holds ${nickname} for stale`);
+    const name = nameOf(world, key);
+    if (!peer?.reachable) wrong.push(`${host.name} does not reach ${name}`);
+    if (peer?.stale) wrong.push(`${host.name} holds ${name} for stale`);
     const established = new Set((peer?.connections ?? []).map(({ peer: to }) => to));
     for (const other of component) {
       const isLinked = truth.linked.get(key)?.has(other) ?? false;
       if (other === key || established.has(other) === isLinked) continue;
       const sees = isLinked ? "no link" : "a link that is not there";
-      wrong.push(`${host.nickname} sees ${sees} from ${nickname} to ${nicknameOf(world, other)}`);
+      wrong.push(`${host.name} sees ${sees} from ${name} to ${nameOf(world, other)}`);
     }
   }
   for (const peer of view.peers.values()) {
-    if (peer.reachable && !component.has(peer.key))
-      wrong.push(`${host.nickname} reaches ${peer.nickname}, who is gone`);
+    if (peer.reachable && !component.has(peer.key)) wrong.push(`${host.name} reaches ${peer.name}, who is gone`);
   }
   return wrong;
 }
@@ -73,8 +72,7 @@ export function checkRoutes(world: World): void {
       let at: PeerKey | undefined = from;
       for (let hops = 0; at !== undefined && at !== to && hops < views.size; hops++)
         at = views.get(at)?.routes.nextHop(to);
-      if (at !== to)
-        world.violate(`the route from ${nicknameOf(world, from)} to ${nicknameOf(world, to)} does not arrive`);
+      if (at !== to) world.violate(`the route from ${nameOf(world, from)} to ${nameOf(world, to)} does not arrive`);
     }
   }
 }
@@ -99,6 +97,6 @@ function viewsOf(world: World): ReadonlyMap<PeerKey, TopologyView> {
   );
 }
 
-function nicknameOf(world: World, key: PeerKey): string {
-  return world.hosts.find((host) => host.identity.key === key)?.nickname ?? key;
+function nameOf(world: World, key: PeerKey): string {
+  return world.hosts.find((host) => host.identity.key === key)?.name ?? key;
 }

@@ -124,7 +124,7 @@ export class Workload {
       for (const { address } of reply.addresses) world.ledger.endUnseen(piece, address);
       return;
     }
-    if (host.fenced) world.violate(`${host.nickname} is fenced and gives`);
+    if (host.fenced) world.violate(`${host.name} is fenced and gives`);
     const { range } = host.launch;
     const holder = { host: piece.host, container: piece.container };
     for (const { address } of reply.addresses) {

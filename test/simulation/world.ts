@@ -4,8 +4,8 @@
  * streams, so that a change in one of them leaves the others alone.
  */
 import type { Ipv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { EventOutput } from "../../base/machine.ts";
-import type { PeerKey } from "../../base/peer-name.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
@@ -229,7 +229,7 @@ export class World {
     });
     actor.request({ kind: "remove-peer", peer: key, force: false }, (reply) => {
       answered = true;
-      this.log(`${actor.nickname} removed ${gone.nickname}: ${JSON.stringify(reply)}`);
+      this.log(`${actor.name} removed ${gone.name}: ${JSON.stringify(reply)}`);
       if (gone.running || gone.identity.key !== key) return;
       if (!reply.ok) again(reply.code === "IPAM_NO_VOTER" ? (by + 1) % this.hosts.length : by);
       else {
@@ -278,7 +278,7 @@ export class World {
     const undisturbed = clone.isHeard && this.#disturbedAt < clone.at && this.time.now - clone.at >= fencedWithinMs;
     if (!undisturbed || this.hosts.some(isDown)) return;
     if ([copy, clone.original].some(({ router }) => router?.status().mesh.fenced)) return;
-    this.violate(`${copy.nickname} ran with the identity of ${clone.original.nickname}, and no host was fenced`);
+    this.violate(`${copy.name} ran with the identity of ${clone.original.name}, and no host was fenced`);
   }
 
   /** Call it when all clones are gone. Runs until the fences have lifted, and then for `settleMs`. */
@@ -289,7 +289,7 @@ export class World {
     const fenced = () => this.runningHosts.filter((host) => host.fenced && isConnected(host));
     const end = this.time.now + fenceLiftsMs;
     while (this.time.now < end && fenced().length > 0) this.time.runUntil(this.time.now + 1_000);
-    for (const { nickname } of fenced()) this.violate(`${nickname} stays fenced, although its twin is gone`);
+    for (const { name } of fenced()) this.violate(`${name} stays fenced, although its twin is gone`);
     this.time.runUntil(this.time.now + settleMs);
   }
 
@@ -363,7 +363,7 @@ export class World {
       const start = Number(event.facts["first"]);
       this.excuses.excuse(host, [{ start, end: start + Number(event.facts["size"]) }]);
     }
-    if (this.#log) this.log(`${host.nickname} ${event.level} ${event.name} ${JSON.stringify(event.facts)}`);
+    if (this.#log) this.log(`${host.name} ${event.level} ${event.name} ${JSON.stringify(event.facts)}`);
   }
 }
 

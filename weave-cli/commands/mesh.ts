@@ -24,7 +24,7 @@ export function addCommands(program: Command): void {
       ["launch --open host1", "join a mesh without encryption, where every host can join"],
     ],
   });
-  addLaunchFlags(launch, ["nickname", "ipalloc-range", "port", "password-file", "open", "foreground"]).action(
+  addLaunchFlags(launch, ["name", "ipalloc-range", "port", "password-file", "open", "foreground"]).action(
     async (peers: string[], options: Record<string, unknown>) => (await import("../launch.ts")).launch(peers, options),
   );
 
@@ -35,10 +35,10 @@ export function addCommands(program: Command): void {
       "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the absolute path of a file that holds the token. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router.",
     examples: [
       ["join TOKEN", ""],
-      ["join --nickname office /etc/weave/token", "other users of this host cannot see the token"],
+      ["join --name office /etc/weave/token", "other users of this host cannot see the token"],
     ],
   });
-  addLaunchFlags(join, ["nickname"]).action(async (token: string, peers: string[], options: Record<string, unknown>) =>
+  addLaunchFlags(join, ["name"]).action(async (token: string, peers: string[], options: Record<string, unknown>) =>
     (await import("../launch.ts")).launch(peers, { ...options, join: token }),
   );
 

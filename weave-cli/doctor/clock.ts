@@ -10,8 +10,8 @@ import { clockMatters } from "./resources.ts";
 const differenceMsMax = 5_000;
 
 export function clockFindings(connections: readonly ConnectionView[]): readonly Finding[] {
-  const told = connections.flatMap(({ name, nickname, clockAheadMs }) =>
-    typeof clockAheadMs === "number" ? [{ name: nickname || name || "?", aheadMs: clockAheadMs }] : [],
+  const told = connections.flatMap(({ id, name, clockAheadMs }) =>
+    typeof clockAheadMs === "number" ? [{ name: name || id || "?", aheadMs: clockAheadMs }] : [],
   );
   const off = told.filter(({ aheadMs }) => Math.abs(aheadMs) > differenceMsMax);
   if (off.length === 0)

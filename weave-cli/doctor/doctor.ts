@@ -213,16 +213,14 @@ async function probed(client: WeaveClient, host: string): Promise<TraceView> {
 
 async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshFacts> {
   // The Kubernetes controller has no port to probe.
-  const withoutDatapath = new Set(status.peers.filter(({ underlay }) => underlay === null).map(({ name }) => name));
+  const withoutDatapath = new Set(status.peers.filter(({ underlay }) => underlay === null).map(({ id }) => id));
   const connected = [
-    ...new Set(
-      status.connections.flatMap(({ state, name }) => (state === "established" && name !== null ? [name] : [])),
-    ),
+    ...new Set(status.connections.flatMap(({ state, id }) => (state === "established" && id !== null ? [id] : []))),
   ].filter((name) => !withoutDatapath.has(name));
   // Hosts without a connection, such as two behind NATs, may need a relay. It is only a problem if they have no path at all.
-  const reachable = new Set(status.peers.filter((peer) => peer.reachable && !peer.stale).map(({ name }) => name));
-  const pathless = status.datapath.peers.flatMap(({ name, path }) =>
-    path === "none" && reachable.has(name) && !withoutDatapath.has(name) && !connected.includes(name) ? name : [],
+  const reachable = new Set(status.peers.filter((peer) => peer.reachable && !peer.stale).map(({ id }) => id));
+  const pathless = status.datapath.peers.flatMap(({ id, path }) =>
+    path === "none" && reachable.has(id) && !withoutDatapath.has(id) && !connected.includes(id) ? id : [],
   );
   const names = [...connected, ...pathless].slice(0, probedMax);
   const probes: TraceView[] = [];
@@ -240,7 +238,7 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     ready,
     router,
     version,
-    probes: probes.toSorted((a, b) => (a.to.nickname < b.to.nickname ? -1 : 1)),
+    probes: probes.toSorted((a, b) => (a.to.name < b.to.name ? -1 : 1)),
     unprobed: connected.length - Math.min(connected.length, probedMax),
   };
 }

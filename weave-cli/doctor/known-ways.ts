@@ -17,10 +17,10 @@ const probesLeast = 50;
 
 export function waysOf(status: StatusView, probes: readonly TraceView[]): readonly Way[] {
   const own = status.peers.find(({ self }) => self)?.connections ?? [];
-  const isSeen = (peer: PeerView) => own.some(({ name, remote }) => name === peer.name && !isTunnelLink(remote));
+  const isSeen = (peer: PeerView) => own.some(({ id, remote }) => id === peer.id && !isTunnelLink(remote));
   // Beyond a tunnel the address is a guess, and may belong to another machine here.
   const others = status.peers.filter(
-    (peer) => !peer.self && peer.underlay !== null && (isSeen(peer) || !needsTunnel(peer.name, status)),
+    (peer) => !peer.self && peer.underlay !== null && (isSeen(peer) || !needsTunnel(peer.id, status)),
   );
   const ways = others.map((peer) => wayTo(peer, status, probes));
   return ways.toSorted((one, other) => Number(other.isConnected) - Number(one.isConnected)).slice(0, waysMax);
@@ -28,13 +28,13 @@ export function waysOf(status: StatusView, probes: readonly TraceView[]): readon
 
 function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, probes: readonly TraceView[]): Way {
   const underlay = parseHostPort(peer.underlay ?? "", defaultPort);
-  const own = connections.filter(({ name }) => name === peer.name);
+  const own = connections.filter(({ id }) => id === peer.id);
   const connection = own.find(({ state }) => state === "established");
-  const direct = probes.find(({ to }) => to.name === peer.name)?.candidates.find(({ path }) => path === "sleeve");
-  const counted = datapath.peers.find(({ name }) => name === peer.name);
+  const direct = probes.find(({ to }) => to.id === peer.id)?.candidates.find(({ path }) => path === "sleeve");
+  const counted = datapath.peers.find(({ id }) => id === peer.id);
   const address = underlay?.host ?? "";
   return {
-    name: `${peer.nickname || peer.name} (${address})`,
+    name: `${peer.name || peer.id} (${address})`,
     address,
     isConnected: connection !== undefined,
     port: portOf(connection, underlay?.port),
@@ -54,7 +54,7 @@ function portOf(connection: ConnectionView | undefined, port: number | undefined
 
 /** This host's addresses, as other hosts see them. */
 export function seenAt({ peers, router }: StatusView): readonly string[] {
-  const links = peers.flatMap(({ connections }) => connections.filter(({ name }) => name === router.name));
+  const links = peers.flatMap(({ connections }) => connections.filter(({ id }) => id === router.id));
   return [...new Set(links.flatMap(({ remote }) => parseHostPort(remote, defaultPort)?.host ?? []))];
 }
 

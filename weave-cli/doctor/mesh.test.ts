@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { clockFindings } from "./clock.ts";
 import { type MeshFacts, meshFindings } from "./mesh.ts";
 
-const place = (nickname: string, self: boolean) => ({ text: "", kind: "host", name: `02:${nickname}`, nickname, self });
-const probe = (nickname: string, rest: object) => ({
+const place = (name: string, self: boolean) => ({ text: "", kind: "host", id: `02:${name}`, name, self });
+const probe = (name: string, rest: object) => ({
   from: place("h1", true),
-  to: place(nickname, false),
+  to: place(name, false),
   reachable: true,
   path: "sleeve",
   via: null,
@@ -24,8 +24,8 @@ const connection = (rest: object) => ({
   reason: "",
   reasonCode: null,
   reasonAgeMs: null,
-  name: "02:h4",
-  nickname: "h4",
+  id: "02:h4",
+  name: "h4",
   ...rest,
 });
 
@@ -58,7 +58,7 @@ test("a sound mesh has no trouble", () => {
 });
 
 test("a host whose name the mesh has forgotten is called by its address", () => {
-  const connections = [connection({ state: "retrying", name: null, nickname: null })];
+  const connections = [connection({ state: "retrying", id: null, name: null })];
   const found = meshFindings(facts({}, { connections })).find(({ code }) => code === "connection");
   expect(found?.what).toBe("no control connection to 10.0.0.4");
   expect(found?.next).toContain("weave connect --remove 10.0.0.4");
@@ -72,13 +72,13 @@ test("the remedy for a host that is gone is the command that ends the warning", 
   };
   const targets = [{ target: "10.0.0.4" }];
   expect(remedies("closed", {})).toEqual(["weave host rm h4 (on an admin)"]);
-  expect(remedies("open", { targets, ipam: { owners: [{ name: "02:h4" }] } })).toEqual(["weave host rm h4"]);
+  expect(remedies("open", { targets, ipam: { owners: [{ id: "02:h4" }] } })).toEqual(["weave host rm h4"]);
   expect(remedies("open", { targets })).toEqual(["weave connect --remove 10.0.0.4"]);
   expect(remedies("open", {})).toEqual([]);
-  const hostile = [connection({ state: "retrying", nickname: "h4; reboot" })];
+  const hostile = [connection({ state: "retrying", name: "h4; reboot" })];
   expect(remedies("closed", { connections: hostile })).toEqual(["weave host rm 02:h4 (on an admin)"]);
   // A host that others reach is not gone.
-  expect(remedies("closed", { peers: [{ name: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
+  expect(remedies("closed", { peers: [{ id: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
 });
 
 test("a host that was refused is a warning with its age, because it may be gone by now", () => {
@@ -147,7 +147,7 @@ test.each<[string, MeshFacts, RegExp[]]>([
 
 test("two hosts behind NATs need no connection with each other, others do", () => {
   const retrying = connection({ state: "retrying" });
-  const peers = [{ name: "02:h4", reachable: true, connections: [{ outbound: true, remote: "10.99.0.1:6783" }] }];
+  const peers = [{ id: "02:h4", reachable: true, connections: [{ outbound: true, remote: "10.99.0.1:6783" }] }];
   const hidden = { state: "established", outbound: true, translated: true };
   expect(troubles(facts({}, { peers, connections: [retrying, hidden] }))).toEqual([]);
   expect(troubles(facts({}, { peers, connections: [retrying, { ...hidden, translated: false }] }))).toHaveLength(1);
@@ -155,15 +155,15 @@ test("two hosts behind NATs need no connection with each other, others do", () =
 
 test("a host is behind a NAT when only hosts of its own site dial it", () => {
   const retrying = connection({ state: "retrying" });
-  const connections = [retrying, { name: "02:server", state: "established", outbound: true, translated: true }];
-  const dialledBy = (name: string) => [{ name: "02:h4", reachable: true, connections: [{ name, outbound: false }] }];
+  const connections = [retrying, { id: "02:server", state: "established", outbound: true, translated: true }];
+  const dialledBy = (id: string) => [{ id: "02:h4", reachable: true, connections: [{ id, outbound: false }] }];
   expect(troubles(facts({}, { peers: dialledBy("02:h5"), connections }))).toEqual([]);
   expect(troubles(facts({}, { peers: dialledBy("02:server"), connections }))).toHaveLength(1);
 });
 
 test("whose clock is off is told by the others", () => {
   const clocks = (...aheadMs: readonly (number | null)[]) =>
-    clockFindings(aheadMs.map((clockAheadMs, at) => connection({ nickname: `h${at + 2}`, clockAheadMs })) as never)
+    clockFindings(aheadMs.map((clockAheadMs, at) => connection({ name: `h${at + 2}`, clockAheadMs })) as never)
       .filter(({ level }) => level !== "ok")
       .map(({ what }) => what);
   expect(clocks(null, 900, -4_000)).toEqual([]);

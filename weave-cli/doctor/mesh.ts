@@ -154,9 +154,9 @@ function readiness({ ready, status }: MeshFacts): readonly Finding[] {
 }
 
 function connectionFinding(connection: ConnectionView, status: StatusView): Finding {
-  const { state, outbound, reasonCode, nickname } = connection;
+  const { state, outbound, reasonCode, name } = connection;
   const what = failureText(connection);
-  if (reasonCode === "cloned-identity" || reasonCode === "duplicate-name")
+  if (reasonCode === "cloned-identity" || reasonCode === "duplicate-id")
     return fail("identity", what, "two hosts have the same identity, and only one can connect", identityNext);
   if (!outbound)
     return warn(
@@ -182,8 +182,8 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       "follow the reason; docs/troubleshooting.md has more",
     );
   if (areBehindNats(connection, status))
-    return ok("connection", `${nickname} and this host are both behind NATs; other hosts connect them`);
-  const isStale = status.peers.some(({ name, stale }) => stale && name === connection.name);
+    return ok("connection", `${name} and this host are both behind NATs; other hosts connect them`);
+  const isStale = status.peers.some(({ id, stale }) => stale && id === connection.id);
   if (isReachable(connection, status) && !isStale)
     return warn(
       "connection",
@@ -216,11 +216,11 @@ function path(
   status: StatusView,
 ): Finding {
   const { port } = status.router;
-  const name = to.nickname || to.name;
+  const name = to.name || to.id;
   const direct = candidates.find((one) => one.path === "sleeve");
   const open = `allow UDP ${port} in the firewalls of both hosts (weave doctor on ${name} finds its rule), and in the routers and NATs between them`;
   if (!reachable) return fail("path", sentence, `containers on this host and on ${name} cannot reach each other`, open);
-  if ((direct?.blocked || way === "relay") && needsTunnel(to.name, status))
+  if ((direct?.blocked || way === "relay") && needsTunnel(to.id, status))
     return ok(
       "path",
       `${name} answers probes through a proxy or tls:// (rtt ${roundTrip(rttMicros)}); UDP ${port} would be faster`,

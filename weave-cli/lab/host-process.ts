@@ -51,7 +51,7 @@ export function launchArguments(lab: Lab, host: LabHost): readonly string[] {
   return [
     "launch",
     "--foreground",
-    `--nickname=${host.name}`,
+    `--name=${host.name}`,
     `--ipalloc-init=consensus=${lab.hosts}`,
     ...membershipFlags(lab, host, isFounder),
     ...lab.launchFlags,

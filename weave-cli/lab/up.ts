@@ -116,7 +116,7 @@ async function awaitPeers(
     const reachable = (status?.peers ?? []).filter((peer) => peer.reachable);
     const isThere = (peer: LabHost) => {
       const there = status?.router.sparse === true || !isDialable(lab, host, peer) ? reachable : established;
-      return there.some(({ nickname }) => nickname === peer.name);
+      return there.some(({ name }) => name === peer.name);
     };
     const missing = wanted.filter((peer) => !isThere(peer)).map((peer) => peer.name);
     if (missing.length === 0) return;

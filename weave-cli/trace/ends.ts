@@ -78,7 +78,7 @@ export class Ends {
       return { text, addresses: [address], networks: [], isHost: false };
     const { self } = await this.#client.call("GET /v1/map");
     const host = await this.#described(
-      explained.container ? self : (explained.saidUsedBy[0] ?? explained.claims[0])?.name,
+      explained.container ? self : (explained.saidUsedBy[0] ?? explained.claims[0])?.id,
     );
     const container = host?.containers.find(({ addresses }) => addresses.includes(explained.address));
     const separate = this.#networks.find(
@@ -88,16 +88,14 @@ export class Ends {
     return { text, addresses: [address], networks, host, container, isHost: host?.address === explained.address };
   }
 
-  /** If hosts share the nickname, prefers one that is reachable. */
+  /** If hosts share the name, prefers one that is reachable. */
   async host(text: string): Promise<End | undefined> {
     const { self, hosts } = await this.#client.call("GET /v1/map");
-    const called = hosts.filter(({ name, nickname }) =>
-      text === "" ? name === self : [name, nickname].includes(text),
-    );
-    const host = await this.#described((called.find(({ state }) => state !== "away") ?? called[0])?.name);
+    const called = hosts.filter(({ id, name }) => (text === "" ? id === self : [id, name].includes(text)));
+    const host = await this.#described((called.find(({ state }) => state !== "away") ?? called[0])?.id);
     if (host === undefined) return undefined;
     const addresses = host.address === null ? [] : [host.address];
-    return { text: text || host.nickname, addresses, networks: [defaultNetwork], host, isHost: true };
+    return { text: text || host.name, addresses, networks: [defaultNetwork], host, isHost: true };
   }
 
   async #containerHere(text: string): Promise<End | undefined> {
@@ -128,7 +126,7 @@ export class Ends {
       await sleep(describedMs.poll)
     ) {
       const { hosts } = await this.#client.call("GET /v1/map");
-      const host = hosts.find((one) => one.name === name);
+      const host = hosts.find((one) => one.id === name);
       if (host?.state !== "reachable" || performance.now() > deadline) return host;
       if (host.describedMs !== null && host.describedMs < describedMs.fresh + this.#roundTripMs) return host;
     }

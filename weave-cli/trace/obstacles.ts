@@ -83,10 +83,10 @@ export function routeFor(
 
 function confinedHost({ from, to, route, members }: Connection): string | undefined {
   const outside = ({ host }: End, networks: readonly string[]) => {
-    const granted = members.find(({ name }) => name === host?.name)?.networks?.map(({ name }) => name);
+    const granted = members.find(({ id }) => id === host?.id)?.networks?.map(({ name }) => name);
     if (granted === undefined || networks.length === 0 || networks.some((name) => granted.includes(name)))
       return undefined;
-    return `${host?.nickname} is confined to ${networksText(granted)}, and has no access to ${networksText(networks)}`;
+    return `${host?.name} is confined to ${networksText(granted)}, and has no access to ${networksText(networks)}`;
   };
   return (
     outside(from, route ? [defaultNetwork] : to.networks) ??
@@ -113,9 +113,9 @@ function networksText(names: readonly string[]): string {
 }
 
 function notExposed({ from, to: { host, isHost, addresses } }: Connection): string | undefined {
-  if (from.isHost && from.host?.name === host?.name && addresses.length > 0) return undefined;
+  if (from.isHost && from.host?.id === host?.id && addresses.length > 0) return undefined;
   if (!isHost || host === undefined || host.exposed || host.describedMs === null) return undefined;
-  return `${host.nickname} accepts no connections from the mesh. To allow them, run weave expose there`;
+  return `${host.name} accepts no connections from the mesh. To allow them, run weave expose there`;
 }
 
 function unusableRoute({ from, route, port, controlPort }: Connection): string | undefined {
@@ -123,7 +123,7 @@ function unusableRoute({ from, route, port, controlPort }: Connection): string |
   const { network, host, state, conflict } = route;
   if (state === "unapproved")
     return `the route to ${network} is not approved. On an admin, run weave route approve ${network} ${hostArgument(host)}`;
-  if (state === "down") return `${host.nickname}, the gateway to ${network}, does not answer`;
+  if (state === "down") return `${host.name}, the gateway to ${network}, does not answer`;
   if (conflict !== null && from.isHost && from.host?.state === "self")
     return `${from.text} does not use the route to ${network}, because its own network ${conflict} overlaps it`;
   return port === controlPort ? `a gateway does not forward to port ${port}, which routers use` : undefined;

@@ -23,7 +23,7 @@ export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" 
   readonly from: string;
   readonly to: string;
   readonly address: string | undefined;
-  /** The nickname of the target's host. */
+  /** The name of the target's host. */
   readonly host: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export async function trace(words: readonly string[], { json = false, protocol }
   const ends = new Ends(client, await client.call("GET /v1/networks"), roundTripMs);
   const host = source === "" && port === undefined ? (await ends.host(name))?.host : undefined;
   if (host !== undefined) {
-    const path = await client.call("GET /v1/trace", { to: host.name });
+    const path = await client.call("GET /v1/trace", { to: host.id });
     print({ json }, { path, exposed: host.exposed }, hostText);
     if (!path.reachable) process.exitCode = exitStatuses.failed.status;
     return;
@@ -69,7 +69,7 @@ async function resultOf(client: WeaveClient, question: Question, roundTripMs: nu
     to: to.text,
     address,
     port,
-    host: to.host?.nickname,
+    host: to.host?.name,
     ...verdict,
     route: isBypassed ? undefined : route,
     path: isBypassed ? undefined : path,
@@ -87,8 +87,8 @@ async function connectionOf(client: WeaveClient, question: Question): Promise<Co
   ]);
   const sender = address === undefined ? undefined : await senderOf(from, address);
   const route = address === undefined || to.networks.length > 0 ? undefined : routeFor(address, routes, sender);
-  const [start, end] = [from.host?.name, (route ?? to).host?.name];
-  const other = start === router.name ? end : end === router.name ? start : undefined;
+  const [start, end] = [from.host?.id, (route ?? to).host?.id];
+  const other = start === router.id ? end : end === router.id ? start : undefined;
   const path = other === undefined ? undefined : await client.call("GET /v1/trace", { to: other });
   const sources = sender?.route?.source === undefined ? from.addresses : [sender.route.source];
   const policy = router.policy.state === "unused" ? undefined : await policyOf(client, sources, question);
@@ -137,7 +137,7 @@ function unsent({ text, host }: End): Attempt {
   const why =
     host === undefined || host.state === "self"
       ? `no packet was sent, because weave finds no network namespace for ${text} on this host`
-      : `no packet was sent, because the source is on ${host.nickname}. Run this command there`;
+      : `no packet was sent, because the source is on ${host.name}. Run this command there`;
   return { kind: "unsent", why };
 }
 
@@ -160,7 +160,7 @@ function resultText({
   path,
   policy,
 }: TraceResult): string {
-  const way = route ? `by the route of ${route.host.nickname}` : host === undefined || host === to ? "" : `on ${host}`;
+  const way = route ? `by the route of ${route.host.name}` : host === undefined || host === to ? "" : `on ${host}`;
   const place = [address === to ? "" : address, way].filter(Boolean).join(" ");
   const target = port === undefined ? to : `${to.includes(":") ? `[${to}]` : to}:${port}`;
   const limit = verdict === "reachable" && port === undefined && policy ? " where policies allow it" : "";
@@ -175,11 +175,9 @@ function resultText({
 /** Not "reachable": the routers' path says nothing about the host's programs. */
 function hostText({ path, exposed }: { readonly path: TraceView; readonly exposed: boolean }): string {
   const state = exposed ? "connected" : "connected; the host itself is not exposed";
-  return [
-    `${path.to.nickname}: ${path.reachable ? state : "not connected"}`,
-    pathText(path),
-    ...alternatives(path),
-  ].join("\n");
+  return [`${path.to.name}: ${path.reachable ? state : "not connected"}`, pathText(path), ...alternatives(path)].join(
+    "\n",
+  );
 }
 
 function pathText({ sentence, rttMicros, reachable }: TraceView): string {

@@ -54,12 +54,11 @@ function dropText({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>): stri
 function hintFor({ to, route }: Connection): string {
   const { host, container, isHost, networks, addresses } = to;
   if (route?.network === "default") return "The route default leads only to public addresses";
-  if (route !== undefined)
-    return `Check that ${route.host.nickname} reaches ${addresses[0]}, and run weave doctor there`;
+  if (route !== undefined) return `Check that ${route.host.name} reaches ${addresses[0]}, and run weave doctor there`;
   if (networks.length === 0) return "The address is outside the mesh, and no host announces a route to it";
   if (host === undefined) return "No known host has this address";
-  if (isHost) return `Check that the firewall of ${host.nickname} allows it on the interface weave`;
+  if (isHost) return `Check that the firewall of ${host.name} allows it on the interface weave`;
   const isListed = host.describedMs !== null && host.more.containers === 0;
-  if (container === undefined && isListed) return `No container of ${host.nickname} has this address`;
-  return `Check the containers' own firewalls, and run weave doctor on ${host.nickname}`;
+  if (container === undefined && isListed) return `No container of ${host.name} has this address`;
+  return `Check the containers' own firewalls, and run weave doctor on ${host.name}`;
 }

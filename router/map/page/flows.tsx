@@ -59,11 +59,11 @@ function Flow({ flow }: { readonly flow: MapFlowView }) {
 
 function End({ end: { address, name, host } }: { readonly end: FlowEndView }) {
   const owner = mesh.value?.hosts.get(host ?? "");
-  const title = owner?.address === address ? owner.nickname : name?.split(".")[0];
+  const title = owner?.address === address ? owner.name : name?.split(".")[0];
   return (
     <td>
       <b>{title}</b> <code>{address}</code>
-      {owner && owner.address !== address && <small>on {owner.nickname}</small>}
+      {owner && owner.address !== address && <small>on {owner.name}</small>}
     </td>
   );
 }

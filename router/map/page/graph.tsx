@@ -75,8 +75,7 @@ function Drawing({ mesh, room, zoom, pointed }: DrawingProps) {
   const scale = zoom * Math.min(scaleMax, room.width / width, room.height / height);
   const boxOf = (host: MapHostView) => boxes[hosts.indexOf(host)] as Box;
   const found = new Set(hosts.filter((host) => isAbout(host, search.value)));
-  const isLit = ({ a, b }: Pair) =>
-    [a, b].some((host) => found.has(host) && (selected.value ?? host.name) === host.name);
+  const isLit = ({ a, b }: Pair) => [a, b].some((host) => found.has(host) && (selected.value ?? host.id) === host.id);
   const labelled = pairs.filter(
     (pair) => hasCards && isLit(pair) && (pairs.length <= labelsMax || !isHealthy(pair.tone)),
   );
@@ -94,14 +93,14 @@ function Drawing({ mesh, room, zoom, pointed }: DrawingProps) {
             />
           ))}
           {!hasCards &&
-            hosts.map((host) => <Dot key={host.name} host={host} box={boxOf(host)} isFaded={!found.has(host)} />)}
+            hosts.map((host) => <Dot key={host.id} host={host} box={boxOf(host)} isFaded={!found.has(host)} />)}
         </svg>
         {labelled.map((pair) => (
           <Label key={pair.id} pair={pair} mesh={mesh} boxes={boxes} />
         ))}
         {hasCards &&
           hosts.map((host) => (
-            <HostCard key={host.name} host={host} mesh={mesh} box={boxOf(host)} isFaded={!found.has(host)} />
+            <HostCard key={host.id} host={host} mesh={mesh} box={boxOf(host)} isFaded={!found.has(host)} />
           ))}
       </div>
     </div>
@@ -150,7 +149,7 @@ function Line({ pair, ends: [from, to], isFaded, pointed }: LineProps) {
 function Label({ pair, mesh, boxes }: { readonly pair: Pair; readonly mesh: Mesh; readonly boxes: readonly Box[] }) {
   const path = [pair.there, pair.back].find((one) => one && toneOfPath(one) === pair.tone);
   if (path === undefined || pair.tone === "idle") return null;
-  const places = [pair.a, pair.b].map(({ name }) => [...mesh.hosts.keys()].indexOf(name));
+  const places = [pair.a, pair.b].map(({ id }) => [...mesh.hosts.keys()].indexOf(id));
   const [first, second] = [Math.min(...places), Math.max(...places)];
   // The lines between opposite hosts cross in the middle.
   const isOpposite = boxes.length > 2 && 2 * (second - first) === boxes.length;
@@ -173,10 +172,10 @@ function Dot({
   readonly isFaded: boolean;
 }) {
   return (
-    <g class={`spot ${host.state}`} data-faded={isFaded} onPointerUp={() => open(host.name)}>
+    <g class={`spot ${host.state}`} data-faded={isFaded} onPointerUp={() => open(host.id)}>
       <circle cx={x} cy={y} r="7" />
       <text x={x} y={y + 20}>
-        {host.nickname}
+        {host.name}
       </text>
     </g>
   );

@@ -29,12 +29,12 @@ export function HostCard({ host, mesh, box, isFaded }: Props) {
     <a
       class={`card ${host.state}`}
       data-faded={isFaded}
-      href={addressOf({ host: host.name })}
+      href={addressOf({ host: host.id })}
       style={{ left: `${box.x}px`, top: `${box.y}px`, width: `${box.width}px`, height: `${box.height}px` }}
     >
       <div class="title">
         <span class={`dot ${host.state}`} />
-        <b>{host.nickname || host.name}</b>
+        <b>{host.name || host.id}</b>
         <HostTags host={host} mesh={mesh} />
       </div>
       <ul>

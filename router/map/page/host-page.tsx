@@ -4,7 +4,7 @@ import { count, formatAge } from "./format.ts";
 import { stateTexts } from "./hosts.tsx";
 import { mesh } from "./live.ts";
 import {
-  byNickname,
+  byName,
   containerTitle,
   type Mesh,
   type Pair,
@@ -20,13 +20,13 @@ import { HostTags, NetworkTags } from "./tags.tsx";
 
 export function HostPage() {
   const known = mesh.value;
-  const name = selected.value;
-  if (known === undefined || name === undefined) return null;
-  const host = known.hosts.get(name);
+  const id = selected.value;
+  if (known === undefined || id === undefined) return null;
+  const host = known.hosts.get(id);
   return (
     <aside class="host-page" aria-label="Host">
       <header>
-        <h2>{host?.nickname ?? name}</h2>
+        <h2>{host?.name ?? id}</h2>
         {host && <HostTags host={host} mesh={known} />}
         <button type="button" aria-label="Close" onClick={() => open(undefined)}>
           ✕
@@ -38,14 +38,14 @@ export function HostPage() {
 }
 
 function About({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh }) {
-  const pairs = [...mesh.hosts.keys()].flatMap((other) => mesh.pairs.get(pairId(host.name, other)) ?? []);
-  const ranges = mesh.view.ring?.parts.filter(({ owner }) => owner === host.name) ?? [];
+  const pairs = [...mesh.hosts.keys()].flatMap((other) => mesh.pairs.get(pairId(host.id, other)) ?? []);
+  const ranges = mesh.view.ring?.parts.filter(({ owner }) => owner === host.id) ?? [];
   return (
     <>
       <dl class="facts">
         <Fact name="State" value={stateTexts[host.state] ?? host.state} />
         {host.address && <Fact name="Address" value={`${host.address}, ${host.exposed ? "exposed" : "not exposed"}`} />}
-        <Fact name="Id" value={host.name} />
+        <Fact name="Id" value={host.id} />
         <Fact name="Seen at" value={host.underlay ?? "not known"} />
         <Fact name="Version" value={host.version ?? "not known"} />
         <Fact name="Last report" value={host.describedMs === null ? "never" : `${formatAge(host.describedMs)} ago`} />
@@ -108,7 +108,7 @@ function Path({ pair, host }: { readonly pair: Pair; readonly host: MapHostView 
     <li>
       <h4>
         {own === undefined && path !== undefined ? "from" : "to"}{" "}
-        <a href={addressOf({ host: other.name })}>{other.nickname}</a> {path && <PathBadge path={path} />}
+        <a href={addressOf({ host: other.id })}>{other.name}</a> {path && <PathBadge path={path} />}
       </h4>
       {path === undefined ? <p>Connected; no traffic lately.</p> : <p>{path.why}</p>}
       {path !== undefined && path.path !== "idle" && <PathFigures path={path} />}
@@ -118,5 +118,5 @@ function Path({ pair, host }: { readonly pair: Pair; readonly host: MapHostView 
 
 function worstFirst(host: MapHostView): (one: Pair, other: Pair) => number {
   const other = ({ a, b }: Pair) => (a === host ? b : a);
-  return (one, two) => tones.indexOf(one.tone) - tones.indexOf(two.tone) || byNickname(other(one), other(two));
+  return (one, two) => tones.indexOf(one.tone) - tones.indexOf(two.tone) || byName(other(one), other(two));
 }

@@ -22,10 +22,10 @@ export function Hosts() {
       <h2>{count(hosts.length, "host")}</h2>
       <ul>
         {hosts.map((host) => (
-          <li key={host.name}>
-            <a href={addressOf({ host: host.name })} aria-current={selected.value === host.name ? "true" : undefined}>
+          <li key={host.id}>
+            <a href={addressOf({ host: host.id })} aria-current={selected.value === host.id ? "true" : undefined}>
               <span class={`dot ${host.state}`} />
-              <b>{host.nickname || host.name}</b>
+              <b>{host.name || host.id}</b>
               <small>
                 {host.state === "reachable"
                   ? count(host.containers.length + host.more.containers, "container")
@@ -55,9 +55,9 @@ function Networks({ mesh }: { readonly mesh: Mesh }) {
       {mesh.routes.length > 0 && <h2>{count(mesh.routes.length, "route")}</h2>}
       <ul>
         {mesh.routes.map(({ network, host, state }) => (
-          <li key={`${network} ${host.name}`}>
-            <a href={addressOf({ host: host.name })}>
-              {network} <small>{state === "active" ? `via ${host.nickname}` : state}</small>
+          <li key={`${network} ${host.id}`}>
+            <a href={addressOf({ host: host.id })}>
+              {network} <small>{state === "active" ? `via ${host.name}` : state}</small>
             </a>
           </li>
         ))}

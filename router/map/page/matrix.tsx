@@ -61,7 +61,7 @@ export function Matrix() {
   const { width, height, left, top } = grid.value;
   const row = hosts.value[at.value?.row ?? -1];
   const column = hosts.value[at.value?.column ?? -1];
-  const pair = row && column && mesh.value?.pairs.get(pairId(row.name, column.name));
+  const pair = row && column && mesh.value?.pairs.get(pairId(row.id, column.id));
   const cellAt = ({ offsetX, offsetY }: MouseEvent): Cell | undefined => {
     const [x, y] = [Math.floor((offsetX - left) / width), Math.floor((offsetY - top) / height)];
     return x >= 0 && y >= 0 && hosts.value[x] && hosts.value[y] ? { row: y, column: x } : undefined;
@@ -116,7 +116,7 @@ export function Matrix() {
 function readingOf(row: MapHostView | undefined, column: MapHostView | undefined): string {
   if (row === undefined || column === undefined)
     return "Round trip and traffic from the host of each row to the host of each column. Point at a cell for details.";
-  return row === column ? row.nickname : `${row.nickname} and ${column.nickname}: ${toneTexts.idle}`;
+  return row === column ? row.name : `${row.name} and ${column.name}: ${toneTexts.idle}`;
 }
 
 /** Fills the room. Names and figures are omitted if they would be too small to read. */
@@ -132,10 +132,7 @@ function gridOf(hosts: readonly MapHostView[], room: Size): Grid {
       hasFigures: false,
     };
   };
-  const margin = Math.min(
-    labelWidthMax,
-    Math.max(0, ...hosts.map(({ nickname }) => nickname.length)) * letterWidth + 12,
-  );
+  const margin = Math.min(labelWidthMax, Math.max(0, ...hosts.map(({ name }) => name.length)) * letterWidth + 12);
   const large = cellsBeside(margin, 26);
   if (large.width >= figuresFrom.width && large.height >= figuresFrom.height) return { ...large, hasFigures: true };
   const named = cellsBeside(margin, margin);
@@ -147,7 +144,7 @@ function draw(canvas: HTMLCanvasElement, known: Mesh, hosts: readonly MapHostVie
   const pen = penOf(canvas, { width: left + width * hosts.length, height: top + height * hosts.length });
   const colours = Object.fromEntries(tones.map((tone) => [tone, colour(tone)])) as Readonly<Record<Tone, string>>;
   const gap = Math.min(4, Math.floor(Math.min(width, height) / 8));
-  const columns = new Map(hosts.map(({ name }, index) => [name, index]));
+  const columns = new Map(hosts.map(({ id }, index) => [id, index]));
   for (const [row, { paths, state }] of hosts.entries())
     for (const path of state === "away" ? [] : paths) {
       const column = columns.get(path.to);
@@ -181,13 +178,13 @@ function label(pen: CanvasRenderingContext2D, hosts: readonly MapHostView[], gri
   const { left, top, width, height, hasFigures } = grid;
   pen.fillStyle = colour("text");
   pen.textAlign = "right";
-  for (const [index, { nickname }] of hosts.entries()) {
-    pen.fillText(nickname, left - 8, top + (index + 0.5) * height, left - 10);
+  for (const [index, { name }] of hosts.entries()) {
+    pen.fillText(name, left - 8, top + (index + 0.5) * height, left - 10);
     pen.save();
     pen.translate(left + (index + 0.5) * width, top - 12);
     if (hasFigures) pen.textAlign = "center";
     else pen.rotate(Math.PI / 2);
-    pen.fillText(nickname, 0, 0, (hasFigures ? width : top) - 12);
+    pen.fillText(name, 0, 0, (hasFigures ? width : top) - 12);
     pen.restore();
   }
 }

@@ -18,9 +18,7 @@ export function Members() {
   if (view === undefined) return null;
   if (view.mesh !== "closed") return <p class="empty">{withoutMembers[view.mesh]}</p>;
   const wanted = search.value.trim().toLowerCase();
-  const found = view.members.filter(({ nickname, name, state }) =>
-    `${nickname} ${name} ${state}`.toLowerCase().includes(wanted),
-  );
+  const found = view.members.filter(({ name, id, state }) => `${name} ${id} ${state}`.toLowerCase().includes(wanted));
   return (
     <section class="members" aria-label="Members">
       <Summary view={view} />
@@ -66,11 +64,11 @@ function Summary({ view }: { readonly view: MembersView }) {
 
 const decisions = { admin: "appointed", member: "admitted", ejected: "ejected" };
 
-function Member({ member: { name, nickname, state, by, at, reachable, networks } }: { readonly member: MemberView }) {
-  const title = <b>{nickname || name}</b>;
+function Member({ member: { id, name, state, by, at, reachable, networks } }: { readonly member: MemberView }) {
+  const title = <b>{name || id}</b>;
   return (
     <tr class={state === "ejected" ? "grave" : ""}>
-      <td>{mesh.value?.hosts.has(name) ? <a href={addressOf({ host: name })}>{title}</a> : title}</td>
+      <td>{mesh.value?.hosts.has(id) ? <a href={addressOf({ host: id })}>{title}</a> : title}</td>
       <td>
         {state} <Confined networks={networks} /> {state !== "ejected" && !reachable && <small>not reachable</small>}
       </td>

@@ -17,10 +17,10 @@ const path: MapPathView = {
   encrypted: true,
 };
 
-function host(name: string, paths: readonly Partial<MapPathView>[], rest: Partial<MapHostView> = {}): MapHostView {
+function host(id: string, paths: readonly Partial<MapPathView>[], rest: Partial<MapHostView> = {}): MapHostView {
   return {
-    name,
-    nickname: `host-${name}`,
+    id,
+    name: `host-${id}`,
     state: "reachable",
     underlay: null,
     describedMs: 0,

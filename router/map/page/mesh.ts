@@ -45,7 +45,7 @@ interface Answers {
 
 export interface Mesh extends Answers {
   readonly admins: ReadonlySet<string>;
-  /** Admins first, then by nickname. */
+  /** Admins first, then by name. */
   readonly hosts: ReadonlyMap<string, MapHostView>;
   readonly pairs: ReadonlyMap<string, Pair>;
   readonly troubles: readonly Trouble[];
@@ -62,16 +62,16 @@ export interface Trouble {
 const lossFelt = 0.01;
 
 export function meshOf(answers: Answers): Mesh {
-  const admins = new Set(answers.members.members.filter(({ state }) => state === "admin").map(({ name }) => name));
-  const rank = ({ name }: MapHostView) => (admins.has(name) ? 0 : 1);
-  const ordered = answers.view.hosts.toSorted((one, other) => rank(one) - rank(other) || byNickname(one, other));
-  const hosts = new Map(ordered.map((host) => [host.name, host]));
+  const admins = new Set(answers.members.members.filter(({ state }) => state === "admin").map(({ id }) => id));
+  const rank = ({ id }: MapHostView) => (admins.has(id) ? 0 : 1);
+  const ordered = answers.view.hosts.toSorted((one, other) => rank(one) - rank(other) || byName(one, other));
+  const hosts = new Map(ordered.map((host) => [host.id, host]));
   const pairs = pairsOf(hosts);
   return { ...answers, admins, hosts, pairs, troubles: troublesOf(answers, pairs) };
 }
 
-export function routesOf({ routes }: Mesh, { name }: MapHostView): readonly RouteView[] {
-  return routes.filter(({ host }) => host.name === name);
+export function routesOf({ routes }: Mesh, { id }: MapHostView): readonly RouteView[] {
+  return routes.filter(({ host }) => host.id === id);
 }
 
 export function containerTitle({ id, name, names }: MapContainerView): string {
@@ -89,30 +89,30 @@ export function pairId(one: string, other: string): string {
 
 /** A host's display name. */
 export function titleOf(hosts: Mesh["hosts"], name: string): string {
-  return hosts.get(name)?.nickname || name;
+  return hosts.get(name)?.name || name;
 }
 
 /** Is `words` part of anything that the host or its containers are called? Letters' case does not count. */
 export function isAbout(host: MapHostView, words: string): boolean {
   const wanted = words.trim().toLowerCase();
-  const texts = [host.name, host.nickname, host.underlay ?? "", host.address ?? ""];
+  const texts = [host.id, host.name, host.underlay ?? "", host.address ?? ""];
   for (const container of host.containers)
     texts.push(container.id, container.name ?? "", ...container.addresses, ...container.names, ...container.networks);
   return texts.some((text) => text.toLowerCase().includes(wanted));
 }
 
 /** h2 before h10. */
-export function byNickname(one: MapHostView, other: MapHostView): number {
-  return one.nickname.localeCompare(other.nickname, "en", { numeric: true });
+export function byName(one: MapHostView, other: MapHostView): number {
+  return one.name.localeCompare(other.name, "en", { numeric: true });
 }
 
 function pairsOf(hosts: Mesh["hosts"]): ReadonlyMap<string, Pair> {
   const ways = new Map<string, { there?: MapPathView; back?: MapPathView }>();
   const wayOf = (id: string) => ways.get(id) ?? ways.set(id, {}).get(id);
-  for (const { name, paths, connections } of hosts.values()) {
+  for (const { id, paths, connections } of hosts.values()) {
     for (const path of paths)
-      Object.assign(wayOf(pairId(name, path.to)) ?? {}, { [name < path.to ? "there" : "back"]: path });
-    for (const other of connections) wayOf(pairId(name, other));
+      Object.assign(wayOf(pairId(id, path.to)) ?? {}, { [id < path.to ? "there" : "back"]: path });
+    for (const other of connections) wayOf(pairId(id, other));
   }
   const pairs = new Map<string, Pair>();
   for (const [id, { there, back }] of ways) {
@@ -168,25 +168,24 @@ function troublesOf({ view, routes }: Answers, pairs: Mesh["pairs"]): readonly T
   const troubles: Trouble[] = [];
   const add = (host: string, text: string, isGrave: boolean) =>
     void troubles.push({ host, text: withShortIds(text), isGrave });
-  for (const { name, nickname, state } of view.hosts) {
-    if (state === "away") add(name, `${nickname} is unreachable`, true);
-    if (state === "stale") add(name, `${nickname}: its router is away, its containers still answer`, true);
+  for (const { id, name, state } of view.hosts) {
+    if (state === "away") add(id, `${name} is unreachable`, true);
+    if (state === "stale") add(id, `${name}: its router is away, its containers still answer`, true);
   }
   for (const { a, b, there, back, tone } of pairs.values()) {
     if (a.state === "away" || b.state === "away") continue;
-    const [first, second] = [a, b].toSorted(byNickname) as [MapHostView, MapHostView];
-    const names = `${first.nickname} – ${second.nickname}`;
-    if (tone === "cut") add(first.name, `${names}: unreachable`, true);
+    const [first, second] = [a, b].toSorted(byName) as [MapHostView, MapHostView];
+    const names = `${first.name} – ${second.name}`;
+    if (tone === "cut") add(first.id, `${names}: unreachable`, true);
     const losses = [there, back].map((way) => (way === undefined ? 0 : (lossOf(way) ?? 0)));
-    if (tone === "lossy") add(first.name, `${names}: ${formatShare(Math.max(...losses))} lost`, true);
-    if (tone === "tcp") add(first.name, `${names}: ${toneTexts.tcp}`, false);
+    if (tone === "lossy") add(first.id, `${names}: ${formatShare(Math.max(...losses))} lost`, true);
+    if (tone === "tcp") add(first.id, `${names}: ${toneTexts.tcp}`, false);
   }
   for (const { network, host, state } of routes)
-    if (state === "unapproved") add(host.name, `The route to ${network} needs an admin's approval`, false);
+    if (state === "unapproved") add(host.id, `The route to ${network} needs an admin's approval`, false);
   for (const part of view.ring?.parts ?? [])
     if (part.disputed) add(part.owner, `${rangeOf(part)} is disputed: no host assigns its addresses`, true);
-  for (const host of view.hosts)
-    for (const warning of host.warnings) add(host.name, `${host.nickname}: ${warning}`, false);
+  for (const host of view.hosts) for (const warning of host.warnings) add(host.id, `${host.name}: ${warning}`, false);
   return troubles.toSorted((one, other) => Number(other.isGrave) - Number(one.isGrave));
 }
 

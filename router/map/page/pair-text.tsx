@@ -26,7 +26,7 @@ function Way({
   return (
     <section class="way">
       <h4>
-        {from.nickname} → {to.nickname}{" "}
+        {from.name} → {to.name}{" "}
         {path === undefined ? <small>connected, no traffic lately</small> : <PathBadge path={path} />}
       </h4>
       {path !== undefined && <PathFigures path={path} />}

@@ -5,7 +5,7 @@ import type { Mesh } from "./mesh.ts";
 export function HostTags({ host, mesh }: { readonly host: MapHostView; readonly mesh: Mesh }) {
   return (
     <>
-      {mesh.admins.has(host.name) && <span class="tag admin">admin</span>}
+      {mesh.admins.has(host.id) && <span class="tag admin">admin</span>}
       {host.behindNat && <span class="tag">behind NAT</span>}
     </>
   );

@@ -59,8 +59,7 @@ async function timeToNotice(signal: AbortSignal, use: "traffic" | "idle"): Promi
   const cutAt = performance.now();
   while (performance.now() - cutAt < 180_000) {
     const { peers } = await clientOf(lab.host("h1")).call("GET /v1/status");
-    if (!peers.some(({ nickname, reachable }) => nickname === "h2" && reachable))
-      return (performance.now() - cutAt) / 1_000;
+    if (!peers.some(({ name, reachable }) => name === "h2" && reachable)) return (performance.now() - cutAt) / 1_000;
     await sleep(200, undefined, { signal });
   }
   return Number.NaN;

@@ -7,7 +7,7 @@ export const withPortMapping: Situation = (options) =>
     const homes = await twoHomes(`bench-${process.pid}-homes`);
     try {
       await homes.startGateway("h1", "UPnP");
-      const invited = await homes.sh("h1", "weave launch --port-mapping --nickname h1; weave invite");
+      const invited = await homes.sh("h1", "weave launch --port-mapping --name h1; weave invite");
       await homes.attach("h1");
       const startedAt = performance.now();
       await homes.sh("h2", /weave join weave-\S+/.exec(invited)?.[0] ?? "false");

@@ -98,7 +98,7 @@ export class Lan {
     const rival = this.forwardersOf(sender).includes(port) ? this.members.find(hasRival) : undefined;
     port.overlapHellos = rival ? port.overlapHellos + 1 : 0;
     if (rival && port.overlapHellos === overlapHellosMax + 1)
-      this.#world.violate(`${sender.host.nickname} and ${rival.host.nickname} both forward for the LAN for too long`);
+      this.#world.violate(`${sender.host.name} and ${rival.host.name} both forward for the LAN for too long`);
   }
 }
 

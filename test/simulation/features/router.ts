@@ -111,7 +111,7 @@ export class FeatureRouter {
     return {
       ...meshContextOf(this.#core, { request: this.#request, feed: (input) => this.#host.feed(input) }, config),
       identity: host.identity,
-      mac: host.identity.name,
+      mac: host.identity.id,
       mtu: 1_400,
       port: routerPort,
       kernel: this.#kernel(),
@@ -266,9 +266,9 @@ export class FeatureRouter {
 
   /** A refusal with a code is part of normal work. Any other exception is a bug. */
   failed(what: string, error: unknown): void {
-    const { nickname } = this.#host;
-    if (error instanceof WeaveError) this.#world.log(`${nickname}: ${what} failed: ${error.code} ${error.message}`);
-    else this.#world.violate(`${nickname}: ${what} threw ${(error as Error).stack}`);
+    const { name } = this.#host;
+    if (error instanceof WeaveError) this.#world.log(`${name}: ${what} failed: ${error.code} ${error.message}`);
+    else this.#world.violate(`${name}: ${what} threw ${(error as Error).stack}`);
   }
 
   #report(event: EventOutput): void {

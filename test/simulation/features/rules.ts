@@ -56,7 +56,7 @@ function checkRestart(world: World, sites: readonly Site[]): void {
     seen = site.machine.calls;
     for (const [part, text] of Object.entries(kernelStateOf(site, sites)))
       if (text !== before[part])
-        world.violate(`a restart of ${site.host.nickname} changes its ${part}\n  from ${before[part]}\n  to ${text}`);
+        world.violate(`a restart of ${site.host.name} changes its ${part}\n  from ${before[part]}\n  to ${text}`);
   };
   site.host.kill();
   time.runUntil(time.now + restart.downMs);
@@ -103,7 +103,7 @@ function brokenRules(world: World, sites: readonly Site[], rules: readonly Rule[
     if (!all.every((site): site is Running => site.router?.isReady === true))
       return ["a router's features never begin"];
     const site = sites[host.index] as Running;
-    return rules.flatMap((rule) => [...rule(site, all)].map((text) => `${host.nickname}: ${text}`));
+    return rules.flatMap((rule) => [...rule(site, all)].map((text) => `${host.name}: ${text}`));
   });
 }
 
@@ -116,14 +116,14 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
   const listed = router.networks.list();
   for (const name of networkNames) {
     const [here, there] = [listed, first.router.networks.list()].map((list) => list.find((one) => one.name === name));
-    const users = all.filter((site) => usedNetworks(site).has(numberOf(name))).map(({ host }) => host.nickname);
+    const users = all.filter((site) => usedNetworks(site).has(numberOf(name))).map(({ host }) => host.name);
     if ((here === undefined) !== (there === undefined))
-      yield `only one of it and ${first.host.nickname} has the network ${name}`;
+      yield `only one of it and ${first.host.name} has the network ${name}`;
     if (String(here?.hosts ?? []) !== String(users.toSorted()))
       yield `network ${name} is used on [${users.join()}], and listed with [${here?.hosts?.join() ?? ""}]`;
     if (here === undefined || here.warnings.length > 0) continue;
     if (there !== undefined && here.subnet !== there.subnet)
-      yield `network ${name} has another subnet on ${first.host.nickname}, without a warning`;
+      yield `network ${name} has another subnet on ${first.host.name}, without a warning`;
     const { subnet } = router.networks.get(name);
     for (const other of router.networks.separate())
       if (other.name !== name && (other.number === here.number || overlaps(rangeOf(other.subnet), rangeOf(subnet))))
@@ -241,7 +241,7 @@ function* routesLead(site: Running, all: readonly Running[]): Iterable<string> {
       yield `its route to ${destination} leads to ${hop}, which is not an approved gateway`;
     if (live.length > 0 && !live.some(({ machine }) => hop !== undefined && machine.routes?.address === hop))
       yield `its route to ${destination} leads to ${hop ?? "nothing"}, and not to a gateway that runs`;
-    if (hop !== firstHop) yield `it has another gateway to ${destination} than ${first?.host.nickname}`;
+    if (hop !== firstHop) yield `it has another gateway to ${destination} than ${first?.host.name}`;
   }
 }
 

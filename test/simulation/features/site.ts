@@ -46,7 +46,7 @@ export class Site implements HostObserver {
   launched(core: RouterCore): void {
     const router = new FeatureRouter(this.#world, this.lan, this, core);
     this.router = router;
-    router.begin().catch((error: Error) => this.#world.violate(`${this.host.nickname} cannot launch: ${error.stack}`));
+    router.begin().catch((error: Error) => this.#world.violate(`${this.host.name} cannot launch: ${error.stack}`));
   }
 
   take(output: RouterOutput): void {
@@ -106,7 +106,7 @@ export class Site implements HostObserver {
         return api["DELETE /v1/routes"]({ network: work.destination }, signal);
       case "approve-route":
       case "revoke-route": {
-        const request = { network: work.destination, host: this.#world.host(work.gateway).identity.name };
+        const request = { network: work.destination, host: this.#world.host(work.gateway).identity.id };
         return api[`${work.kind === "approve-route" ? "PUT" : "DELETE"} /v1/routes/approvals`](request, signal);
       }
       case "bridge":
@@ -118,7 +118,7 @@ export class Site implements HostObserver {
 
   #unplug(port: string, forMs: number): void {
     const { machine } = this;
-    this.#world.log(`${this.host.nickname}: ${port} is unplugged for ${forMs} ms`);
+    this.#world.log(`${this.host.name}: ${port} is unplugged for ${forMs} ms`);
     machine.changePort(port, { isPlugged: false });
     this.#world.time.after(forMs, () => machine.changePort(port, { isPlugged: true }));
   }
@@ -154,7 +154,7 @@ export class Site implements HostObserver {
       addresses,
       ipv6: [],
     };
-    const labelled = { namespace, name: `${containerId}-${this.host.nickname}`, labels: { app } };
+    const labelled = { namespace, name: `${containerId}-${this.host.name}`, labels: { app } };
     await router.list.beforeAttach({ ...attachment, labelled }, undefined);
     await router.inKernel(() => {
       machine.containers.set(containerId, { ...work, attachment, isStarted: false });

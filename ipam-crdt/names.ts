@@ -1,21 +1,22 @@
 /**
- * The nicknames of peers, also after they are gone and after a restart, because users remove dead peers by nickname.
- * Display only. At most `nicknamesMax`; then the oldest that is not present is forgotten.
+ * The names of peers, also after they are gone and after a restart, because users remove dead peers by name.
+ * Display only. At most `namesMax`; then the oldest that is not present is forgotten.
  */
+
+import { type HostId, hostIdOfKeyHash, keyBytes, type PeerKey, parsePeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import { keyBytes, type PeerKey, type PeerName, parsePeerKey, peerNameOfKeyHash } from "../base/peer-name.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Outbox } from "./outbox.ts";
 import { nameBytesMax } from "./wire.ts";
 
-const nicknamesMax = 4_096;
-const prefix = "ipam/nickname/";
+const namesMax = 4_096;
+const prefix = "ipam/name/";
 
-export class Nicknames {
+export class Names {
   readonly #outbox: Outbox;
   readonly #crypto: Crypto;
   readonly #names = new Map<PeerKey, string>();
-  readonly #derived = new Map<PeerKey, PeerName>();
+  readonly #derived = new Map<PeerKey, HostId>();
 
   constructor(crypto: Crypto, outbox: Outbox) {
     this.#crypto = crypto;
@@ -35,35 +36,35 @@ export class Nicknames {
   }
 
   /** The name that derives from its key. */
-  nameOf(peer: PeerKey): PeerName {
+  idOf(peer: PeerKey): HostId {
     const known = this.#derived.get(peer);
     if (known) return known;
-    const name = peerNameOfKeyHash(this.#crypto.sha256(keyBytes(peer)));
-    if (this.#derived.size >= nicknamesMax) this.#derived.clear();
-    this.#derived.set(peer, name);
-    return name;
+    const id = hostIdOfKeyHash(this.#crypto.sha256(keyBytes(peer)));
+    if (this.#derived.size >= namesMax) this.#derived.clear();
+    this.#derived.set(peer, id);
+    return id;
   }
 
-  remembered(): ReadonlyMap<PeerKey, { readonly name: PeerName; readonly nickname: string }> {
-    return new Map([...this.#names].map(([key, nickname]) => [key, { name: this.nameOf(key), nickname }]));
+  remembered(): ReadonlyMap<PeerKey, { readonly id: HostId; readonly name: string }> {
+    return new Map([...this.#names].map(([key, name]) => [key, { id: this.idOf(key), name }]));
   }
 
-  /** The nickname, with the name if another host has the same nickname. */
+  /** The name, with the id if another host has the same name. */
   shown(peer: PeerKey): string {
-    const name = this.nameOf(peer);
-    const nickname = this.of(peer);
-    if (nickname === "") return name;
-    const isShared = [...this.#names].some(([other, text]) => other !== peer && text === nickname);
-    return isShared ? `${nickname} (${name})` : nickname;
+    const id = this.idOf(peer);
+    const name = this.of(peer);
+    if (name === "") return id;
+    const isShared = [...this.#names].some(([other, text]) => other !== peer && text === name);
+    return isShared ? `${name} (${id})` : name;
   }
 
-  learn(nicknames: ReadonlyMap<PeerKey, string>): void {
-    for (const [peer, nickname] of nicknames) {
+  learn(names: ReadonlyMap<PeerKey, string>): void {
+    for (const [peer, name] of names) {
       const known = this.#names.get(peer);
-      if (known === nickname || nickname === "" || nickname.length > nameBytesMax) continue;
-      if (known === undefined && this.#names.size >= nicknamesMax) this.#forgetOldest(nicknames);
-      this.#names.set(peer, nickname);
-      this.#outbox.persist(prefix + peer, codesOf(nickname));
+      if (known === name || name === "" || name.length > nameBytesMax) continue;
+      if (known === undefined && this.#names.size >= namesMax) this.#forgetOldest(names);
+      this.#names.set(peer, name);
+      this.#outbox.persist(prefix + peer, codesOf(name));
     }
   }
 

@@ -1,22 +1,22 @@
 /**
- * A peer's name: six bytes derived from its public key, shown like a MAC address, and used as one (locally
+ * A host's id: six bytes derived from its public key, shown like a MAC address, and used as one (locally
  * administered, unicast). 48 bits can be ground, so whatever matters is keyed by the whole public key: `PeerKey`.
  */
 import { fromHex, toHex } from "./bytes.ts";
 
 /** `aa:bb:cc:dd:ee:ff`, lower case: the form that users read and type. */
-export type PeerName = string & { readonly peerName: unique symbol };
+export type HostId = string & { readonly hostId: unique symbol };
 
 /** The Ed25519 public key in 64 lower-case hex digits. Protocols identify a peer by it. */
 export type PeerKey = string & { readonly peerKey: unique symbol };
 
 const keyPattern = /^[0-9a-f]{64}$/;
 
-/** The name of the peer whose public key hashes (SHA-256) to `keyHash`. */
-export function peerNameOfKeyHash(keyHash: Uint8Array): PeerName {
+/** The id of the host whose public key hashes (SHA-256) to `keyHash`. */
+export function hostIdOfKeyHash(keyHash: Uint8Array): HostId {
   const bytes = keyHash.slice(0, 6);
   bytes[0] = ((bytes[0] as number) | 0x02) & 0xfe;
-  return toHex(bytes).replace(/..(?!$)/g, "$&:") as PeerName;
+  return toHex(bytes).replace(/..(?!$)/g, "$&:") as HostId;
 }
 
 export function peerKeyOf(publicKey: Uint8Array): PeerKey {
