@@ -13,30 +13,28 @@ import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { PeerView, TopologyView } from "../../mesh/mesh-types.ts";
 import type { RecordReader } from "../../mesh/record-reader.ts";
 import { createRouterCore } from "../../router/core.ts";
-import type { IpamInit } from "../../router/core-types.ts";
 import { Host } from "../simulation/host.ts";
 import { Trace } from "../simulation/trace.ts";
 import { LightDatapath } from "./light-datapath.ts";
+import { found } from "./members.ts";
 import { sharedRecords, sharedWrites } from "./shared-records.ts";
 import { CountingNetwork, FrameCounter, type Tally, tallyOf } from "./traffic.ts";
 
 export interface LargeMeshOptions {
-  /** All that may ever run; each is started by `start`. */
+  /** All that may ever run; the first founds the mesh at once, the others are started by `start`. */
   readonly hosts: number;
   readonly seed: number;
   /** As `--conn-limit`; 0: none. */
   readonly connectionLimit: number;
   /** The targets of host `index` (`h1`, `h2` ..); by default the first three hosts. */
   readonly targets?: (index: number) => readonly string[];
-  /** Consensus of the first three hosts where absent. */
-  readonly init?: IpamInit;
   readonly restartWindowMs?: Millis;
   /** Called twice a minute with the progress. */
   readonly progress?: (line: string) => void;
 }
 
 const range = parseCidr("10.32.0.0/12") as Cidr;
-const seeds = ["h1", "h2", "h3"];
+const firstHosts = ["h1", "h2", "h3"];
 /** The interval at which a condition is polled. */
 const lookEveryMs: Millis = 100;
 /** Virtual time that passes between two looks at the wall's clock. */
@@ -66,7 +64,7 @@ export class LargeMesh {
   #toldAt: Millis = performance.now();
 
   constructor(options: LargeMeshOptions) {
-    const { hosts, seed, connectionLimit, targets, init, restartWindowMs = 120_000 } = options;
+    const { hosts, seed, connectionLimit, targets, restartWindowMs = 120_000 } = options;
     this.#progress = options.progress;
     const random = (use: number) => seededRandom(Math.imul(seed, 0x9e3779b1) ^ use);
     this.network = new CountingNetwork(this.time, random(0), hosts);
@@ -92,18 +90,17 @@ export class LargeMesh {
       };
       return new Host(index, deps, {
         range,
-        init: init ?? { kind: "consensus", peers: Math.min(seeds.length, hosts) },
-        password: undefined,
         restartWindowMs,
         discovery: true,
         connectionLimit,
-        targets: (targets?.(index) ?? seeds).filter((target) => target !== `h${index + 1}`),
+        targets: (targets?.(index) ?? firstHosts).filter((target) => target !== `h${index + 1}`),
       });
     });
     const keep = sharedWrites();
     for (const { disk } of this.hosts) disk.keep = keep;
     const keys = this.hosts.map((host) => host.identity.key);
     this.#records = sharedRecords(crypto, keys);
+    found(this.hosts);
   }
 
   get running(): readonly Host<LightDatapath>[] {

@@ -1,10 +1,9 @@
 /**
- * Hosts of a closed mesh get their first space and use it at once. Every other host's datapath must know the owner within the
+ * Hosts get their first space and use it at once. Every other host's datapath must know the owner within the
  * second for which it holds a frame (datapath/native/delivery.h). 16 hosts, and 100 in the full run.
  */
 import { expect, test } from "vitest";
 import { usersIn } from "../simulation/ownership-table.ts";
-import { foundClosedMesh } from "./closed-mesh.ts";
 import { LargeMesh } from "./large-mesh.ts";
 
 const [hosts, connectionLimit] = process.env["WEAVE_TEST_FULL"] === "1" ? [100, 10] : [16, 5];
@@ -13,7 +12,6 @@ const stepMs = 5;
 test(`all of ${hosts} hosts accept a new address within a second`, { timeout: 30 * 60_000 }, () => {
   // Few connections, so that records pass several hosts.
   const mesh = new LargeMesh({ hosts, seed: 3, connectionLimit });
-  foundClosedMesh(mesh);
   mesh.startAll(1, hosts, 3_000);
   mesh.run(3_000);
   expect(mesh.until(() => mesh.converged(), 120_000)).toBeDefined();

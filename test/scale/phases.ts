@@ -6,8 +6,8 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import { eject, foundClosedMesh, refuses } from "./closed-mesh.ts";
 import { LargeMesh, reachesExactly, viewOf } from "./large-mesh.ts";
+import { eject, refuses } from "./members.ts";
 import { writeSettledDisks } from "./settled-disks.ts";
 import type { Tally } from "./traffic.ts";
 
@@ -53,16 +53,11 @@ export interface ScaleCall {
   readonly phases: readonly PhaseName[];
   /** All boot at once with the disks of a mesh that was at rest, instead of growing from nothing. */
   readonly settled: boolean;
-  /** The first host founds a closed mesh, and the others join with a token. */
-  readonly closed: boolean;
   readonly progress: (line: string) => void;
 }
 
 const limitMs: Millis = 120_000;
 const bootMs: Millis = 1_000;
-/** So many hosts found a ring first. */
-const foundersCount = 3;
-const foundMs: Millis = 4_000;
 /** The time for the effects of an event to die down. */
 const restMs: Millis = 20_000;
 const windows: Readonly<Record<PhaseName, Millis>> = {
@@ -83,13 +78,7 @@ export function measureScale(call: ScaleCall): ScaleReport {
     reports.push(report);
     progress(`${hosts} hosts: ${lineOf(report)}`);
   };
-  if (call.closed) foundClosedMesh(mesh);
-  if (settled) {
-    mesh.startAll(0, foundersCount, 0);
-    mesh.run(foundMs);
-    for (const host of mesh.running) host.powerCut(false);
-    writeSettledDisks(mesh.hosts.slice(0, hosts), connectionLimit);
-  }
+  if (settled) writeSettledDisks(mesh, hosts, connectionLimit);
   note(start(mesh, hosts, settled ? bootMs : Math.min(60_000, 60 * hosts)));
   if (phases.length > 0) mesh.run(restMs);
   const connections = meanConnections(mesh);
@@ -187,11 +176,11 @@ function ejection(mesh: LargeMesh, phase: "eject" | "eject-apart", hosts: number
   if (phase === "eject-apart") {
     mesh.cut(isLeft, true);
     mesh.run(30_000);
-    eject(mesh, ejected);
+    eject(mesh.host(0), ejected);
     mesh.run(30_000);
   }
   const report = measured(mesh, phase, windows[phase], () => {
-    if (phase === "eject") eject(mesh, ejected);
+    if (phase === "eject") eject(mesh.host(0), ejected);
     else mesh.cut(isLeft, false);
     return { refusedMs: mesh.until(() => (host) => host === ejected || refuses(host, ejected), limitMs) ?? null };
   });

@@ -11,14 +11,13 @@ how long all hosts take to know.
   --conn-limit K   connections at most, as the router's flag (default 0: none, a full mesh)
   --phase NAME     ${phaseNames.join(", ")} or all (default idle); may be given more than once; start: only until all agree
   --settled        all boot at once with the disks of a mesh that was at rest, instead of growing from nothing
-  --closed         a closed mesh, which hosts join with a token; needed for ejections, and not with --settled
   --seed S         default 1
   --weave          a model of Weave Net's published gossip instead of our routers, to compare with
   --json           one JSON object at the end; progress goes to standard error
 
 examples:
   ./test/scale/run --hosts 100 --phase all
-  ./test/scale/run --hosts 100 --closed --phase eject --phase eject-apart
+  ./test/scale/run --hosts 100 --phase eject --phase eject-apart
   ./test/scale/run --hosts 1000 --conn-limit 30 --settled --phase idle --phase join --json
 `;
 
@@ -51,7 +50,6 @@ function parseCall(
         seed: { type: "string", default: "1" },
         json: { type: "boolean", default: false },
         settled: { type: "boolean", default: false },
-        closed: { type: "boolean", default: false },
         weave: { type: "boolean", default: false },
       },
     });
@@ -62,14 +60,13 @@ function parseCall(
     if (!Number.isInteger(connectionLimit) || connectionLimit < 0) return "--conn-limit takes a number";
     if (!Number.isInteger(seed)) return "--seed takes a number";
     const named = values.phase.filter((name) => name !== "start"); // which comes first in any case
-    const { json, weave, settled, closed } = values;
-    const isPossible = (phase: PhaseName) => closed || !phase.startsWith("eject");
+    const { json, weave, settled } = values;
+    const isPossible = (phase: PhaseName) => !weave || !phase.startsWith("eject");
     const phases = named.includes("all") ? phaseNames.filter(isPossible) : named.map(phaseOf);
-    if (!phases.every(isPossible)) return "ejections need --closed";
-    if (closed && (settled || weave)) return "--closed does not go with --settled or --weave";
+    if (!phases.every(isPossible)) return "the model of Weave Net has no ejections";
     const out = json ? process.stderr : process.stdout;
     const progress = (line: string) => void out.write(`${line}\n`);
-    return { hosts, connectionLimit, seed, phases, settled, closed, json, weave, progress };
+    return { hosts, connectionLimit, seed, phases, settled, json, weave, progress };
   } catch (cause) {
     return cause instanceof Error ? cause.message : String(cause);
   }

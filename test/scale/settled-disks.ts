@@ -2,21 +2,38 @@
  * The disks of hosts whose mesh was idle when they lost their power. Each contains the records of all hosts, with the
  * connections that they need then (`mesh/connections/connection-choice.ts`; all, without a limit). So one restart of
  * all hosts creates the mesh. This takes a fraction of the time of growing it, so a thousand hosts can be measured.
- * Other data on the disks stays.
+ * Each disk also gets the founder's members and ring.
  */
 import { assert } from "../../base/assert.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
+import { ringKindName } from "../../ipam-crdt/record.ts";
+import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { ConnectionChoice } from "../../mesh/connections/connection-choice.ts";
 import { rememberedPrefix } from "../../mesh/known-mesh.ts";
+import { membersKindName } from "../../mesh/members/statement.ts";
 import { ownRecordKey, storedRecord } from "../../mesh/own-record.ts";
 import type { Link } from "../../mesh/packed-links.ts";
 import { signRecord } from "../../mesh/peer-record.ts";
 import type { Host } from "../simulation/host.ts";
 import { addressOf, routerPort } from "../simulation/network.ts";
+import type { LargeMesh } from "./large-mesh.ts";
 import type { LightDatapath } from "./light-datapath.ts";
+import { admit } from "./members.ts";
 
-export function writeSettledDisks(hosts: readonly Host<LightDatapath>[], connectionLimit: number): void {
+/** Longer than the founder takes to store an admission. */
+const storeMs = 10;
+
+/** Call it before any host but the founder has started. Leaves the first `count` hosts switched off. */
+export function writeSettledDisks(mesh: LargeMesh, count: number, connectionLimit: number): void {
+  const hosts = mesh.hosts.slice(0, count);
+  const founder = mesh.host(0);
+  for (const host of hosts.slice(1)) admit(founder, host);
+  mesh.run(count * storeMs);
+  founder.powerCut(false);
+  const isShared = (key: string) =>
+    key === genesisKey || [membersKindName, ringKindName].includes(key.split("/")[0] ?? "");
+  const shared = [...founder.disk.copy()].filter(([key]) => isShared(key));
   const byKey = new Map(hosts.map((host) => [host.identity.key, host]));
   const records = hosts.map(({ index, name, identity }) =>
     signRecord(standInCrypto, identity.seed, {
@@ -34,7 +51,7 @@ export function writeSettledDisks(hosts: readonly Host<LightDatapath>[], connect
   for (const [index, host] of hosts.entries()) {
     const record = records[index];
     assert(record, "each host has a record");
-    const disk = new Map([...host.disk.copy(), ...remembered]);
+    const disk = new Map([...host.disk.copy(), ...shared, ...remembered]);
     disk.delete(rememberedPrefix + host.identity.key);
     host.disk.restore(disk.set(ownRecordKey, storedRecord(record)));
   }

@@ -14,7 +14,7 @@ const lookEveryMs: Millis = 2_000;
 
 test(`all of ${hosts} hosts are known to who looks, at 20 questions a second`, { timeout: 60 * 60_000 }, () => {
   const mesh = new LargeMesh({ hosts, seed: 7, connectionLimit });
-  writeSettledDisks(mesh.hosts, connectionLimit);
+  writeSettledDisks(mesh, hosts, connectionLimit);
   mesh.startAll(0, hosts, 1_000);
   mesh.run(1_000);
   expect(mesh.until(() => mesh.converged(), 120_000)).toBeDefined();

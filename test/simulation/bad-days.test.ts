@@ -36,11 +36,8 @@ interface Day {
 /** A mesh that has settled, with containers that send. */
 function dayBegins(restartWindowMs: Millis): Day {
   const range = parseCidr("10.32.0.0/16") as Cidr;
-  const password = new Uint8Array(32).fill(9);
   const launches = Array.from({ length: hosts }, (_, index) => ({
     range,
-    init: { kind: "consensus", peers: hosts } as const,
-    password,
     restartWindowMs,
     discovery: true,
     connectionLimit: 0,
@@ -55,7 +52,7 @@ function dayBegins(restartWindowMs: Millis): Day {
   const run = (ms: Millis, look: () => void = () => {}) => {
     for (const end = time.now + ms; time.now < end; look()) time.runUntil(Math.min(end, time.now + lookEveryMs));
   };
-  for (const host of world.hosts) host.start();
+  for (const host of world.hosts) world.launch(host);
   new Workload(world).keepSending(bootMs);
   run(bootMs);
   expect(strangersOf(world)).toEqual([]);

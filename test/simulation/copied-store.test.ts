@@ -5,12 +5,10 @@ import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { LaunchOptions } from "./host-deps.ts";
 import { type Outcome, play, type Step } from "./scenario.ts";
 
-/** Two hosts with 15 usable addresses each, and a spare machine. */
+/** Two hosts with 15 usable addresses each, of which h2 uses one, and a spare machine. */
 function outcomeOf(steps: readonly Step[]): Outcome {
   const launch: LaunchOptions = {
     range: parseCidr("10.60.0.0/27") as Cidr,
-    init: { kind: "consensus", peers: 2 },
-    password: new Uint8Array(32).fill(9),
     restartWindowMs: 3_000,
     discovery: true,
     connectionLimit: 0,
@@ -18,7 +16,9 @@ function outcomeOf(steps: readonly Step[]): Outcome {
   };
   const launches: readonly LaunchOptions[] = [launch, launch, { ...launch, spare: true }];
   const start = [0, 1].map((host): Step => ({ at: 0, launch: host }));
-  const scenario = { seed: 1, launches, steps: [...start, ...steps], healAt: 30_000, settledAt: 55_000 };
+  // h2 gets half of the range with its first container.
+  const share: Step = { at: 1_000, work: { kind: "attach", host: 1, container: "c0" } };
+  const scenario = { seed: 1, launches, steps: [...start, share, ...steps], healAt: 30_000, settledAt: 55_000 };
   return play(scenario, { crypto: standInCrypto });
 }
 
@@ -34,8 +34,8 @@ it("a host that is cloned while it checks its store owns what the clone gave awa
     { at: 7_000, fault: { kind: "clone", host: 0, onto: 2, forMs: 7_000 } },
     ...attaches(12_000, 1, 16),
   ]);
-  expect(outcome).toMatchObject({ violations: [], answered: 16 });
-  expect(outcome.eventsByName).toMatchObject({ "space-donated": 1, "store-unconfirmed": 1, "own-space-lost": 1 });
+  expect(outcome).toMatchObject({ violations: [], answered: 17 });
+  expect(outcome.eventsByName).toMatchObject({ "space-donated": 2, "store-unconfirmed": 1, "own-space-lost": 1 });
 });
 
 it("a host that is restored while it checks its store lets its own addresses rest, and no others", () => {
@@ -45,5 +45,5 @@ it("a host that is restored while it checks its store lets its own addresses res
     { at: 7_000, fault: { kind: "kill", host: 0, forMs: 999 } },
   ];
   expect(outcomeOf([...restored, ...attaches(20_000, 0, 2)])).toMatchObject({ violations: [], refused: 0 });
-  expect(outcomeOf([...restored, ...attaches(20_000, 0, 16)])).toMatchObject({ violations: [], refused: 1 });
+  expect(outcomeOf([...restored, ...attaches(20_000, 0, 15)])).toMatchObject({ violations: [], refused: 1 });
 });

@@ -16,8 +16,6 @@ function launchedMesh(seed: number, connectionLimit: number): World {
   const launches = Array.from({ length: hosts }, (_, index): LaunchOptions => {
     return {
       range: parseCidr("10.32.0.0/12") as Cidr,
-      init: { kind: "consensus", peers: hosts },
-      password: undefined,
       restartWindowMs: 6_000,
       discovery: true,
       connectionLimit,
@@ -25,7 +23,7 @@ function launchedMesh(seed: number, connectionLimit: number): World {
     };
   });
   const world = new World({ seed, crypto: standInCrypto, launches });
-  for (const host of world.hosts) host.start();
+  for (const host of world.hosts) world.launch(host);
   world.time.runUntil(10_000);
   return world;
 }

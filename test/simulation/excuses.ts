@@ -2,7 +2,7 @@
  * Exceptions where the product promises nothing. A clone and its original own the same space until they meet and are fenced. If
  * they never meet, the original owns the addresses that the clone gave away until it receives the records. A host whose snapshot
  * was restored gets its lost records from a neighbour; without such a neighbour (none answered, or one that knows was out of
- * reach) its old space is not safe. An admin takes the addresses of an ejected host without a vote, so it also takes those that
+ * reach) its old space is not safe. An admin takes the addresses of an ejected host without asking other hosts, so it also takes those that
  * the host gave away without its knowledge. The ranges concerned are excused, and nothing else.
  */
 import type { Ipv4 } from "../../base/address.ts";

@@ -1,5 +1,5 @@
 /**
- * Random scenarios: a seed decides how many hosts there are, how the mesh boots, which faults strike when, and what
+ * Random scenarios: a seed decides how many hosts there are, which hosts they dial, which faults strike when, and what
  * users do. Each seed is given one pair of kinds of fault, one after another, and more kinds at random; so all pairs
  * meet, whichever seeds are played, and the rest is chance.
  */
@@ -7,11 +7,10 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import { type Random, randomBelow, randomFraction, seededRandom, shuffled } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import type { IpamInit } from "../../router/core-types.ts";
 import { pairsOfKinds } from "./coverage.ts";
 import { between, chance, pick } from "./draw.ts";
-import { withMembers } from "./draw-closed.ts";
 import { drawFault } from "./draw-fault.ts";
+import { withMembers } from "./draw-members.ts";
 import { Presence } from "./draw-presence.ts";
 import { withTightRange } from "./draw-tight.ts";
 import { drawOperators, drawWork, drawWorkAround } from "./draw-work.ts";
@@ -51,14 +50,13 @@ export interface Wished {
   readonly hosts?: number | undefined;
   /** As `--conn-limit`; 0: none. */
   readonly connectionLimit?: number | undefined;
-  readonly closed?: boolean | undefined;
   readonly features?: boolean | undefined;
   /** These kinds only, `wishedStrikes` times each. */
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
 /** Draws a scenario; the same one for the same arguments. */
-export function generate(seed: number, { hosts, connectionLimit, faults, closed, features }: Wished = {}): Scenario {
+export function generate(seed: number, { hosts, connectionLimit, faults, features }: Wished = {}): Scenario {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ (hosts ?? 0));
   const size = hosts ?? drawSize(random);
   assert(size >= hostsMin, "a mesh has two hosts at least");
@@ -94,7 +92,7 @@ export function generate(seed: number, { hosts, connectionLimit, faults, closed,
     settledAt: healAtMs + settleMs,
   };
   const scenario = features === true ? drawn : withTightRange(drawn);
-  return withFeatures(withMembers(scenario, closed), features);
+  return withFeatures(withMembers(scenario), features);
 }
 
 function drawSize(random: Random): number {
@@ -129,12 +127,12 @@ function drawStrike(
   }
 }
 
-/** A removal needs a majority without the removed host, and the remaining hosts must find each other. */
+/** The first two hosts stay, because the others dial them. */
 function mayStrike(kind: FaultKind, hosts: number): boolean {
-  return kind !== "remove" || hosts >= 5;
+  return kind !== "remove" || hosts >= 3;
 }
 
-/** Late enough that there is something to strike; a removal early enough that it can be decided. */
+/** Late enough that there is something to strike; a removal early enough that a new host can follow. */
 function drawMoment(random: Random, kind: FaultKind): Millis {
   if (kind === "remove") return between(random, 5_000, 8_000);
   return faultsFromMs + (healAtMs - faultsFromMs - 2_000) * randomFraction(random);
@@ -149,15 +147,11 @@ function drawConnectionLimit(seed: number, hosts: number): number {
 
 function drawLaunches(random: Random, hosts: number, connectionLimit: number): readonly LaunchOptions[] {
   const range = parseCidr(pick(random, ranges)) as Cidr;
-  const password = chance(random, 0.8) ? random.bytes(32) : undefined;
   const restartWindowMs = pick(random, restartWindowsMs);
-  const init = drawInit(random, hosts);
   const shape = pick(random, ["first", "earlier", "all"] as const);
   return Array.from({ length: hosts }, (_, index) => ({
     range,
-    password,
     restartWindowMs,
-    init,
     discovery: true,
     connectionLimit,
     targets: drawTargets(random, shape, index, hosts),
@@ -167,12 +161,6 @@ function drawLaunches(random: Random, hosts: number, connectionLimit: number): r
 /** When the host dials no other: use the first host, because otherwise the clone would never meet another host. */
 function spareLike(launch: LaunchOptions): LaunchOptions {
   return { ...launch, targets: launch.targets.length > 0 ? launch.targets : ["h1"], spare: true };
-}
-
-function drawInit(random: Random, hosts: number): IpamInit {
-  if (chance(random, 0.7)) return { kind: "consensus", peers: hosts };
-  const seeds = 1 + randomBelow(random, Math.min(3, hosts));
-  return { kind: "seed", peers: Array.from({ length: seeds }, (_, index) => `h${index + 1}`) };
 }
 
 /** Every host reaches every other over these, whatever the shape. */

@@ -7,16 +7,14 @@ import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts";
 import type { createRouterCore, RouterCore } from "../../router/core.ts";
-import type { IpamInit, RouterOptions, RouterOutput } from "../../router/core-types.ts";
+import type { RouterOptions, RouterOutput } from "../../router/core-types.ts";
 import type { Network } from "./network.ts";
 import type { Trace } from "./trace.ts";
 
 /** The launch options of all hosts of a world. */
 export interface LaunchOptions {
   readonly range: Cidr;
-  readonly init: IpamInit;
-  readonly password: Uint8Array | undefined;
-  /** How it gets into a closed mesh; then `init` does not count. */
+  /** How it gets into the mesh. In a `World` the operator sets it. */
   readonly membership?: RouterOptions["membership"];
   readonly restartWindowMs: Millis;
   readonly discovery: boolean;

@@ -5,18 +5,18 @@ import { type DataSuite, suitePreference } from "../../datapath/suite.ts";
 import { closedMeshOf } from "../../mesh/members/closed-mesh.ts";
 import type { RouterOptions } from "../../router/core-types.ts";
 
-/** The date at which each run begins. Hosts of closed meshes need one, and all have the right one. */
+/** The date at which each run begins. All hosts have the right one. */
 export const unixStartMs = 1_800_000_000_000;
 export const tellTimeEveryMs: Millis = 5_000;
 
 /** Processors with and without AES, and routers that take one suite only. */
-export function suitesOf(index: number, sealed: boolean): readonly DataSuite[] {
+export function suitesOf(index: number): readonly DataSuite[] {
   const cipher = index % 4 === 3 ? "nacl" : "auto";
-  return suitePreference({ sealed, cipher, hardwareAes: index % 2 === 0 });
+  return suitePreference({ sealed: true, cipher, hardwareAes: index % 2 === 0 });
 }
 
 /** As in `router/membership.ts`, only the first launch founds a mesh. */
-export function closedOptions(
+export function membershipOptions(
   { found, join }: NonNullable<RouterOptions["membership"]>,
   disk: DurableState,
   unixMs: number,

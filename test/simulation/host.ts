@@ -18,7 +18,7 @@ import { HostClock } from "./clock.ts";
 import type { DatapathTwin } from "./datapath-twin.ts";
 import { Disk, OutputGate } from "./durable.ts";
 import type { DatapathProcess, HostDeps, HostObserver, LaunchOptions } from "./host-deps.ts";
-import { closedOptions, suitesOf, tellTimeEveryMs, unixStartMs } from "./host-options.ts";
+import { membershipOptions, suitesOf, tellTimeEveryMs, unixStartMs } from "./host-options.ts";
 import { touchesMembers, touchesSpace } from "./host-outputs.ts";
 import { Inlet } from "./inlet.ts";
 import { routerPort } from "./network.ts";
@@ -42,7 +42,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
   removed = false;
   /** Its containers are stopped, and it hands its space over before it leaves permanently. */
   leaving = false;
-  /** The operator of a closed mesh wants it out. */
+  /** The operator wants it out. */
   ejected = false;
   /** It reported that it is fenced, so all its later outputs were decided in that state. */
   fenced = false;
@@ -124,14 +124,14 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     this.fenced = false;
     this.launchedAt = time.now;
     const { launch, disk } = this;
-    const secrets = launch.password ? [launch.password] : [];
+    assert(launch.membership, "a host founds a mesh or joins one");
     const router = this.#deps.createRouter(
-      { crypto, random: seededRandom(random.uint32()), durable: disk, secrets: () => secrets },
+      { crypto, random: seededRandom(random.uint32()), durable: disk, secrets: () => [] },
       {
         ...launch,
-        ...(launch.membership && closedOptions(launch.membership, disk, unixStartMs + time.now)),
+        ...membershipOptions(launch.membership, disk, unixStartMs + time.now),
         name: this.name,
-        suites: suitesOf(this.index, (launch.password ?? launch.membership) !== undefined),
+        suites: suitesOf(this.index),
         overlayMtu: undefined,
         identitySeed: this.identity.seed,
         bootNonce: random.bytes(8),
@@ -153,7 +153,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     const containersLive = this.twin.running;
     if (!containersLive) this.twin.start();
     this.twin.attach((message) => this.#inlet.take({ kind: "process", message }));
-    if (launch.membership) this.#keepTellingTime(router);
+    this.#keepTellingTime(router);
     this.#inlet.take({ kind: "wake" });
     this.#inlet.take({ kind: "process-up" });
     if (containersLive) this.#claimHoldings();

@@ -1,5 +1,5 @@
 /**
- * Rules of a closed mesh. At any time: hosts with the same records show the same members, and a host that knows of an
+ * Rules of membership. At any time: hosts with the same records show the same members, and a host that knows of an
  * ejection has no connection and no session with that key. When the mesh has settled: all hosts show the members that
  * the operator wanted. `ring-checker.ts` checks that the addresses of ejected hosts returned.
  */

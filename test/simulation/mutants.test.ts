@@ -28,13 +28,12 @@ async function firstFailure(mutant: Mutant): Promise<SeedReport | undefined> {
   return failed[0];
 }
 
-function jobOf({ connectionLimit, hosts, faults, closed, features }: Mutant, seed: number): SeedJob {
+function jobOf({ connectionLimit, hosts, faults, features }: Mutant, seed: number): SeedJob {
   return {
     seed,
     hosts,
     connectionLimit,
     faults,
-    closed: closed ?? false,
     features: features ?? false,
     crypto: "stand-in",
   };

@@ -18,8 +18,6 @@ export interface Mutant {
   /** Only meshes that are not full show it: the seeds are played with this limit, and so many hosts. */
   readonly connectionLimit?: number;
   readonly hosts?: number;
-  /** Only closed meshes show it. */
-  readonly closed?: true;
   /** It is in a feature. */
   readonly features?: true;
 }
@@ -52,13 +50,6 @@ export const mutants: readonly Mutant[] = [
     file: "ipam-crdt/replica.ts",
     find: "for (const { key, value } of writes) this.#outbox.persist(key, value);",
     replace: "for (const { key, value } of writes.slice(1)) this.#outbox.persist(key, value);",
-  },
-  {
-    name: "the quorum of first boot is one too small",
-    seed: 50,
-    file: "ipam-crdt/first-boot.ts",
-    find: "return Math.floor(count / 2) + 1;",
-    replace: "return Math.max(1, Math.floor(count / 2));",
   },
   {
     name: "a freed address does not rest",
@@ -233,7 +224,6 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a connection outlasts the ejection of its peer",
     seed: 2,
-    closed: true,
     hosts: 4,
     file: "mesh/mesh.ts",
     find: "if (peer === undefined || isMember(peer)) continue;",
@@ -242,7 +232,6 @@ export const mutants: readonly Mutant[] = [
   {
     name: "an ejected host may connect again",
     seed: 1,
-    closed: true,
     hosts: 4,
     file: "mesh/members/refusal.ts",
     find: 'return "ejected";',
@@ -251,7 +240,6 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a restarted router keeps the sessions of ejected hosts",
     seed: 1,
-    closed: true,
     hosts: 4,
     faults: ["kill"],
     file: "datapath/process-tables.ts",
@@ -261,7 +249,6 @@ export const mutants: readonly Mutant[] = [
   {
     name: "the addresses of an ejected host never return",
     seed: 2,
-    closed: true,
     hosts: 4,
     file: "mesh/members/grace-periods.ts",
     find: "ejection.value.releaseSeconds === 0 || (this.#ends.get(ejection.id) ?? never) <= this.#runningMs",
@@ -270,7 +257,6 @@ export const mutants: readonly Mutant[] = [
   {
     name: "the addresses of an ejected host do not rest",
     seed: 1,
-    closed: true,
     hosts: 4,
     file: "mesh/members/grace-periods.ts",
     find: "ejection.value.releaseSeconds === 0 || (this.#ends.get(ejection.id) ?? never) <= this.#runningMs",
@@ -279,7 +265,6 @@ export const mutants: readonly Mutant[] = [
   {
     name: "who is a member depends on the order of records",
     seed: 2,
-    closed: true,
     hosts: 4,
     file: "mesh/members/membership.ts",
     find: "this.#standings.delete(value.peer);",

@@ -1,5 +1,5 @@
 /**
- * The person who runs a closed mesh: invites hosts, ejects them, and recovers the mesh when its admin is lost. A command can be
+ * The person who runs the mesh: invites hosts, ejects them, and recovers the mesh when its admin is lost. A command can be
  * lost with its admin's disk, so the operator reads the status again and again, and repeats lost commands.
  */
 import type { PeerKey } from "../../base/host-id.ts";

@@ -21,13 +21,8 @@ export function checkRings(world: World): void {
   checkTakeOvers(world);
 }
 
-/**
- * The space of every host that is permanently gone was taken over. If hosts are removed one at a time, a majority of
- * the voters remains when there are three.
- */
+/** Every host that is permanently gone was replaced. */
 function checkTakeOvers(world: World): void {
-  if (world.excuses.some || (world.faultCounts.get("remove") ?? 0) !== 1) return;
-  if (world.runningHosts.every(({ router }) => (router?.status().ipam.voters.length ?? 0) < 3)) return;
   for (const host of world.hosts) {
     if (host.removed) world.violate(`${host.name} is gone for good, and no host could take its space over`);
   }
@@ -69,7 +64,7 @@ function checkShown(world: World): void {
     );
     for (const { key } of strangers) {
       const rule = `${name} shows an owner who is gone: ${key}`;
-      if (world.takenOver.has(key) && (world.operator || !world.excuses.some)) world.violate(rule);
+      if (world.takenOver.has(key)) world.violate(rule);
       else world.log(rule);
     }
   }

@@ -15,7 +15,7 @@ const usage = `usage: ./test/simulate [--seeds FROM..TO | --soak N [--from S] | 
 
 Plays random scenarios on the real router core under virtual time: delay, jitter, loss, reorder, duplication, bandwidth,
 cuts, one-way cuts, partitions, clogs, kills, power cuts with torn and lost writes, clocks that skew and step, suspended
-and starved hosts, clones, restored snapshots, hosts that are gone for good. In closed meshes also invitations,
+and starved hosts, clones, restored snapshots, hosts that are gone for good. Also invitations,
 ejections, and admins that are lost or dismissed. Some scenarios also run the real features against a model of the
 kernel: networks, names, policies, routes and LAN ports.
   --seeds FROM..TO   which seeds to play, both ends included (default 1..20)
@@ -25,7 +25,6 @@ kernel: networks, names, policies, routes and LAN ports.
   --hosts N          hosts in each scenario (default: ${hostsMin} to ${hostsMax}, drawn from the seed)
   --conn-limit N     connections of each host at most, 0 for no limit (default: drawn from the seed)
   --faults KIND,...  these kinds of fault only, several times each (default: drawn from the seed)
-  --[no-]closed      closed meshes only, or none (default: drawn from the seed)
   --[no-]features    run the features in all scenarios, or in none (default: drawn from the seed)
   --keep STEPS       with --seed: these steps of its scenario only, as a shrunk one names them
   --shrink           make each seed that fails as small as it gets, and print the command that replays it
@@ -121,7 +120,6 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       args: [...args],
       allowNegative: true,
       options: {
-        closed: { type: "boolean" },
         features: { type: "boolean" },
         hosts: { type: "string" },
         "conn-limit": { type: "string" },
@@ -161,7 +159,6 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       hosts,
       connectionLimit,
       faults,
-      closed: values.closed,
       features: values.features,
       crypto,
       keep,

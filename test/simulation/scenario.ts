@@ -30,8 +30,6 @@ export type Step =
 export interface Scenario {
   readonly seed: number;
   readonly launches: readonly LaunchOptions[];
-  /** The first host founds a closed mesh, and an operator invites the others. */
-  readonly closed?: boolean;
   /** The routers run their features. */
   readonly features?: boolean;
   readonly steps: readonly Step[];
@@ -73,7 +71,7 @@ export interface PlayDeps {
 
 /** Plays a scenario to its end, or to the first broken assertion of a router, which counts as a violation. Needs `inOwnTask`. */
 export function play(scenario: Scenario, deps: PlayDeps): Outcome {
-  const world = new World({ ...deps, seed: scenario.seed, launches: scenario.launches, closed: scenario.closed });
+  const world = new World({ ...deps, seed: scenario.seed, launches: scenario.launches });
   const workload = new Workload(world);
   // It would end a real router.
   const unhandled = (cause: unknown) => world.violate(`a promise was rejected unhandled: ${(cause as Error).stack}`);
@@ -119,10 +117,10 @@ function enact(world: World, workload: Workload, scenario: Scenario): void {
     world.ownership.check();
     if (time.ran % checkEvery === 0) checkAlways(world);
   };
-  const members = world.operator && new MembersChecker(world, world.operator);
+  const members = new MembersChecker(world, world.operator);
   time.runUntil(scenario.settledAt);
   world.awaitFences(scenario.settledAt - scenario.healAt);
-  members?.checkSettled();
+  members.checkSettled();
   checkSettled(world);
   values.check();
   if (scenario.features) checkFeatures(world, sites);

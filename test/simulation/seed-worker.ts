@@ -17,8 +17,6 @@ export interface SeedJob {
   readonly connectionLimit?: number | undefined;
   /** Only these kinds of fault, whatever the seed draws. */
   readonly faults?: readonly FaultKind[] | undefined;
-  /** Whether the mesh is closed, whatever the seed draws. */
-  readonly closed?: boolean | undefined;
   /** Whether the routers run their features, whatever the seed draws. */
   readonly features?: boolean | undefined;
   readonly crypto: "stand-in" | "real";
@@ -86,14 +84,13 @@ function shrunkNow(job: SeedJob): string {
   ].join("\n  ");
 }
 
-export function replayOf({ seed, hosts, connectionLimit, faults, closed, features, crypto, keep }: SeedJob): string {
+export function replayOf({ seed, hosts, connectionLimit, faults, features, crypto, keep }: SeedJob): string {
   const size = hosts === undefined ? "" : ` --hosts ${hosts}`;
   const limit = connectionLimit === undefined ? "" : ` --conn-limit ${connectionLimit}`;
   const only = faults === undefined ? "" : ` --faults ${faults.join()}`;
-  const mesh = closed === undefined ? "" : ` --${closed ? "" : "no-"}closed`;
   const above = features === undefined ? "" : ` --${features ? "" : "no-"}features`;
   const kept = keep === undefined ? "" : ` --keep ${keep}`;
-  return `./test/simulate --seed ${seed}${size}${limit}${only}${mesh}${above}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
+  return `./test/simulate --seed ${seed}${size}${limit}${only}${above}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
 }
 
 parentPort?.on("message", (job: SeedJob) => void playSeed(job).then((report) => parentPort?.postMessage(report)));

@@ -20,8 +20,6 @@ import type { World } from "./world.ts";
 const sendWithinMs: Millis = 10_000;
 const sendEveryMs: Millis = 500;
 const broadcastRounds = 3;
-/** A router answers a removal within 15 s and two round trips, which a fault can stretch to 15 s each. */
-const removedWithinMs: Millis = 46_000;
 /** The slowest link several times, and as often as long as a router keeps deltas together (gossip/sender.ts). */
 const deliveredWithinMs: Millis = 2_000;
 const deliveryWaitsMax = 10;
@@ -30,7 +28,6 @@ const linkedWithinMs: Millis = 20_000;
 
 /** Runs on for a little while: containers send. */
 export function checkSettled(world: World): void {
-  awaitOperators(world);
   awaitNewcomers(world);
   checkReach(world);
   checkRings(world);
@@ -66,15 +63,6 @@ export function checkReach(world: World): void {
   checkRoutes(world);
   checkAllReachEachOther(world);
   checkBroadcasts(world);
-}
-
-/** Every request to remove a host gets its answer in time, even if the answer is that there is no majority. */
-function awaitOperators(world: World): void {
-  world.operatorsRest = true;
-  const isAsked = () =>
-    world.runningHosts.some(({ router }) => router?.status().ipam.pending.some(({ kind }) => kind === "remove-peer"));
-  const end = world.time.now + removedWithinMs;
-  while (isAsked() && world.time.now < end) world.time.runUntil(world.time.now + sendEveryMs);
 }
 
 /** A host that replaces a lost one can start long after the faults have stopped. */
@@ -161,18 +149,13 @@ function checkAllocation(world: World): void {
 }
 
 /**
- * Few addresses are left for so many hosts, and some of them rest although no container has them; or a host that is
- * gone owns them, and no majority is left to reclaim them; or an ejected host owns them for another day.
+ * Few addresses are left for so many hosts, and some of them rest although no container has them; or an ejected host
+ * owns them for another day.
  */
 function isRightlyRefused(world: World, { launch, router }: Host, code: string): boolean {
   const { ledger, hosts, runningHosts, time } = world;
   if (code === "IPAM_NO_SPACE") return ledger.freeIn(time.now, launch.range) <= 2 * hosts.length;
-  if (world.operator) {
-    const isResting = ({ key }: { readonly key: PeerKey }) =>
-      !world.takenOver.has(key) && !runningHosts.some(({ identity }) => identity.key === key);
-    return code === "IPAM_UNREACHABLE_OWNERS" && (router?.ipamStatus().owners.some(isResting) ?? false);
-  }
-  const voters = router?.status().ipam.voters ?? [];
-  const living = runningHosts.filter(({ identity }) => voters.includes(identity.key));
-  return code === "IPAM_UNREACHABLE_OWNERS" && 2 * living.length <= voters.length;
+  const isResting = ({ key }: { readonly key: PeerKey }) =>
+    !world.takenOver.has(key) && !runningHosts.some(({ identity }) => identity.key === key);
+  return code === "IPAM_UNREACHABLE_OWNERS" && (router?.ipamStatus().owners.some(isResting) ?? false);
 }

@@ -13,15 +13,13 @@ export interface Kept {
   readonly healAt: number | undefined;
 }
 
-/** The scenario with these steps only; first boot expects the hosts that are left. */
+/** The scenario with these steps only. */
 export function keepSteps(scenario: Scenario, { steps: kept, healAt = scenario.healAt }: Kept): Scenario {
   const steps = kept.flatMap((index) => scenario.steps[index] ?? []);
   const present = new Set(steps.flatMap((step) => ("launch" in step ? [step.launch] : [])));
-  const launches = scenario.launches.map((launch, index) => {
-    const { init } = launch;
-    const expecting = init.kind === "consensus" ? { ...launch, init: { ...init, peers: present.size } } : launch;
-    return present.has(index) ? expecting : ({ ...expecting, spare: true } as const);
-  });
+  const launches = scenario.launches.map((launch, index) =>
+    present.has(index) ? launch : ({ ...launch, spare: true } as const),
+  );
   return { ...scenario, launches, steps, healAt, settledAt: scenario.settledAt - scenario.healAt + healAt };
 }
 
@@ -100,9 +98,9 @@ function isFault(step: Step): boolean {
   return "fault" in step;
 }
 
-/** The last ones first: others' targets are earlier ones. */
+/** All but the founder, the last ones first: others' targets are earlier ones. */
 function hostsOfScenario(scenario: Scenario): readonly number[] {
-  return scenario.launches.flatMap(({ spare }, index) => (spare ? [] : [index])).toReversed();
+  return scenario.launches.flatMap(({ spare }, index) => (spare || index === 0 ? [] : [index])).toReversed();
 }
 
 function launchesIn(scenario: Scenario, steps: readonly number[]): number {

@@ -13,8 +13,6 @@ const restMs: Millis = 130_000;
 function meshOf(hosts: number, shape: "full" | "star") {
   const launches = Array.from({ length: hosts }, (_, index) => ({
     range: parseCidr("10.32.0.0/16") as Cidr,
-    init: { kind: "consensus", peers: 3 } as const,
-    password: undefined,
     restartWindowMs: 60_000,
     discovery: shape === "full",
     connectionLimit: 0,
@@ -28,8 +26,11 @@ function meshOf(hosts: number, shape: "full" | "star") {
 /** Without datapaths: the simulated ones probe each second, also when they are idle. */
 function idleMesh(hosts: number, shape: "full" | "star") {
   const mesh = meshOf(hosts, shape);
-  for (const host of mesh.hosts) host.start();
-  for (const host of mesh.hosts) host.twin.stop();
+  for (const host of mesh.hosts) mesh.world.launch(host);
+  // Each host starts when it has its token.
+  mesh.world.time.afterEach = () => {
+    for (const { twin } of mesh.hosts) if (twin.running) twin.stop();
+  };
   mesh.run(restMs);
   return mesh;
 }
@@ -54,8 +55,6 @@ describe("a dead host is noticed", () => {
   const needs: Record<string, (host: Host, dead: Host) => void> = {
     "a check": (host, dead) => host.feed({ kind: "check", hosts: [dead.identity.key] }),
     "weave status": (host) => host.feed({ kind: "look", once: true }),
-    "weave host rm": (host, dead) =>
-      host.request({ kind: "remove-peer", peer: dead.identity.key, force: false }, () => {}),
   };
   describe.each(["full", "star"] as const)("in 10 s in a %s mesh, with another that died too", (shape) => {
     test.each(Object.entries(needs))("after %s", (_, need) => {
@@ -68,11 +67,11 @@ describe("a dead host is noticed", () => {
   });
 
   test.each([false, true])("in 10 s after its path died; a host joins meanwhile: %s", (joins) => {
-    const { run, hosts } = meshOf(4, "full");
-    for (const host of hosts.slice(0, 3)) host.start();
+    const { world, run, hosts } = meshOf(4, "full");
+    for (const host of hosts.slice(0, 3)) world.launch(host);
     run(restMs);
     hosts[2].powerCut(false);
-    if (joins) hosts[3].start();
+    if (joins) world.launch(hosts[3]);
     run(10_000);
     expect(hosts.map((other) => reaches(hosts[1], other))).toEqual([true, true, false, joins]);
   });
@@ -106,7 +105,7 @@ test.each<[string, Affliction]>([
   ["a round trip of 4.8 s", { delayMs: 2_400 }],
   ["queues of up to 3 s", { jitterMs: 3_000 }],
   ["15 % loss", { loss: 0.15 }],
-])("with %s hosts found a mesh, a later one gets an address, and no connection ends", (_, affliction) => {
+])("with %s hosts join a mesh, a later one gets an address, and no connection ends", (_, affliction) => {
   const { world, run, hosts } = meshOf(4, "star");
   for (const { index } of hosts.slice(1)) {
     world.network.link(0, index).afflict(affliction);
@@ -114,7 +113,7 @@ test.each<[string, Affliction]>([
   }
   const replies: unknown[] = [];
   for (const group of [hosts.slice(0, 3), hosts.slice(3)]) {
-    for (const host of group) host.start();
+    for (const host of group) world.launch(host);
     run(60_000);
     const owner = { container: "web", interface: "ethwe" };
     group.at(-1)?.request({ kind: "allocate", owner, subnet: undefined }, (reply) => replies.push(reply));

@@ -99,33 +99,6 @@ describe("a mesh of simulated hosts", () => {
     },
   );
 
-  it.each([
-    ["a claimed address goes to another container, resting", { seed: 26, hosts: 3, faults: ["suspend", "one-way"] }],
-    ["a claimed address comes too late, resting", { seed: 8, hosts: 4, faults: ["one-way", "suspend", "clog"] }],
-    [
-      "a restored host ignores its newer LAN settings until a restart",
-      { seed: 218, hosts: 4, closed: undefined, features: true },
-    ],
-    [
-      "a container that is attached again keeps its former name",
-      { seed: 6, hosts: 4, faults: ["kill", "suspend"], features: true },
-    ],
-    [
-      "a host keeps the session that a peer's clone answered",
-      { seed: 739_500_248, hosts: undefined, closed: undefined, features: undefined },
-    ],
-    [
-      "after crossed handshakes each host retires the other's session",
-      { seed: 739_500_374, hosts: undefined, closed: undefined, features: undefined },
-    ],
-    [
-      "a clone receives space and passes it on in one step",
-      { seed: 740_302_979, hosts: undefined, closed: undefined, features: undefined },
-    ],
-  ] as const)("keeps every rule where it once did not: %s", async (_, job) => {
-    expect((await playSeed({ closed: false, features: false, ...job, crypto: "stand-in" })).violations).toEqual([]);
-  });
-
   it("plays a seed the same way twice, and another seed another way", { timeout: 5 * minutes }, async () => {
     const play = (seed: number) => playSeed({ seed, hosts: 4, features: true, crypto: "stand-in" });
     const [first, again, other] = [await play(7), await play(7), await play(8)];

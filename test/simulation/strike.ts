@@ -92,10 +92,8 @@ function finds(world: World, fault: Fault): boolean {
     case "slow-peer":
       return world.host(fault.host).running;
     case "remove":
-      // A closed mesh can be recovered only on a host that has joined it.
-      if (world.operator && world.host(fault.by).ipam?.state !== "ready") return false;
-      // Before first boot the other hosts cannot learn that it will not come back, and wait for it.
-      return world.host(fault.host).running && world.runningHosts.some(({ ipam }) => ipam?.state === "ready");
+      // The mesh can be recovered only on a host that has joined it.
+      return world.host(fault.host).running && world.host(fault.by).ipam?.state === "ready";
     case "suspend":
       return world.host(fault.host).running && !world.host(fault.host).stopped;
     case "clone":

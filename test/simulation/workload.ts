@@ -48,7 +48,7 @@ export class Workload {
       case "eject":
       case "undo-eject":
       case "recover":
-        this.#world.operator?.start(piece);
+        this.#world.operator.start(piece);
         return;
       case "connect":
         host.request({ kind: "connect", targets: [piece.target], replace: false }, () => undefined);

@@ -29,7 +29,6 @@ export interface WorldOptions {
   readonly crypto: Crypto;
   /** One for each host. */
   readonly launches: readonly LaunchOptions[];
-  readonly closed?: boolean | undefined;
   /** Gets every event line when given. */
   readonly log?: ((line: string) => void) | undefined;
 }
@@ -37,9 +36,6 @@ export interface WorldOptions {
 /** A run stops collecting after so many; the first one matters. */
 const violationsMax = 20;
 
-const takeOverAgainMs: Millis = 2_000;
-/** Longer than a router takes to answer. */
-const takeOverPatienceMs: Millis = 20_000;
 const fenceLiftsMs: Millis = 90_000;
 const fencedWithinMs: Millis = 4_000;
 
@@ -64,11 +60,10 @@ export class World {
   readonly ledger = new AddressLedger();
   readonly excuses = new Excuses();
   readonly samples = new RecordSamples();
-  /** Identities whose space was taken over by decision. */
+  /** Identities whose space an admin takes over. */
   readonly takenOver = new Set<PeerKey>();
   readonly ownership: OwnershipChecker;
-  /** Undefined: the mesh is not closed. */
-  readonly operator: Operator | undefined;
+  readonly operator: Operator;
   readonly trace = new Trace();
   readonly violations: string[] = [];
   /** How often each kind of fault struck. */
@@ -76,8 +71,6 @@ export class World {
   /** How often each event came, and each kind of command to a feature succeeded. */
   readonly eventCounts = new Map<string, number>();
   healed = false;
-  /** From now on no removal of a peer is started: without a majority it would be retried for ever. */
-  operatorsRest = false;
   /** When a control connection last came or went. */
   linksChangedAt: Millis = Number.NEGATIVE_INFINITY;
   /** When a link or host was last out of order by a fault's doing. */
@@ -126,12 +119,12 @@ export class World {
       return host;
     });
     this.ownership = new OwnershipChecker(this);
-    this.operator = options.closed ? new Operator(this) : undefined;
+    this.operator = new Operator(this);
   }
 
-  /** In a closed mesh a new host needs a token first. */
+  /** A new host needs a token first. */
   launch(host: Host): void {
-    if (this.operator && !host.launch.membership) this.operator.invite(host);
+    if (!host.launch.membership) this.operator.invite(host);
     else host.start();
   }
 
@@ -202,42 +195,13 @@ export class World {
     if (left === 0) this.network.setBlocked(from, to, false);
   }
 
-  /**
-   * The space of a host that is permanently gone goes to the others, on `by`'s command; then a new machine may come.
-   * After a refusal the operator tries again: the peer still counts as seen, no majority is there, or this host has no
-   * vote, and then it is another's turn.
-   */
+  /** The operator removes a host that is permanently gone, and a new machine takes its place. See `Operator.replace` for `by`. */
   takeOver(index: number, key: PeerKey, by: number): void {
     const gone = this.host(index);
-    if (gone.running || gone.identity.key !== key || this.operatorsRest) return;
-    const actor = this.host(by).running ? this.host(by) : this.runningHosts[0];
-    const again = (next: number) => this.time.after(takeOverAgainMs, () => this.takeOver(index, key, next));
+    if (gone.running || gone.identity.key !== key) return;
     this.ledger.forgetHost(index);
     this.ledger.endRests(index);
-    if (this.operator) {
-      this.operator.replace(gone, this.host(by));
-      return;
-    }
-    if (!actor) {
-      again(by);
-      return;
-    }
-    let answered = false;
-    // The host that was asked may crash before it answers.
-    this.time.after(takeOverPatienceMs, () => {
-      if (!answered) this.takeOver(index, key, by);
-    });
-    actor.request({ kind: "remove-peer", peer: key, force: false }, (reply) => {
-      answered = true;
-      this.log(`${actor.name} removed ${gone.name}: ${JSON.stringify(reply)}`);
-      if (gone.running || gone.identity.key !== key) return;
-      if (!reply.ok) again(reply.code === "IPAM_NO_VOTER" ? (by + 1) % this.hosts.length : by);
-      else {
-        this.takenOver.add(key);
-        gone.replace();
-        gone.start();
-      }
-    });
+    this.operator.replace(gone, this.host(by));
   }
 
   /** The spare machine `onto` comes up with the state and the identity of `index`. */
@@ -272,7 +236,7 @@ export class World {
    * sparse mesh, where they may have no neighbour in common.
    */
   #checkFenced(copy: Host): void {
-    if (this.isLimited || this.operator?.ejections.has(copy.identity.key)) return;
+    if (this.isLimited || this.operator.ejections.has(copy.identity.key)) return;
     const clone = this.#clones.get(copy);
     if (!clone || clone.original.launches !== clone.launches || !clone.original.running) return;
     const undisturbed = clone.isHeard && this.#disturbedAt < clone.at && this.time.now - clone.at >= fencedWithinMs;

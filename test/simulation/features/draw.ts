@@ -36,7 +36,7 @@ export function withFeatures(scenario: Scenario, wished: boolean | undefined): S
 function drawWork(random: Random, hosts: number): FeatureWork {
   const [host, gateway] = [between(random, 0, hosts - 1), between(random, 0, hosts - 1)];
   const destination = pick(random, destinations);
-  // Most hosts have one cable. In a closed mesh the first host is the admin.
+  // Most hosts have one cable. The first host is the admin.
   const port = portNames[chance(random, 0.8) ? 0 : 1] as string;
   const approval = { host: chance(random, 0.7) ? 0 : host, destination, gateway };
   const [network, container, policy] = [networkNames, containerIds, policyNames].map((all) => pick(random, all)) as [

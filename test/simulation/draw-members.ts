@@ -1,5 +1,5 @@
 /**
- * Turns a part of the scenarios into closed meshes. The first host founds the mesh and the others join with tokens. Among
+ * Draws the operator's commands. The first host founds the mesh and the others join with tokens. Among
  * the usual faults the operator ejects hosts, takes ejections back, appoints and dismisses admins, and loses the founder.
  */
 import { type Random, seededRandom } from "../../base/random.ts";
@@ -8,19 +8,16 @@ import { between, chance, pick, some } from "./draw.ts";
 import { drawGroups } from "./draw-fault.ts";
 import type { Scenario, Step } from "./scenario.ts";
 
-const share = 0.4;
 /** Most hosts have joined by then. */
 const commandsFromMs: Millis = 4_000;
 /** So long that each side forgets the other, and that the addresses of an ejected host return meanwhile. */
 const longPartition = { share: 0.25, ms: 25_000 };
 const daySeconds = 86_400;
 
-/** Uses its own random stream, so that other scenarios do not change. `wished` overrides the draw whether the mesh is closed. */
-export function withMembers(scenario: Scenario, wished: boolean | undefined): Scenario {
+/** Uses its own random stream, so that the rest of the scenario does not change. */
+export function withMembers(scenario: Scenario): Scenario {
   const hosts = scenario.launches.filter(({ spare }) => !spare).length;
   const random = seededRandom(Math.imul(scenario.seed, 0x165667b1) ^ hosts);
-  const drawn = chance(random, share);
-  if (!(wished ?? drawn)) return scenario;
   const steps = scenario.steps.map((step) => ("launch" in step && step.launch === 0 ? { ...step, at: 0 } : step));
   steps.push(...drawCommands(random, hosts, scenario.healAt));
   const longerMs = chance(random, longPartition.share) ? longPartition.ms : 0;
@@ -32,8 +29,6 @@ export function withMembers(scenario: Scenario, wished: boolean | undefined): Sc
     ...scenario,
     healAt: scenario.healAt + longerMs,
     settledAt: scenario.settledAt + longerMs,
-    closed: true,
-    launches: scenario.launches.map((launch) => ({ ...launch, password: undefined })),
     steps,
   };
 }

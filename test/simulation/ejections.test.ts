@@ -1,4 +1,4 @@
-/** Days of a closed mesh that random scenarios seldom draw. All rules of the simulator apply, without an excuse. */
+/** Ejections that random scenarios seldom draw. All rules of the simulator apply, without an excuse. */
 import { expect, it } from "vitest";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { generate } from "./generate.ts";
@@ -6,7 +6,7 @@ import { type Outcome, play, type Step } from "./scenario.ts";
 
 /** Five hosts, each with a container. */
 function outcomeOf(steps: readonly Step[]): Outcome {
-  const drawn = generate(1, { hosts: 5, connectionLimit: 0, faults: [], closed: true, features: false });
+  const drawn = generate(1, { hosts: 5, connectionLimit: 0, faults: [], features: false });
   const start = drawn.launches.flatMap((_, host): Step[] => [
     { at: 100 * host, launch: host },
     { at: 5_000, work: { kind: "attach", host, container: "c0" } },

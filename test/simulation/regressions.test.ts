@@ -1,0 +1,33 @@
+/** Short scenarios for faults that random seeds once found. A seed would go stale with each change of the product. */
+import { expect, it } from "vitest";
+import { standInCrypto } from "../../crypto/stand-in.ts";
+import { portNames } from "./features/machine.ts";
+import { generate } from "./generate.ts";
+import { inOwnTask } from "./promises.ts";
+import { type Outcome, play, type Step } from "./scenario.ts";
+
+/** Two hosts that run their features. */
+function outcomeOf(steps: readonly Step[]): Promise<Outcome> {
+  const drawn = generate(1, { hosts: 2, faults: [], features: true });
+  const start = drawn.launches.map((_, launch): Step => ({ at: 100 * launch, launch }));
+  const scenario = { ...drawn, steps: [...start, ...steps], healAt: 12_000, settledAt: 42_000 };
+  return inOwnTask(() => play(scenario, { crypto: standInCrypto }));
+}
+
+it("a container that is attached again at once loses its former name", async () => {
+  const start = { kind: "start-container", host: 1, container: "c0", network: "weave", app: "web" } as const;
+  const outcome = await outcomeOf([
+    { at: 5_000, use: { ...start, name: "web" } },
+    { at: 8_000, use: { ...start, name: "db" } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { "start-container": 2 } });
+});
+
+it("a restored host uses the LAN settings that the mesh returns to it", async () => {
+  const outcome = await outcomeOf([
+    { at: 3_000, use: { kind: "create-network", host: 0, network: "red" } },
+    { at: 5_000, fault: { kind: "snapshot", host: 1, containers: "gone", afterMs: 4_000, forMs: 1_000 } },
+    { at: 6_000, use: { kind: "bridge", host: 1, port: portNames[0] as string, network: "red" } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], faults: { snapshot: 1 }, eventsByName: { bridge: 1 } });
+});
