@@ -13,10 +13,9 @@ import { podAt } from "./verdict.ts";
 
 const [a, b] = ["a", "b"].map((digit) => digit.repeat(64) as PeerKey) as [PeerKey, PeerKey];
 
-/** Two hosts that hear each other at once. */
+/** Two hosts that have each other's values at once, although neither is reachable for the other. */
 function mesh() {
   const told = new Map<string, Uint8Array | undefined>();
-  const present = new Set([a, b]);
   /** New owners; at first `a` owns 10.32.0.0/16, and `b` owns 10.40.0.0/16. */
   const moved = new Map<string, PeerKey>();
   const ownerOf = (address: string) =>
@@ -33,7 +32,7 @@ function mesh() {
       self,
       values: { get: (name: string) => told.get(name), all: () => told.entries() },
       share: async (name: string, value: Uint8Array | undefined) => told.set(name, value),
-      present: () => new Set(present),
+      present: () => new Set([self]),
       addressOwners: () => addressOwners,
       event: ({ facts }: EventOutput) => logged.push(facts),
     };
@@ -51,7 +50,7 @@ function mesh() {
       [...objects.pods.values()].map(({ id, addresses }) => `${id} ${addresses[0]?.text}`),
     );
   };
-  return { first: hosts[0]!, second: hosts[1]!, told, present, move, logged, known };
+  return { first: hosts[0]!, second: hosts[1]!, told, move, logged, known };
 }
 
 const web = { namespace: "shop", name: "web", labels: { app: "web" } };
@@ -101,17 +100,12 @@ test("containers of one id and name on two hosts are two", async () => {
   expect(known()).toEqual([["shop/web 10.32.0.1"], ["shop/web 10.32.0.1"]]);
 });
 
-test("labels stay when a container gets another address, and go with it; those of hosts that are away do not count", async () => {
-  const { first, second, present, known } = mesh();
+test("labels stay when a container gets another address, and go with it", async () => {
+  const { first, known } = mesh();
   expect(await first.of.label("c", undefined, ["10.32.0.1"])).toBe(false);
   await first.of.label("c", web, ["10.32.0.1"]);
   expect(await first.of.label("c", undefined, ["10.32.0.2"])).toBe(true);
   expect(known()).toEqual([["shop/web 10.32.0.2"], ["shop/web 10.32.0.2"]]);
-  expect(second.of.review()).toBe(false);
-  present.delete(a);
-  expect(second.of.review()).toBe(true);
-  expect(known()[1]).toEqual([]);
-  present.add(a);
   // A router that starts again finds that the container is gone.
   await first.again().recall(["c"]);
   expect(known()[1]).toEqual(["shop/web 10.32.0.2"]);
@@ -181,6 +175,14 @@ test("a host labels addresses of its own only, as long as the ring says that the
   move("10.32.0.1", b);
   expect(second.of.review()).toBe(true);
   expect(shown(second)).toEqual(["fd00::a20:1", "10.40.0.2"]);
+});
+
+test("the labels of an unreachable host count until another host gets its addresses", async () => {
+  const { first, move, known } = mesh();
+  await first.of.label("c", web, ["10.32.0.1"]);
+  expect(known()[1]).toEqual(["shop/web 10.32.0.1"]);
+  move("10.32.0.1", b);
+  expect(known()[1]).toEqual([]);
 });
 
 test("a host cannot replace another host's container by choosing its name", async () => {
@@ -254,7 +256,6 @@ test("a write that the mesh refuses fails each time, and says how much of a file
       if (told.size > 0) throw apiError("SHARED_VALUES_FULL", "no room");
       told.set(name, value);
     },
-    present: () => new Set(),
     addressOwners: () => undefined,
     event: () => {},
   });

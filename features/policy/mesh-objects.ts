@@ -37,22 +37,21 @@ import {
 } from "./objects/shared-values.ts";
 import { PodNames } from "./pod-names.ts";
 
-export interface MeshDeps extends Pick<FeatureContext, "self" | "values" | "share" | "present" | "event"> {
+export interface MeshDeps extends Pick<FeatureContext, "self" | "values" | "share" | "event"> {
   /** Undefined before the mesh has a ring; the same object until an address has another owner. */
-  addressOwners(): Pick<AddressOwners, "isOwner"> | undefined;
+  addressOwners(): Owners;
 }
 
-interface MeshNow {
-  readonly present: ReturnType<MeshDeps["present"]>;
-  readonly owners: ReturnType<MeshDeps["addressOwners"]>;
-}
+type Owners = Pick<AddressOwners, "isOwner"> | undefined;
 
 /** The containers that a host reports. */
 interface HostReport {
   readonly pods: readonly PodObject[];
-  /** The pods that count: none while the host is away, and only with addresses that the host owns. */
-  shown: readonly PodObject[];
-  isPresent: boolean;
+  /**
+   * The pods that count, with the addresses that the host owns. They count also while the host is unreachable for gossip,
+   * because its packets may still arrive on a direct path.
+   */
+  readonly shown: readonly PodObject[];
 }
 
 /** Lines in the log for the values of one reading. */
@@ -76,7 +75,7 @@ export class MeshObjects {
   readonly #namespaces = new Map<string, NamespaceObject>();
   readonly #pods = new PodNames();
   /** As of the last `review`. */
-  #addressOwners: MeshNow["owners"];
+  #addressOwners: Owners;
   /** A host shared something of policy, if only to withdraw it. */
   #isUsed = false;
   #forgetting: Promise<void> | undefined;
@@ -122,7 +121,6 @@ export class MeshObjects {
   read(names: Iterable<string>): boolean {
     const changes = new Changes();
     const refused: RefusedObject[] = [];
-    let mesh: MeshNow | undefined;
     for (const name of names) {
       const [policy, cluster, namespace] = [policySpecs, clusterPolicySpecs, namespaceLabels].map((kind) =>
         kind.keyOf(name),
@@ -142,8 +140,7 @@ export class MeshObjects {
         changes.namespaces.add(namespace.id);
         setOrDelete(this.#namespaces, namespace.id, read.objects.namespaces[0]);
       } else if (host) {
-        mesh ??= this.#meshNow();
-        this.#setReport(host, read.objects.pods, mesh, changes);
+        this.#setReport(host, read.objects.pods, this.#deps.addressOwners(), changes);
       }
     }
     if (changes.isEmpty) return false;
@@ -151,14 +148,13 @@ export class MeshObjects {
     return true;
   }
 
-  /** Checks which hosts joined or left, and which addresses have new owners. False if nothing changed. */
+  /** Checks which addresses have new owners. False if nothing changed. */
   review(): boolean {
     const changes = new Changes();
-    const mesh = this.#meshNow();
-    const hasNewOwners = mesh.owners !== this.#addressOwners;
-    this.#addressOwners = mesh.owners;
-    for (const [host, { pods, isPresent }] of this.#reports)
-      if (hasNewOwners || mesh.present.has(host) !== isPresent) this.#setReport(host, pods, mesh, changes);
+    const owners = this.#deps.addressOwners();
+    if (owners === this.#addressOwners) return false;
+    this.#addressOwners = owners;
+    for (const [host, { pods }] of this.#reports) this.#setReport(host, pods, owners, changes);
     if (changes.isEmpty) return false;
     this.#apply(changes, []);
     return true;
@@ -279,14 +275,11 @@ export class MeshObjects {
     }
   }
 
-  #meshNow(): MeshNow {
-    return { present: this.#deps.present(), owners: this.#deps.addressOwners() };
-  }
-
-  #setReport(host: PeerKey, pods: readonly PodObject[], { present, owners }: MeshNow, changes: Changes): void {
+  #setReport(host: PeerKey, pods: readonly PodObject[], owners: Owners, changes: Changes): void {
     const before = this.#reports.get(host)?.shown ?? [];
-    const isPresent = present.has(host);
-    const report = { pods, isPresent, shown: isPresent ? ownedBy(host, pods, owners) : [] };
+    // The value of a removed host may stay for ever. Its containers leave with its addresses.
+    const shown = ownedBy(host, pods, owners).filter((pod) => host === this.#deps.self || pod.addresses.length > 0);
+    const report = { pods, shown };
     if (pods.length > 0) this.#reports.set(host, report);
     else this.#reports.delete(host);
     if (before.length === report.shown.length && before.every((pod, at) => pod === report.shown[at])) return;
@@ -342,7 +335,7 @@ class Changes {
 }
 
 /** A host labels only addresses that it owns in the ring. Users of other addresses cannot be verified, even here. */
-function ownedBy(host: PeerKey, pods: readonly PodObject[], owners: MeshNow["owners"]): readonly PodObject[] {
+function ownedBy(host: PeerKey, pods: readonly PodObject[], owners: Owners): readonly PodObject[] {
   const isOwn = (address: string) => owners?.isOwner(host, address) === true;
   return pods.map((pod) => (pod.addresses.every(isOwn) ? pod : { ...pod, addresses: pod.addresses.filter(isOwn) }));
 }
