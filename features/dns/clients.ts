@@ -17,31 +17,54 @@ export interface Subnet {
 }
 
 export interface Clients {
-  /** The networks of a container by each of its addresses, first the one that the address is on; and by its sandbox. */
+  /** The networks of a container in the order of `searchOrder`, by each of its addresses and by its sandbox. */
   readonly containers: ReadonlyMap<string, readonly number[]>;
+  /** The network that each address of a container is on. */
+  readonly addresses: ReadonlyMap<string, number>;
   /** For other clients: devices behind a LAN port, and floating addresses. */
   readonly subnets: readonly Subnet[];
   /** Addresses of containers without a way out. A forwarded question would be one. */
   readonly internal: ReadonlySet<string>;
 }
 
-export const noClients: Clients = { containers: new Map(), subnets: [], internal: new Set() };
+export const noClients: Clients = { containers: new Map(), addresses: new Map(), subnets: [], internal: new Set() };
 export const defaultNetworkOnly: readonly number[] = [defaultNetwork];
 
 export function clientsOf(attached: readonly Attachment[], subnets: readonly Subnet[]): Clients {
   const containers = new Map<string, readonly number[]>();
+  const addresses = new Map<string, number>();
   for (const interfaces of Map.groupBy(attached, (one) => one.sandbox ?? one.containerId).values()) {
-    const all = interfaces.map(({ network }) => network);
+    const networks = searchOrder(interfaces, subnets);
     const sandbox = interfaces[0]?.sandbox;
-    const byRank = interfaces.toSorted((a, b) => (a.rank ?? 0) - (b.rank ?? 0)).map(({ network }) => network);
-    if (sandbox !== undefined) containers.set(sandbox, byRank);
+    if (sandbox !== undefined) containers.set(sandbox, networks);
     for (const one of interfaces)
-      for (const address of addressesOn(one)) containers.set(address, [...new Set([one.network, ...all])]);
+      for (const address of addressesOn(one)) {
+        containers.set(address, networks);
+        addresses.set(address, one.network);
+      }
   }
-  return { containers, subnets, internal: new Set(attached.filter((one) => one.isInternal).flatMap(addressesOn)) };
+  const internal = new Set(attached.filter((one) => one.isInternal).flatMap(addressesOn));
+  return { containers, addresses, subnets, internal };
 }
 
-/** Never empty. The first is the network that the address is on. */
+/**
+ * The separate networks by name, and then the default network. That one is last because every member can publish any name on
+ * it. The order of the interfaces must not count: Docker connects them in another order at each start.
+ */
+function searchOrder(interfaces: readonly Attachment[], subnets: readonly Subnet[]): readonly number[] {
+  const networks = new Set(interfaces.map(({ network }) => network));
+  const hasDefault = networks.delete(defaultNetwork);
+  const nameOf = (network: number) => Buffer.from(subnets.find((one) => one.network === network)?.name ?? "");
+  const separate = [...networks].sort((a, b) => Buffer.compare(nameOf(a), nameOf(b)) || a - b);
+  return hasDefault ? [...separate, defaultNetwork] : separate;
+}
+
+/** The network that an address is on. Addresses outside the mesh count as the default network's. */
+export function networkAt(clients: Clients, address: string): number {
+  return clients.addresses.get(address) ?? (networksOf(clients, address)[0] as number);
+}
+
+/** The networks whose names a client sees, in the order in which they are searched. Never empty. */
 export function networksOf({ containers, subnets }: Clients, address: string): readonly number[] {
   const known = containers.get(address);
   if (known !== undefined) return known;

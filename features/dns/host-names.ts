@@ -31,7 +31,7 @@ import {
   type Publisher,
   refusalOf,
 } from "./approval.ts";
-import { addressesOn, clientsOf, networksOf, noClients } from "./clients.ts";
+import { addressesOn, clientsOf, networkAt, noClients } from "./clients.ts";
 import { addressesMax, nameFor, nameOf, outsideName, type Registration, servicesMax } from "./registration.ts";
 import { namePages, RegistrationPages } from "./registration-pages.ts";
 import { NameService } from "./service.ts";
@@ -165,7 +165,7 @@ export class HostNames {
 
   /** The network that an address is on. Addresses outside the mesh count as the default network's. */
   networkAt(address: string): number {
-    return networksOf(this.#service.clients, address)[0] as number;
+    return networkAt(this.#service.clients, address);
   }
 
   /**

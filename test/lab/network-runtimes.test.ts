@@ -56,10 +56,11 @@ test("a container finds the names of its networks, with the addresses on them", 
     lab.ok("h1c1", "dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`);
   expect([await fromDefault("db"), await fromDefault("h2c1")]).toEqual(["", `${lab.address("h2c1")}\n`]);
 
-  // It asks from its interface on red.
+  // It asks from its interface on red, but blue is first in the alphabet.
   await lab.ok("h2", "weave", "dns-add", blue.path, "--name", "cache");
   await until(async () => (await lookUp(both, "cache")) === blueDb, { what: "the added name" });
-  expect([await lookUp(both, "db"), await lookUp(client, "cache")]).toEqual([redDb, ""]);
+  expect([await lookUp(both, "db"), await lookUp(both, "client")]).toEqual([blueDb, await lookUp(client, "client")]);
+  expect(await lookUp(client, "cache")).toBe("");
   expect(await lab.ok("h1", "weave", "dns-lookup", "db", "--network", "blue")).toMatch(
     new RegExp(`^${blueDb}\nfd.*\n$`),
   );
