@@ -37,6 +37,9 @@ export class Heartbeat {
   /** The ping whose answer is the next sample. */
   #timed: { readonly number: number; readonly at: Millis } | undefined;
   #wasPonged = false;
+  /** The next sample replaces the estimate: it rests on the handshake, which includes computation, or on one late answer. */
+  #isProvisional = true;
+  #measureAgainAt: Millis = never;
   #pingedAt: Millis = -never;
   #sentAt: Millis = 0;
   #acknowledgeAt: Millis = never;
@@ -121,17 +124,26 @@ export class Heartbeat {
     this.number = (this.number + 1) >>> 0;
     this.#timed ??= { number: this.number, at: now };
     this.#pingedAt = now;
+    this.#measureAgainAt = never;
     this.answered(now);
     return this.number;
   }
 
-  /** True if the answer gave a sample. */
+  /**
+   * True if the answer gave a sample. A late answer may come from a slow link, or from an outage during which TCP held the ping.
+   * The time limits must not stay long after an outage, so the round trip is measured again at once.
+   */
   ponged(now: Millis, number: number): boolean {
     if (number !== this.#timed?.number) return false;
-    // The samples of the handshake include its computation.
-    if (!this.#wasPonged) this.roundTrip = new RoundTrip();
+    const sampleMs = Math.max(0, now - this.#timed.at);
+    if (this.#isProvisional) this.roundTrip = new RoundTrip();
+    const isRepeat = this.#isProvisional && this.#wasPonged;
+    const isLate = !isRepeat && sampleMs > overdueAfterMs + this.roundTrip.timeoutMs;
+    if (isLate) this.#measureAgainAt = now;
+    // The first sample is the whole estimate, where a later one counts for an eighth.
+    this.#isProvisional = isLate && !this.#wasPonged;
     this.#wasPonged = true;
-    this.roundTrip.sample(Math.max(0, now - this.#timed.at));
+    this.roundTrip.sample(sampleMs);
     this.#timed = undefined;
     return true;
   }
@@ -139,6 +151,6 @@ export class Heartbeat {
   #pingAt(): Millis {
     const keepaliveAt = Math.max(this.heardAt, this.#pingedAt) + this.#keepaliveMs;
     const at = Math.min(keepaliveAt, this.#pingedAt + measureEveryMs);
-    return Math.min(this.#acknowledgeAt, Math.floor(at / beatSpacingMs) * beatSpacingMs);
+    return Math.min(this.#acknowledgeAt, this.#measureAgainAt, Math.floor(at / beatSpacingMs) * beatSpacingMs);
   }
 }

@@ -75,6 +75,32 @@ describe("a dead host is noticed", () => {
     run(10_000);
     expect(hosts.map((other) => reaches(hosts[1], other))).toEqual([true, true, false, joins]);
   });
+
+  // TCP holds a ping during an outage, so that its answer looks like that of a link with a round trip of seconds.
+  test.each([
+    ["the first", 0, 5_000, 10_000],
+    ["a later", 30_000, 3_000, 12_000],
+  ])("in time although an outage delayed %s ping of its connection", (_, connectedMs, outageMs, withinMs) => {
+    const { world, run, hosts } = meshOf(4, "star");
+    const [founder, , , late] = hosts;
+    for (const host of hosts.slice(0, 3)) host.start();
+    run(restMs);
+    late.start();
+    late.twin.stop();
+    for (let ms = 0; ms < 30_000 && world.eventCounts.get("connection-up") !== 6; ms++) run(1);
+    run(connectedMs);
+    const check = () => founder.feed({ kind: "check", hosts: [late.identity.key] });
+    world.cut(founder.index, late.index);
+    check();
+    run(outageMs);
+    world.mend(founder.index, late.index);
+    run(2_500);
+    expect([reaches(founder, late), world.eventCounts.get("connection-down")]).toEqual([true, undefined]);
+    late.powerCut(false);
+    check();
+    run(withinMs);
+    expect(reaches(founder, late)).toBe(false);
+  });
 });
 
 test("false alarms soon stop disturbing other hosts, and a dead host is still noticed", () => {
