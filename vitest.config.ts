@@ -24,8 +24,8 @@ const labsAlone = labFiles("faults join map-large reach restart strangers");
 const labsNightly = labFiles(`
   addresses bgp compose-files datapath-nat dialled docker-options failover fast-path-meshes faults finding-again
   flood-filter https idle-paths interrupt kill-under-load lan-failover line members-away members-ejection
-  members-kernel-path members-replacement migration multicast odd-links podman port-mapping public-host refused
-  range-overlap routed-tunnels runtime-table-rest slow-control small-hosts sparse two-releases
+  members-kernel-path members-replacement multicast odd-links podman port-mapping public-host refused
+  range-overlap routed-tunnels runtime-table-rest slow-control small-hosts sparse two-releases vm-pod
 `);
 const skipped = process.env["WEAVE_TEST_FULL"] === "1" ? [] : labsNightly;
 /** Only `./test/run --slow`. Each takes 7 to 45 seconds. */

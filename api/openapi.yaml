@@ -2509,8 +2509,7 @@ components:
         pods:
           type: array
           items: {}
-          description: "`namespace`, `name`, `uid`, `labels`, `addresses`; `ports` with `name`, `protocol` and `port`; for a
-            virtual machine that can move, `machine` with its `uid`, and the `node` and `routerKey` of the pod."
+          description: "`namespace`, `name`, `uid`, `labels`, `addresses`; `ports` with `name`, `protocol` and `port`."
         policies: {type: array, items: {}, description: "`metadata` and `spec`, as in networking.k8s.io/v1."}
         clusterPolicies:
           type: array

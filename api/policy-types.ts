@@ -20,15 +20,6 @@ export interface PodObject {
   readonly addresses: readonly string[];
   /** Only the named ports. */
   readonly ports: readonly NamedPort[];
-  readonly machine?: PodMachine;
-}
-
-/** The virtual machine that a pod runs. Pods of one namespace with the same machine share an address. */
-export interface PodMachine {
-  readonly uid: string;
-  /** The pod's node, and the public key of its router; absent until they are known. */
-  readonly node?: string;
-  readonly routerKey?: string;
 }
 
 /** How policies identify a container outside of Kubernetes. */

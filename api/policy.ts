@@ -127,7 +127,7 @@ export const PolicyObjectsRequest = v.object({
   namespaces: about(v.array(v.unknown()), "`name` and `labels`."),
   pods: about(
     v.array(v.unknown()),
-    "`namespace`, `name`, `uid`, `labels`, `addresses`; `ports` with `name`, `protocol` and `port`; for a virtual machine that can move, `machine` with its `uid`, and the `node` and `routerKey` of the pod.",
+    "`namespace`, `name`, `uid`, `labels`, `addresses`; `ports` with `name`, `protocol` and `port`.",
   ),
   policies: about(v.array(v.unknown()), "`metadata` and `spec`, as in networking.k8s.io/v1."),
   clusterPolicies: v.optional(

@@ -42,8 +42,6 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
   const network = meshNetworkOf(invocation) ?? defaultNetworkName;
   if (attachment.network !== numberOf(network)) throw fail(`${name} is not on the network ${network}`);
   if (mac !== undefined) await overlay.takeMac({ container: containerId, interface: name }, inside.mac);
-  // Another host may hold the address of a virtual machine.
-  if (attachment.isMachine === true) return;
   const held = overlay.held().find(({ owner }) => owner.container === containerId && owner.interface === name);
   const lost = attachment.addresses.find(({ address }) => !held?.addresses.some((one) => one.address === address));
   if (lost !== undefined) throw fail(`an address of ${name} is not its own any more; weave status says why`);

@@ -7,9 +7,8 @@ import { WeaveError } from "../base/error.ts";
 import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
 import type { DualAddress } from "../features/containers/overlay.ts";
-import { type AddressOwner, machineInterface } from "../features/containers/owners.ts";
+import type { AddressOwner } from "../features/containers/owners.ts";
 import { type Attachment, recordTag } from "../host/attachment.ts";
-import { linkLocalAddress } from "../host/bridge.ts";
 import { filterBridgedFrames } from "../host/bridged-frames.ts";
 import { bridgeOf } from "../host/network-devices.ts";
 import { macLeftByChain } from "./chain-result.ts";
@@ -152,14 +151,11 @@ async function attach(
   overlay: CniOverlay,
   signal: AbortSignal,
 ): Promise<CniResult> {
-  const machine = await machineOf(invocation, { network, source }, overlay, signal);
-  const hosts = inFamily(await gatewaysFor(network, source, overlay), network);
+  const gateways = inFamily(await gatewaysFor(network, source, overlay), network);
   // The gateway translates the addresses of Services and mapped ports, and must see the replies that the bridge carries.
-  if (hosts.ipv4 !== undefined || hosts.ipv6 !== undefined) await filterBridgedFrames();
-  // A guest keeps its routes when it moves, and every host answers at the link-local address.
-  const gateways = machine && hosts.ipv4 ? { ...hosts, ipv4: linkLocalAddress } : hosts;
+  if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
-  const attachment = await overlay.join({ ...joiningOf(invocation, network, netns, source, routes), machine }, signal);
+  const attachment = await overlay.join(joiningOf(invocation, network, netns, source, routes), signal);
   void takeMacOfChain(invocation, overlay).catch(() => {});
   return describe(
     invocation,
@@ -167,20 +163,6 @@ async function attach(
     { gateways, routes, mtu: network.mtu ?? overlay.mtu, dns: network.dns ?? source.dns },
     overlay,
   );
-}
-
-/** Only on the cluster's own network, and only if weave chooses the pod's address, MAC and gateway. */
-async function machineOf(
-  invocation: Invocation,
-  { network, source }: { readonly network: InterfaceConfig; readonly source: Source },
-  overlay: CniOverlay,
-  signal: AbortSignal,
-): Promise<Joining["machine"]> {
-  const uid = invocation.arguments.get("K8S_POD_UID") ?? "";
-  const isPrimary = podTag(uid) !== undefined && invocation.interface === machineInterface;
-  const isChosen = source.addressRequests.every(({ kind }) => kind !== "exact") && delegateOf(invocation) === undefined;
-  const isPlain = [network.name, network.gateway, network.wanted.mac].every((given) => given === undefined);
-  return isPrimary && isChosen && isPlain ? overlay.machines.podOf(uid, signal) : undefined;
 }
 
 function joiningOf(

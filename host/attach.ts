@@ -48,8 +48,6 @@ export interface AttachExtras {
   readonly routes?: readonly ContainerRoute[] | undefined;
   /** Only recorded here: `gateway-routes.ts` has the rules. */
   readonly usesRoutes?: boolean | undefined;
-  /** Its MAC may move to another host. */
-  readonly isMachine?: boolean | undefined;
   /**
    * CNI plugins may follow and configure traffic control on the port, where its checksum guard is too (decision 0063).
    * `shaped`: one of them will limit the rate at which the container sends.
@@ -169,7 +167,7 @@ export async function reconcileAttachments(hostNetns?: string): Promise<readonly
     complete.map(({ hostInterface }) => hostInterface),
     hostNetns,
   );
-  await pinForwardingEntries(complete.flatMap(pinnedOf), hostNetns);
+  await pinForwardingEntries(complete.map(pinnedOf), hostNetns);
   return complete;
 }
 
@@ -182,7 +180,7 @@ export async function rejoinNetwork(network: number): Promise<void> {
 async function rejoin(attachment: Attachment, hostNetns?: string): Promise<void> {
   const { network, hostInterface: port } = attachment;
   await addBridgePort(bridgeOf(network), port, { isolated: false, learning: learnsMacs(attachment) }, hostNetns);
-  await pinForwardingEntries(pinnedOf(attachment), hostNetns);
+  await pinForwardingEntries([pinnedOf(attachment)], hostNetns);
 }
 
 /** The interface inside has another MAC already: from now on the host knows it by that. */
@@ -223,7 +221,6 @@ async function carryOut(
     ...(waitsAs === undefined ? [] : ["waits"]),
     ...(request.chain === undefined ? [] : [request.chain]),
     ...(learnsMacs(attachment) ? ["learns"] : []),
-    ...(attachment.isMachine === true ? ["moves"] : []),
     `bridge ${bridge}`,
     `outside ${attachment.hostInterface}`,
     `inside ${waitsAs ?? name}`,
@@ -369,7 +366,6 @@ function recordOf(request: AttachRequest, mac: string): Omit<Attachment, "hostIn
     pod,
     masquerade,
     usesRoutes,
-    ...(request.isMachine === true && { isMachine: true }),
     ...(request.isPending === true && { isPending: true }),
   };
 }

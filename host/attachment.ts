@@ -34,8 +34,6 @@ export interface Attachment {
   readonly tag?: string | undefined;
   /** The tag of the Kubernetes pod's id; undefined for other containers and for static pods. */
   readonly pod?: string | undefined;
-  /** The pod runs a virtual machine, which holds its address and takes its MAC along to other hosts. */
-  readonly isMachine?: boolean | undefined;
   /** Where the runtime hides the container's id, as Docker does: a tag that all interfaces of the container share. */
   readonly sandbox?: string | undefined;
   /** There, too: the container's short id, once it is known. */
@@ -62,7 +60,7 @@ export interface AttachmentsFound {
   readonly halfMade: readonly string[];
 }
 
-type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "v" | "x" | "y" | "o" | "u" | "z";
+type RecordKey = "c" | "i" | "m" | "a" | "p" | "s" | "w" | "n" | "k" | "q" | "r" | "x" | "y" | "o" | "u" | "z";
 
 /** The prefix of the names of host-side veths. */
 export const namePrefix = "vethwepl";
@@ -161,18 +159,16 @@ function recordText(record: {
   readonly isPending?: boolean | undefined;
   readonly masquerade?: boolean | undefined;
   readonly usesRoutes?: boolean | undefined;
-  readonly isMachine?: boolean | undefined;
   readonly isInternal?: boolean | undefined;
 }): string {
   const { containerId: c, interface: i, mac: m, addresses: a, prefix: p, tag: n, pod: k, masquerade } = record;
   const s = record.allowed?.length ? record.allowed : undefined;
   const w = record.network === defaultNetwork ? undefined : record.network;
   const r = record.usesRoutes === true ? 1 : undefined;
-  const v = record.isMachine === true ? 1 : undefined;
   const z = record.isInternal === true ? 1 : undefined;
   const u = record.isPending === true ? 1 : undefined;
   const { sandbox: x, rank: y, runtimeId: o } = record;
-  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, v, x, y, o, u, z, q: masquerade === true ? 1 : undefined });
+  return JSON.stringify({ c, i, m, a, p, s, w, n, k, r, x, y, o, u, z, q: masquerade === true ? 1 : undefined });
 }
 
 /** The common 12 bytes of the IPv6 addresses, if the rest follows from the IPv4 addresses. That saves room in the record. */
@@ -219,7 +215,6 @@ export function decodeAlias(alias: string | undefined): Omit<Attachment, "hostIn
       ...(Array.isArray(record.s) && { allowed: textsIn(record.s) }),
       ...(typeof record.n === "string" && { tag: record.n }),
       ...(typeof record.k === "string" && { pod: record.k }),
-      ...(record.v === 1 && { isMachine: true }),
       ...(record.r === 1 && { usesRoutes: true }),
       ...(typeof record.x === "string" && typeof record.y === "number" && { sandbox: record.x, rank: record.y }),
       ...(typeof record.o === "string" && { runtimeId: record.o }),

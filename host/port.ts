@@ -15,11 +15,11 @@ export function portIdentityOf(attachment: Attachment): PortIdentity {
 }
 
 /** The port sends from a MAC that may move, so the bridge has to learn where it is. */
-export function learnsMacs({ allowed = [], isMachine }: Attachment): boolean {
-  return isMachine === true || allowed.some((text) => parseAllowedAddress(text)?.kind === "mac");
+export function learnsMacs({ allowed = [] }: Attachment): boolean {
+  return allowed.some((text) => parseAllowedAddress(text)?.kind === "mac");
 }
 
-/** The MACs that no frame moves away from the port. */
-export function pinnedOf({ mac, hostInterface, isMachine }: Attachment): readonly ForwardingEntry[] {
-  return isMachine === true ? [] : [{ mac, port: hostInterface }];
+/** The MAC that no frame moves away from the port. */
+export function pinnedOf({ mac, hostInterface }: Attachment): ForwardingEntry {
+  return { mac, port: hostInterface };
 }

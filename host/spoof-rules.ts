@@ -73,8 +73,6 @@ const fromPort = match("iifname", "==", `${namePrefix}*`);
 const isIpv4 = match("ether type", "==", "ip");
 const isArp = match("ether type", "==", "arp");
 const isIpv6 = match("ether type", "==", "ip6");
-/** RFC 903. A hypervisor announces with it that a guest's MAC has moved. */
-export const isRarp = match("ether type", "==", 0x8035);
 const toLinkLocal = match("ip daddr", "==", linkLocalAddress);
 const fromOwnMac = mayUse("ether saddr", macs);
 const arpFromOwnMac = mayUse("arp saddr ether", macs);
@@ -142,7 +140,6 @@ const chains: Readonly<Record<string, readonly Rule[]>> = {
     [isIpv6, mayUse("ip6 saddr", addresses6), goto("sent6")],
     [isIpv6, mayUse("ip6 saddr", networks6), goto("sent6")],
     [match("ip6 saddr", "==", "::"), goto("unaddressed6")],
-    [isRarp, match("meta pkttype", "==", "broadcast"), accept],
     [goto("refused")],
   ],
   /** Duplicate address detection (RFC 4862), as with ARP, and other packets that a host sends before it has an address. */

@@ -1,7 +1,7 @@
 /**
  * Anti-spoofing: a container sends only with the MAC and the addresses it was given (IPv4, ARP, IPv6 with the link-local
  * address of its MAC, duplicate address detection; DHCP asks without an address) or was allowed besides
- * (allowed-address.ts), and nothing but IPv4, ARP, IPv6 and broadcasts of RARP. The rules are in spoof-rules.ts, nftables' table `bridge weave`.
+ * (allowed-address.ts), and nothing but IPv4, ARP and IPv6. The rules are in spoof-rules.ts, nftables' table `bridge weave`.
  *
  * Storm protection starts here: broadcast and multicast frames of one port beyond 10,000 a second (bursts of 20,000)
  * are dropped before they can fill the TAP device's queue, which all containers share, and counted in `stormed`. The

@@ -5,7 +5,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import { addressUsersOf, withinTerms } from "./address-users.ts";
 import type { Claim } from "./ownership.ts";
 import { contains } from "./range.ts";
-import { loansMax, type Usage } from "./record.ts";
+import { floatingMax, type Usage } from "./record.ts";
 
 const size = 16;
 const host = fc.constantFrom(...(["a", "b", "c", "d"] as PeerKey[]));
@@ -20,11 +20,11 @@ const claims = fc.array(fc.uniqueArray(host, { maxLength: 2 }), { minLength: 4, 
 const usage: fc.Arbitrary<Usage> = fc.record({
   kind: fc.constant("usage"),
   blocks: fc.constant([]),
-  loans: fc.array(fc.record({ address, to: fc.option(host, { nil: undefined }) }), { maxLength: 8 }),
+  floating: fc.uniqueArray(address, { maxLength: 8 }),
   borrowed: fc.uniqueArray(address, { maxLength: 8 }),
 });
 
-it("an address is used by its owners and by the hosts that an owner lends it to, and by no other host", () => {
+it("an address is used by its owners and by its borrowers if an owner made it float, and by no other host", () => {
   fc.assert(
     fc.property(claims, fc.array(fc.tuple(host, usage)), (owned, records) => {
       const usages = new Map(records);
@@ -34,22 +34,22 @@ it("an address is used by its owners and by the hosts that an owner lends it to,
       for (let one = 0; one <= size; one++) {
         const owners = owned.find((claim) => contains(claim, one))?.owners ?? [];
         const borrowers = [...usages].flatMap(([key, { borrowed }]) => (borrowed.includes(one) ? key : []));
-        const loans = owners.flatMap((owner) => usages.get(owner)?.loans ?? []).filter((loan) => loan.address === one);
-        const expected = new Set([...owners, ...loans.flatMap(({ to }) => to ?? borrowers)]);
+        const floats = owners.some((owner) => usages.get(owner)?.floating.includes(one));
+        const expected = new Set([...owners, ...(floats ? borrowers : [])]);
         expect(new Set(blocks.find((block) => contains(block, one))?.hosts)).toEqual(expected);
       }
     }),
   );
 });
 
-it("hosts with many loans displace no other host's", () => {
+it("hosts with many floating addresses displace no other host's", () => {
   const [owner, borrower] = ["y", "z"] as [PeerKey, PeerKey];
   const greedy = Array.from({ length: 100 }, (_, at) => `greedy ${at}` as PeerKey);
-  const none = { kind: "usage", blocks: [], loans: [], borrowed: [] } as const;
-  const loans = Array.from({ length: loansMax }, (_, at) => ({ address: 1 + at, to: owner }));
+  const none = { kind: "usage", blocks: [], floating: [], borrowed: [] } as const;
+  const floating = Array.from({ length: floatingMax }, (_, at) => 1 + at);
   const usages = new Map<PeerKey, Usage>([
-    ...greedy.map((key) => [key, { ...none, loans }] as const),
-    [owner, { ...none, loans: [{ address: 0, to: undefined }] }],
+    ...greedy.map((key) => [key, { ...none, floating }] as const),
+    [owner, { ...none, floating: [0] }],
     [borrower, { ...none, borrowed: [0] }],
   ]);
   const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };

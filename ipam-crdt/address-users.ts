@@ -1,6 +1,6 @@
 /**
  * Which hosts may send from each address and get its packets (decision 0065): the owner, each claimant of a disputed address, and
- * the hosts that the owner lends it to in its usage record. A pure function of the ring; O(claims + loans).
+ * the hosts that borrow a floating address. A pure function of the ring; O(claims + floating addresses).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -26,32 +26,27 @@ export interface AddressUsers {
 }
 
 /** The limit for all hosts together. It bounds the datapath's table. */
-const lentMax = 131_072;
+const floatingTotalMax = 65_536;
 
 export function addressUsersOf(
   { cidr, ipv6Prefix }: Pick<Genesis, "cidr" | "ipv6Prefix">,
   claims: readonly Claim[],
   usages: ReadonlyMap<PeerKey, Usage>,
 ): AddressUsers {
-  const lent = new Map<Ipv4, Set<PeerKey>>();
   const floating = new Map<Ipv4, PeerKey[]>();
   const authors = [...usages]
-    .filter(([, { loans, borrowed }]) => loans.length + borrowed.length > 0)
+    .filter(([, usage]) => usage.floating.length + usage.borrowed.length > 0)
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
-  // Equal shares, so that no author displaces another one's loans.
-  const share = Math.floor(lentMax / 2 / authors.length);
-  const lend = (address: Ipv4, to: PeerKey) => lent.set(address, (lent.get(address) ?? new Set<PeerKey>()).add(to));
-  for (const [author, { loans }] of authors)
-    for (const { address, to } of loans.slice(0, share)) {
+  // Equal shares, so that no author displaces another one's addresses.
+  const share = Math.floor(floatingTotalMax / authors.length);
+  for (const [author, usage] of authors)
+    for (const address of usage.floating.slice(0, share)) {
       const claim = claims[firstEndingAfter(claims, address)];
-      if (claim === undefined || !contains(claim, address) || !claim.owners.includes(author)) continue;
-      if (to === undefined) floating.set(address, []);
-      else lend(address, to);
+      if (claim !== undefined && contains(claim, address) && claim.owners.includes(author)) floating.set(address, []);
     }
   for (const [author, { borrowed }] of authors)
-    for (const address of new Set(borrowed.slice(0, share)))
-      if (floating.get(address)?.push(author)) lend(address, author);
-  return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, lent), floating };
+    for (const address of new Set(borrowed.slice(0, share))) floating.get(address)?.push(author);
+  return { range: cidr, ipv6Prefix, blocks: blocksOf(claims, floating), floating };
 }
 
 /** Removes confined hosts from blocks outside their subnets, because their records can borrow any floating address. */
@@ -64,15 +59,15 @@ export function withinTerms(blocks: readonly UsedBlock[], termsOf: (host: PeerKe
   });
 }
 
-/** Cuts the lent addresses out of their claims, and joins neighbours with the same hosts. */
-function blocksOf(claims: readonly Claim[], lent: ReadonlyMap<Ipv4, ReadonlySet<PeerKey>>): readonly UsedBlock[] {
+/** Cuts the floating addresses out of their claims, and joins neighbours with the same hosts. */
+function blocksOf(claims: readonly Claim[], floating: AddressUsers["floating"]): readonly UsedBlock[] {
   const blocks: UsedBlock[] = [];
   const append = (start: Ipv4, end: Ipv4, hosts: readonly PeerKey[]) => {
     const last = blocks.at(-1);
     if (last?.end === start && areSameItems(last.hosts, hosts)) blocks[blocks.length - 1] = { ...last, end };
     else if (start < end) blocks.push({ start, end, hosts });
   };
-  const waiting = [...lent].toSorted(([a], [b]) => b - a);
+  const waiting = [...floating].toSorted(([a], [b]) => b - a);
   for (const { start, end, owners } of claims) {
     let from = start;
     for (let next = waiting.at(-1); next !== undefined && next[0] < end; next = waiting.at(-1)) {

@@ -42,7 +42,7 @@ const wayBack = "reconnect the host, or remove it for good with weave host rm --
 
 export type AddressRequest = Extract<
   IpamRequest,
-  { readonly kind: "allocate" | "claim" | "offer" | "borrow" | "lookup" | "release" | "prime" }
+  { readonly kind: "allocate" | "claim" | "borrow" | "lookup" | "release" | "prime" }
 >;
 
 /** The current state of the rest of address management. */
@@ -133,9 +133,6 @@ export class Allocator {
         return { ok: true, addresses: this.#assigned.of(body.owner) };
       case "release":
         return this.#release(moment, body.owner, body.address);
-      case "offer":
-        this.#assigned.offer(body.offers);
-        return { ok: true, done: true };
       case "borrow": {
         const outside = body.addresses.map((address) => outsideNetworks(this.#terms, { address, prefixLength: 32 }));
         if (outside.some(Boolean)) return outside.find(Boolean);
@@ -224,14 +221,14 @@ export class Allocator {
     return this.#claimElsewhere(moment, claim);
   }
 
-  #claimElsewhere(moment: Moment, { owner, address: { address }, move }: ClaimRequest): IpamReply | undefined {
+  #claimElsewhere(moment: Moment, { owner, address: { address }, isShared }: ClaimRequest): IpamReply | undefined {
     const view = this.#replica.ownership;
     if (view?.disputes.some((dispute) => contains(dispute, address))) {
       return refusal("IPAM_DISPUTED", `${formatIpv4(address)} has more than one owner: see \`weave status ipam\``);
     }
     const wanted = { address, prefixLength: 32 };
-    const outcome = this.#search(moment, wanted, move === "take" ? holderText(owner) : undefined);
-    if (move === "expect" && outcome.kind === "in-use" && outcome.holder === holderText(owner))
+    const outcome = this.#search(moment, wanted);
+    if (isShared && outcome.kind === "in-use" && outcome.holder === holderText(owner))
       return { ok: true, addresses: [] };
     const failure = this.#failure(outcome, wanted);
     // It may rest at its owner, so no other container here gets it: neither before the claim, nor if the claim is too late.
@@ -287,12 +284,12 @@ export class Allocator {
     );
   }
 
-  #search({ now, present }: Moment, wanted: Cidr, holder?: string): SearchOutcome {
+  #search({ now, present }: Moment, wanted: Cidr): SearchOutcome {
     const key = `${wanted.address}/${wanted.prefixLength}`;
     const known = this.#searched.get(key);
     if (known) return known;
     const meshId = this.#replica.meshId as Uint8Array;
-    const state = this.#spaceRequests.search(now, wanted, this.#donors(wanted, present), meshId, holder);
+    const state = this.#spaceRequests.search(now, wanted, this.#donors(wanted, present), meshId);
     this.#searched.set(key, state);
     return state;
   }

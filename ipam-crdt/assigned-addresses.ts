@@ -12,13 +12,12 @@
  * O(our ranges).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
-import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
-import { type AddressOwner, floatingOwner, type Offer } from "./ipam-types.ts";
+import { type AddressOwner, floatingOwner } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { contains, isWithinAny, joined, type Range, within } from "./range.ts";
-import { type Block, blockSize, loansMax, type Usage } from "./record.ts";
+import { type Block, blockSize, floatingMax, type Usage } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
 export const restMs: Millis = 60_000;
@@ -58,8 +57,7 @@ export class AssignedAddresses {
   readonly #begun = new Map<Ipv4, number>();
   /** For the start of a range: all addresses from there up to this one were given once. Few ever become fresh again. */
   readonly #givenUpTo = new Map<Ipv4, Ipv4>();
-  /** Undefined until they are set in this launch. */
-  #offers: readonly Offer[] | undefined;
+  /** Undefined until it is set in this launch. */
   #borrowed: readonly Ipv4[] | undefined;
   #hasForgotten = false;
   /** Our ranges when an old copy of the store had caught up, until `restUntold` has used them. */
@@ -93,20 +91,10 @@ export class AssignedAddresses {
     return this.#allocated.get(address)?.owner;
   }
 
-  /** Replaces the earlier offers. */
-  offer(offers: readonly Offer[]): void {
-    this.#offers = offers;
-    this.#isChanged = true;
-  }
-
   /** Replaces the earlier list. */
   borrow(addresses: readonly Ipv4[]): void {
     this.#borrowed = addresses;
     this.#isChanged = true;
-  }
-
-  isOffered(owner: AddressOwner, host: PeerKey): boolean {
-    return (this.#offers ?? []).some((offer) => offer.to === host && ownerKey(offer.owner) === ownerKey(owner));
   }
 
   isWithheld(address: Ipv4): boolean {
@@ -293,20 +281,18 @@ export class AssignedAddresses {
   }
 
   /**
-   * The used addresses of `range`, in each block where any was given that we remember. The offers and borrowed addresses of
+   * The used addresses of `range`, in each block where any was given that we remember. The borrowed addresses of
    * `before` stay until this launch sets them, so that a restart interrupts no traffic.
    */
   usage(range: Range, before?: Usage): Usage {
     const blocks = [...this.#begun.keys()].filter((start) => start < range.end && start + blockSize > range.start);
-    const loansOf = (owner: AddressOwner, to?: PeerKey) => this.of(owner).map(({ address }) => ({ address, to }));
-    const offered =
-      this.#offers?.flatMap(({ owner, to }) => loansOf(owner, to)) ??
-      (before?.loans ?? []).filter(({ address, to }) => to !== undefined && this.isUsed(address));
     return {
       kind: "usage",
       blocks: blocks.toSorted((a, b) => a - b).map((start) => this.#block(start, range)),
-      loans: [...loansOf(floatingOwner), ...offered].slice(0, loansMax),
-      borrowed: (this.#borrowed ?? before?.borrowed ?? []).slice(0, loansMax),
+      floating: this.of(floatingOwner)
+        .map(({ address }) => address)
+        .slice(0, floatingMax),
+      borrowed: (this.#borrowed ?? before?.borrowed ?? []).slice(0, floatingMax),
     };
   }
 

@@ -62,7 +62,7 @@ const lie = fc
   .map(({ kind, prefix: where, owner: index, ...order }): { content: RingContent; epoch: number; version: number } => {
     const owner = keys[index] as (typeof keys)[number];
     if (kind === "gift" || kind === "token") return { content: { kind, prefix: where, owner }, ...order };
-    if (kind === "usage") return { content: { kind, blocks: [], loans: [], borrowed: [] }, ...order };
+    if (kind === "usage") return { content: { kind, blocks: [], floating: [], borrowed: [] }, ...order };
     const decision = { removed: undefined, heir: undefined, voters: new Set([owner]), forced: false } as const;
     const owners = new Map([[ownerId(owner), 0]]);
     return { content: { kind: "decision", ...decision, owners }, epoch: order.epoch + 1, version: 1 };

@@ -1,4 +1,4 @@
-/** Ranges stay coarse and fair while hosts lend to each other, and adjacent ones of one owner are one again. */
+/** Ranges stay coarse and fair while hosts give space to each other, and adjacent ones of one owner are one again. */
 import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";

@@ -117,7 +117,7 @@ class Mesh {
     this.#as(joiner, () => {
       this.replica.writeUsage({
         kind: "usage",
-        loans: [],
+        floating: [],
         borrowed: [],
         blocks: [{ start: cidr.address, usedLow: 7, usedHigh: 0 }],
       });

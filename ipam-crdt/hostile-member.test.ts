@@ -181,7 +181,7 @@ test("a host that joins a closed mesh takes no ring that a member invented", () 
   const ring = new Ring(invented, { crypto, identity: member, durable: new MemoryDisk() });
   roles.members.add(member.key);
   const records = encodeRecords(
-    ring.write({ kind: "usage", loans: [], borrowed: [], blocks: [] }, { version: 1 }).added,
+    ring.write({ kind: "usage", floating: [], borrowed: [], blocks: [] }, { version: 1 }).added,
   );
   const payload = encodeRingDelta({ meshId: invented.meshId, genesis: invented.bytes, records });
   world.step(joiner, { kind: "ring", source: member.key, payload });

@@ -95,12 +95,6 @@ export interface AddressOwner {
 /** Holds the floating addresses that this host has reserved. Every host that borrows one may use it. */
 export const floatingOwner: AddressOwner = { container: "weave:floating", interface: "floating" };
 
-/** Permits the host `to` to use an owner's addresses, and to take them over while they are in use. */
-export interface Offer {
-  readonly owner: AddressOwner;
-  readonly to: PeerKey;
-}
-
 export type IpamRequest =
   | {
       readonly kind: "allocate";
@@ -113,14 +107,9 @@ export type IpamRequest =
       readonly kind: "claim";
       readonly owner: AddressOwner;
       readonly address: Cidr;
-      /**
-       * For an owner that holds the address on another host. `expect`: it stays there, and the reply has no address.
-       * `take`: it moves here, if that host has offered it to this one.
-       */
-      readonly move?: "expect" | "take";
+      /** If another host holds the address for the same owner, the claim succeeds, and the reply has no address. */
+      readonly isShared?: boolean;
     }
-  /** These hosts may take the addresses of these owners. Replaces all earlier offers. */
-  | { readonly kind: "offer"; readonly offers: readonly Offer[] }
   /** The floating addresses that this host's containers may use. Replaces the earlier list. */
   | { readonly kind: "borrow"; readonly addresses: readonly Ipv4[] }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }

@@ -222,7 +222,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   /** Peers that own or dispute addresses. */
   readonly owners = (): ReadonlySet<PeerKey> => new Set(this.#replica.ownership?.claims.flatMap((one) => one.owners));
 
-  /** Undefined without a ring; the same object while no owner or loan changes. */
+  /** Undefined without a ring; the same object while no owner or floating address changes. */
   addressUsers(): AddressUsers | undefined {
     return this.#replica.ring?.addressUsers;
   }
@@ -305,7 +305,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         return;
       case "allocate":
       case "claim":
-      case "offer":
       case "borrow":
       case "lookup":
       case "release":

@@ -202,9 +202,8 @@ export class Messages {
       return;
     }
     const single = prefixLength === 32;
-    const holder = single ? assigned.holder(address) : undefined;
-    const moves = holder !== undefined && holderText(holder) === message.holder && assigned.isOffered(holder, from);
-    if (single && assigned.isUsed(address) && !moves) {
+    if (single && assigned.isUsed(address)) {
+      const holder = assigned.holder(address);
       this.#tell(from, { ...answer, inUse: true, holder: holder ? holderText(holder) : "" });
       return;
     }
@@ -220,7 +219,6 @@ export class Messages {
       this.#tell(from, { ...answer, busy: true });
       return;
     }
-    if (moves) assigned.release(address, now);
     const records = replica.assign([block], from);
     outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
     this.#tell(from, { ...answer, records });

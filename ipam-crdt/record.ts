@@ -3,7 +3,7 @@
  *
  *   token        these addresses belong to this peer. If tokens overlap, the newest wins
  *   gift         the same, in a closed mesh, where only admins write tokens: counts where its author was the owner
- *   usage        the addresses that the author gave to its containers, lends to other hosts, and borrows
+ *   usage        the addresses that the author gave to its containers, and the floating ones that it reserves and borrows
  *   seed claim   the author is the seeded member of that name
  *   decision     a peer was removed, and who votes from now on (membership-vote.ts, ring-admin.ts)
  *
@@ -26,8 +26,8 @@ import { hex8, nameBytesMax } from "./wire.ts";
 export const ringKindName = "ring";
 /** Addresses in one bitmap of a usage record. */
 export const blockSize = 64;
-/** Loans in a usage record, and borrowed addresses. */
-export const loansMax = 2_048;
+/** The most floating addresses that a usage record reserves, and the most that it borrows. */
+export const floatingMax = 1_024;
 export const votersMax = 256;
 /** The limit per author. Beyond it the oldest records are lost, so a host stops giving addresses away at half. */
 export const tokensMax = 4_096;
@@ -46,19 +46,13 @@ export interface Block {
   readonly usedHigh: number;
 }
 
-/** Another host may use an address of the author. */
-export interface Loan {
-  readonly address: Ipv4;
-  /** Undefined: the address floats, and each host that borrows it may use it. */
-  readonly to: PeerKey | undefined;
-}
-
 export type Token = { readonly kind: "token"; readonly prefix: Cidr; readonly owner: PeerKey };
 export type Gift = { readonly kind: "gift"; readonly prefix: Cidr; readonly owner: PeerKey };
 export type Usage = {
   readonly kind: "usage";
   readonly blocks: readonly Block[];
-  readonly loans: readonly Loan[];
+  /** Addresses that the author reserved as floating ones. Each host that borrows one may use it. */
+  readonly floating: readonly Ipv4[];
   /** Floating addresses that the author's containers may use. */
   readonly borrowed: readonly Ipv4[];
 };
@@ -192,12 +186,10 @@ function contentOut(content: RingContent): ipam.Record.$Properties {
       return { token: transferOut(content) };
     case "gift":
       return { gift: transferOut(content) };
-    case "usage": {
-      const loans = content.loans.map(({ address, to }) =>
-        to === undefined ? { address } : { address, to: keyBytes(to) },
-      );
-      return { usage: { blocks: [...content.blocks], loans, borrowed: [...content.borrowed] } };
-    }
+    case "usage":
+      return {
+        usage: { blocks: [...content.blocks], floating: [...content.floating], borrowed: [...content.borrowed] },
+      };
     case "seed-claim":
       return { seedClaim: { name: content.name } };
     case "decision": {
@@ -248,15 +240,9 @@ function usageIn(usage: ipam.Usage.$Properties): Usage | undefined {
   }));
   const isInOrder = blocks.every(({ start }, i) => i === 0 || start > (blocks[i - 1] as Block).start);
   if (!isInOrder || blocks.some(({ start }) => start % blockSize !== 0)) return undefined;
-  const [loans, borrowed] = [usage.loans ?? [], usage.borrowed ?? []];
-  if (loans.length > loansMax || borrowed.length > loansMax) return undefined;
-  if (loans.some(({ to }) => ![0, 32].includes(to?.length ?? 0))) return undefined;
-  return {
-    kind: "usage",
-    blocks,
-    loans: loans.map(({ address, to }) => ({ address: address ?? 0, to: to?.length ? peerKeyOf(to) : undefined })),
-    borrowed: [...new Set(borrowed)],
-  };
+  const [floating, borrowed] = [usage.floating ?? [], usage.borrowed ?? []];
+  if (floating.length > floatingMax || borrowed.length > floatingMax) return undefined;
+  return { kind: "usage", blocks, floating: [...new Set(floating)], borrowed: [...new Set(borrowed)] };
 }
 
 function transferIn(

@@ -37,7 +37,7 @@ const content: fc.Arbitrary<RingContent> = fc.oneof(
   },
   fc.nat(255).map((usedLow) => ({
     kind: "usage" as const,
-    loans: [],
+    floating: [],
     borrowed: [],
     blocks: [{ start: range.address, usedLow, usedHigh: 0 }],
   })),

@@ -55,7 +55,7 @@ export class Ring {
       this.#ownership = undefined;
       this.#addressOwners = undefined;
     }
-    if (changed.some((value) => value.kind !== "usage" || value.loans.length + value.borrowed.length > 0))
+    if (changed.some((value) => value.kind !== "usage" || value.floating.length + value.borrowed.length > 0))
       this.#addressUsers = undefined;
     return changes;
   }
@@ -76,7 +76,7 @@ export class Ring {
     return this.#addressOwners;
   }
 
-  /** The same object until `ownership` or a usage record with loans changes. */
+  /** The same object until `ownership` or a usage record with floating addresses changes. */
   get addressUsers(): AddressUsers {
     this.#addressUsers ??= addressUsersOf(this.genesis, this.ownership.claims, this.usages());
     return this.#addressUsers;

@@ -52,13 +52,6 @@ export interface SpaceAnswer {
   readonly holder: string;
 }
 
-/** The fields that each request of a search contains besides the range. */
-interface Asker {
-  readonly meshId: Uint8Array;
-  /** In a request for one address that is in use: its container, which has moved to this host. */
-  readonly holder: string | undefined;
-}
-
 interface Search {
   readonly startedAt: Millis;
   readonly tried: Set<PeerKey>;
@@ -92,7 +85,7 @@ export class SpaceRequests {
   }
 
   /** Advances the search for space in `wanted`. Call it again while it returns "searching". */
-  search(now: Millis, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array, holder?: string): SearchOutcome {
+  search(now: Millis, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array): SearchOutcome {
     const key = formatCidr(wanted);
     const search = this.#searchFor(now, key);
     if (!search) return searching;
@@ -103,7 +96,7 @@ export class SpaceRequests {
       search.hopeful.add(to);
     }
     if (now >= search.againAt) again(search);
-    this.#askMore(now, search, { wanted, donors, asker: { meshId, holder } });
+    this.#askMore(now, search, wanted, donors, meshId);
     if (search.asked.size > 0) return searching;
     if (search.inUse) {
       this.#searches.delete(key);
@@ -119,11 +112,7 @@ export class SpaceRequests {
     return { kind: "denied", absent, silent: [...search.hopeful] };
   }
 
-  #askMore(
-    now: Millis,
-    search: Search,
-    { wanted, donors, asker }: { readonly wanted: Cidr; readonly donors: readonly Donor[]; readonly asker: Asker },
-  ): void {
+  #askMore(now: Millis, search: Search, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array): void {
     if (search.inUse) return;
     const answering = [...search.asked.values()].filter(({ hesitatesAt }) => now < hesitatesAt).length;
     const room = Math.min(askedMax - search.asked.size, Math.max(1, search.refused) - answering);
@@ -133,7 +122,7 @@ export class SpaceRequests {
       .toSorted((a, b) => b.free - a.free || (a.key < b.key ? -1 : 1))
       .slice(0, room)
       .forEach(({ key }) => {
-        this.#ask(now, search, key, wanted, asker);
+        this.#ask(now, search, key, wanted, meshId);
       });
   }
 
@@ -185,7 +174,7 @@ export class SpaceRequests {
     return search;
   }
 
-  #ask(now: Millis, search: Search, to: PeerKey, wanted: Cidr, { meshId, holder }: Asker): void {
+  #ask(now: Millis, search: Search, to: PeerKey, wanted: Cidr, meshId: Uint8Array): void {
     this.#number++;
     search.tried.add(to);
     search.asked.set(this.#number, {
@@ -194,8 +183,7 @@ export class SpaceRequests {
       until: now + answerMs + this.#outbox.roundTripMs,
     });
     const { address, prefixLength } = wanted;
-    const request = { number: this.#number, address, prefixLength, ...(holder !== undefined && { holder }) };
-    this.#outbox.message(to, meshId, { kind: "space-request", ...request });
+    this.#outbox.message(to, meshId, { kind: "space-request", number: this.#number, address, prefixLength });
   }
 }
 

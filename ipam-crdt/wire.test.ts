@@ -88,14 +88,11 @@ const messages: readonly KnownMessage[] = [
 const contents: readonly RingContent[] = [
   { kind: "token", prefix: { address: 0x0a090080, prefixLength: 26 }, owner: key(0x22) },
   { kind: "gift", prefix: { address: 0x0a090080, prefixLength: 26 }, owner: key(0x22) },
-  { kind: "usage", blocks: [{ start: 0x0a090040, usedLow: 0x80000001, usedHigh: 3 }], loans: [], borrowed: [] },
+  { kind: "usage", blocks: [{ start: 0x0a090040, usedLow: 0x80000001, usedHigh: 3 }], floating: [], borrowed: [] },
   {
     kind: "usage",
     blocks: [],
-    loans: [
-      { address: 1, to: undefined },
-      { address: 2, to: "ab".repeat(32) as PeerKey },
-    ],
+    floating: [1, 2],
     borrowed: [3],
   },
   { kind: "seed-claim", name: "h1" },

@@ -63,7 +63,6 @@ export type Message =
       readonly number: number;
       readonly address: number;
       readonly prefixLength: number;
-      readonly holder?: string;
     }
   | {
       readonly kind: "space-answer";
@@ -149,8 +148,8 @@ function messageBody(message: KnownMessage): ipam.Message.$Properties {
         },
       };
     case "space-request": {
-      const { number, address, prefixLength, holder = null } = message;
-      return { spaceRequest: { number, address, prefixLength, holder } };
+      const { number, address, prefixLength } = message;
+      return { spaceRequest: { number, address, prefixLength } };
     }
     case "space-answer":
       return {
@@ -204,8 +203,7 @@ function messageOf(message: ipam.Message): Message | undefined {
     const address = message.spaceRequest.address ?? 0;
     const prefixLength = message.spaceRequest.prefixLength ?? 0;
     if (prefixLength > 32) return undefined;
-    const { holder } = message.spaceRequest;
-    return { kind: "space-request", number, address, prefixLength, ...(holder ? { holder } : {}) };
+    return { kind: "space-request", number, address, prefixLength };
   }
   if (message.spaceAnswer) {
     const number = message.spaceAnswer.number ?? 0;

@@ -87,15 +87,3 @@ it("a cluster is known when nodes and all four kinds were listed", () => {
   nodes.replace([]);
   expect([cluster.isKnown, cluster.hasNews]).toEqual([true, true]);
 });
-
-it("the pod of a virtual machine names its node's router, also if the nodes were listed after it", () => {
-  const nodes = new Nodes();
-  const cluster = new ClusterState(nodes, () => {});
-  const machine = { uid: "1", node: "h2" };
-  const object = { namespace: "shop", name: "vm", uid: "u", labels: {}, addresses: [], ports: [], machine };
-  cluster.pods.replace([{ name: "shop/vm", object }]);
-  const routerKey = "ab".repeat(32);
-  nodes.replace([{ metadata: { name: "h2", annotations: { "weave/router-key": routerKey } } }]);
-  for (const { pods } of [cluster.takeChanges().set, cluster.takeAll()])
-    expect(pods).toEqual([{ ...object, machine: { ...machine, routerKey } }]);
-});

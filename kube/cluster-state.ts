@@ -64,7 +64,7 @@ export class ClusterState {
     this.takeChanges();
     return {
       namespaces: this.namespaces.all(),
-      pods: this.#withRouters(this.pods.all()),
+      pods: this.pods.all(),
       policies: this.#policies.all(),
       clusterPolicies: this.clusterPolicies.all(),
       nodes: this.#nodeObjects.all(),
@@ -86,7 +86,7 @@ export class ClusterState {
     return {
       set: {
         namespaces: namespaces.set,
-        pods: this.#withRouters(pods.set),
+        pods: pods.set,
         policies: policies.set,
         clusterPolicies: clusterPolicies.set,
         nodes: nodes.set,
@@ -99,14 +99,6 @@ export class ClusterState {
         nodes: nodes.removed,
       },
     };
-  }
-
-  /** Only the routers of a virtual machine's pods may take its address. */
-  #withRouters(pods: readonly PodObject[]): readonly PodObject[] {
-    return pods.map((pod) => {
-      const routerKey = pod.machine && this.#nodes.get(pod.machine.node ?? "")?.key;
-      return pod.machine && routerKey ? { ...pod, machine: { ...pod.machine, routerKey } } : pod;
-    });
   }
 }
 

@@ -45,10 +45,7 @@ export interface Condition {
 }
 
 export interface Pod extends NamespacedObject {
-  readonly metadata: NamespacedObject["metadata"] & {
-    readonly uid: string;
-    readonly ownerReferences?: readonly OwnerReference[];
-  };
+  readonly metadata: NamespacedObject["metadata"] & { readonly uid: string };
   readonly spec: {
     readonly nodeName?: string;
     readonly hostNetwork?: boolean;
@@ -61,13 +58,6 @@ export interface Pod extends NamespacedObject {
     /** IPv4 and IPv6; `podIP` is the first. */
     readonly podIPs?: readonly { readonly ip: string }[];
   };
-}
-
-export interface OwnerReference {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly uid: string;
-  readonly controller?: boolean;
 }
 
 export interface Container {

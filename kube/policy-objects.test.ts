@@ -49,19 +49,6 @@ describe("a pod", () => {
     expect(keepPod(pod({}, { podIP: "10.32.0.1" })).object?.addresses).toEqual(["10.32.0.1"]);
   });
 
-  it("runs a virtual machine only by its owner together with KubeVirt's annotation", () => {
-    const uid = "7d1f0c52-9a3e-4b68-8c11-5e2f6a7b9d30";
-    const owner = { apiVersion: "kubevirt.io/v1", kind: "VirtualMachineInstance", uid, controller: true };
-    const annotations = { "kubevirt.io/allow-pod-bridge-network-live-migration": "" };
-    const machineOf = (more: Partial<Pod["metadata"]>) =>
-      keepPod({ ...pod({ nodeName: "h1" }), metadata: { ...metadata, ...more } }).object?.machine;
-    expect(machineOf({ annotations, ownerReferences: [owner] })).toEqual({ uid, node: "h1" });
-    expect(machineOf({ ownerReferences: [owner] })).toBeUndefined();
-    expect(machineOf({ annotations, labels: { "kubevirt.io/created-by": uid } })).toBeUndefined();
-    for (const other of [{ kind: "Pod" }, { apiVersion: "a.example/v1" }, { controller: false }, { uid: "../x" }])
-      expect(machineOf({ annotations, ownerReferences: [{ ...owner, ...other }] })).toBeUndefined();
-  });
-
   it.each([
     ["in the node's own network", pod({ hostNetwork: true }, { phase: "Running" })],
     ["that succeeded", pod({}, { phase: "Succeeded" })],

@@ -7,7 +7,6 @@ import type {
   NamedPort,
   NamespaceObject,
   NodeObject,
-  PodMachine,
   PodObject,
   PolicyObject,
 } from "../api/policy-types.ts";
@@ -30,8 +29,7 @@ export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject> 
   const { phase, podIP, podIPs = podIP === undefined ? [] : [{ ip: podIP }] } = status;
   const isPod = spec.hostNetwork !== true && phase !== "Succeeded" && phase !== "Failed";
   const addresses = podIPs.map(({ ip }) => ip);
-  const machine = machineOf({ metadata, spec });
-  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec), ...(machine && { machine }) };
+  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec) };
   return { name: `${namespace}/${name}`, object: isPod ? object : undefined };
 }
 
@@ -45,19 +43,6 @@ export function keepClusterPolicy({ metadata: { name }, spec }: ClusterNetworkPo
 
 export function keepNode({ name, labels, underlay, mesh }: NodeFacts): Named<NodeObject> {
   return { name, object: { name, labels, addresses: underlay, meshAddresses: mesh } };
-}
-
-/** KubeVirt copies it from a machine to its pods. Without it, a machine that uses its pod's address does not migrate. */
-const migrationAnnotation = "kubevirt.io/allow-pod-bridge-network-live-migration";
-
-/** Decides by the pod's owner, because labels are copied by templates and changed by tools. */
-function machineOf({ metadata, spec: { nodeName } }: Pod): PodMachine | undefined {
-  const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
-  const isMachine = owner?.kind === "VirtualMachineInstance" && owner.apiVersion.startsWith("kubevirt.io/");
-  if (!isMachine || metadata.annotations?.[migrationAnnotation] === undefined) return undefined;
-  // The API server does not check it, and the router would refuse the whole pod.
-  if (!/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(owner.uid)) return undefined;
-  return { uid: owner.uid, ...(nodeName && { node: nodeName }) };
 }
 
 /** The named ports of the containers that run as long as the pod. */

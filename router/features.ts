@@ -8,7 +8,6 @@ import { exposureOf } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers, followName } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
-import { VirtualMachines } from "../features/containers/machines.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
@@ -37,8 +36,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
   // Features that others use. Each gets only those above it.
   const networks = networksFeature(context);
   const policy = policyFeature(context, config, restAfterWork);
-  const machines = new VirtualMachines({ ...context, policy });
-  const containers = containersOf({ ...context, networks, machines }, context);
+  const containers = containersOf({ ...context, networks }, context);
   const names = namesFeature(context, config.dns, { networks, containers });
   const entrances = new Entrances(
     { ...context, networks, policy },
@@ -54,7 +52,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
       protection: missingProtections().join("; ") || undefined,
       policy: policy.state().trouble ?? undefined,
     });
-  const overlay = overlayOfRouter({ ...context, containers, machines, exposure, networks, names, entrances, ready });
+  const overlay = overlayOfRouter({ ...context, containers, exposure, networks, names, entrances, ready });
   const docker = dockerFeature(context, paths.socket, { overlay, names });
   const flows = flowsFeature(context, config.countFlows, async () => ({
     endOf: endsKnown(status(), names.status().names, await containers.list()),
@@ -72,10 +70,9 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     ownTrafficFeature(context),
     lanFeature(context, networks),
     flows,
-    machines,
     // Claims the addresses that containers have, before anything allocates one.
     containers,
-    dnsAddressFeature(context, config.dns, { networks, machines }),
+    dnsAddressFeature(context, config.dns, { networks }),
     names,
     entrances,
     hostAddress,

@@ -172,7 +172,7 @@ export namespace ipam {
         constructor(properties?: ipam.Usage.$Properties);
         $unknowns?: Uint8Array[];
         blocks: ipam.Block.$Properties[];
-        loans: ipam.Loan.$Properties[];
+        floating: number[];
         borrowed: number[];
         static encode(message: ipam.Usage.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Usage & ipam.Usage.$Shape;
@@ -182,33 +182,11 @@ export namespace ipam {
     namespace Usage {
         interface $Properties {
             blocks?: (ipam.Block.$Properties[]|null);
-            loans?: (ipam.Loan.$Properties[]|null);
+            floating?: (number[]|null);
             borrowed?: (number[]|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = ipam.Usage.$Properties;
-    }
-
-    interface ILoan extends ipam.Loan.$Properties {
-    }
-
-    class Loan {
-        constructor(properties?: ipam.Loan.$Properties);
-        $unknowns?: Uint8Array[];
-        address: number;
-        to: Uint8Array;
-        static encode(message: ipam.Loan.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Loan & ipam.Loan.$Shape;
-        static getTypeUrl(prefix?: string): string;
-    }
-
-    namespace Loan {
-        interface $Properties {
-            address?: (number|null);
-            to?: (Uint8Array|null);
-            $unknowns?: Uint8Array[];
-        }
-        type $Shape = ipam.Loan.$Properties;
     }
 
     interface IBlock extends ipam.Block.$Properties {
@@ -502,7 +480,6 @@ export namespace ipam {
         number: number;
         address: number;
         prefixLength: number;
-        holder: string;
         static encode(message: ipam.SpaceRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.SpaceRequest & ipam.SpaceRequest.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -513,7 +490,6 @@ export namespace ipam {
             number?: (number|null);
             address?: (number|null);
             prefixLength?: (number|null);
-            holder?: (string|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = ipam.SpaceRequest.$Properties;

@@ -718,7 +718,7 @@ export const ipam = $root.ipam = (() => {
 
         const Usage = function (properties) {
             this.blocks = [];
-            this.loans = [];
+            this.floating = [];
             this.borrowed = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -727,7 +727,7 @@ export const ipam = $root.ipam = (() => {
         };
 
         Usage.prototype.blocks = $util.emptyArray;
-        Usage.prototype.loans = $util.emptyArray;
+        Usage.prototype.floating = $util.emptyArray;
         Usage.prototype.borrowed = $util.emptyArray;
 
         Usage.encode = function (message, writer, _depth) {
@@ -740,9 +740,8 @@ export const ipam = $root.ipam = (() => {
             if (message.blocks != null && message.blocks.length)
                 for (let i = 0; i < message.blocks.length; ++i)
                     $root.ipam.Block.encode(message.blocks[i], writer.uint32(10).fork(), _depth + 1).ldelim();
-            if (message.loans != null && message.loans.length)
-                for (let i = 0; i < message.loans.length; ++i)
-                    $root.ipam.Loan.encode(message.loans[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+            if (message.floating != null && message.floating.length)
+                writer.uint32(18).fixed32s(message.floating);
             if (message.borrowed != null && message.borrowed.length)
                 writer.uint32(26).fixed32s(message.borrowed);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -787,11 +786,17 @@ export const ipam = $root.ipam = (() => {
                         continue;
                     }
                 case 2: {
-                        if (wireType !== 2)
+                        if (wireType === 2) {
+                            if (!(message.floating && message.floating.length))
+                                message.floating = [];
+                            reader.fixed32s(message.floating);
+                            continue;
+                        }
+                        if (wireType !== 5)
                             break;
-                        if (!(message.loans && message.loans.length))
-                            message.loans = [];
-                        message.loans.push($root.ipam.Loan.decode(reader, reader.size(), $undefined, _depth + 1));
+                        if (!(message.floating && message.floating.length))
+                            message.floating = [];
+                        message.floating.push(reader.fixed32());
                         continue;
                     }
                 case 3: {
@@ -832,106 +837,6 @@ export const ipam = $root.ipam = (() => {
         };
 
         return Usage;
-    })();
-
-    ipam.Loan = (function() {
-
-        const Loan = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Loan.prototype.address = 0;
-        Loan.prototype.to = $util.newBuffer([]);
-
-        Loan.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
-                writer.uint32(13).fixed32(message.address);
-            if (message.to != null && $Object.hasOwnProperty.call(message, "to") && message.to.length)
-                writer.uint32(18).bytes(message.to);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Loan.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Loan();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 5)
-                            break;
-                        if (value = reader.fixed32())
-                            message.address = value;
-                        else
-                            delete message.address;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.to = value;
-                        else
-                            delete message.to;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Loan.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Loan";
-        };
-
-        return Loan;
     })();
 
     ipam.Block = (function() {
@@ -2175,7 +2080,6 @@ export const ipam = $root.ipam = (() => {
         SpaceRequest.prototype.number = 0;
         SpaceRequest.prototype.address = 0;
         SpaceRequest.prototype.prefixLength = 0;
-        SpaceRequest.prototype.holder = "";
 
         SpaceRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -2190,8 +2094,6 @@ export const ipam = $root.ipam = (() => {
                 writer.uint32(21).fixed32(message.address);
             if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
                 writer.uint32(24).uint32(message.prefixLength);
-            if (message.holder != null && $Object.hasOwnProperty.call(message, "holder") && message.holder !== "")
-                writer.uint32(34).string(message.holder);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2250,15 +2152,6 @@ export const ipam = $root.ipam = (() => {
                             message.prefixLength = value;
                         else
                             delete message.prefixLength;
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.holder = value;
-                        else
-                            delete message.holder;
                         continue;
                     }
                 }

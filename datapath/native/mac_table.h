@@ -1,6 +1,6 @@
 // The MAC table, as of a learning switch: the peer (0: our own bridge) that each MAC last sent from, learned from authenticated
 // frames and from the TAP. A peer's frame cannot take a MAC that sent from our own bridge a moment ago, unless it announces
-// a move by RARP, as hypervisors do. Entries expire; their number is limited for each owner and in total.
+// a move by RARP, as a LAN port does. Entries expire; their number is limited for each owner and in total.
 //
 // A MAC that two hosts claim in turn *flaps* (RFC 7432 section 15.1: five moves within 180 s, here also refused claims). Then it
 // moves only after 5 s of silence, until no other host claimed it for 180 s. So a flapping MAC moves at most every 5 s, and one

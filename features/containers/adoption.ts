@@ -135,9 +135,7 @@ function missingIn(
 ): ReadonlyMap<string, { readonly owner: AddressOwner; readonly address: Cidr }> {
   const held = new Set(allocations.flatMap(({ owner, addresses }) => addresses.map((one) => nameOf(owner, one))));
   const missing = new Map<string, { readonly owner: AddressOwner; readonly address: Cidr }>();
-  for (const { containerId: container, interface: name, addresses, isMachine } of attached) {
-    // machines.ts claims these.
-    if (isMachine === true) continue;
+  for (const { containerId: container, interface: name, addresses } of attached) {
     for (const address of addresses) {
       const owner = { container, interface: name };
       if (!held.has(nameOf(owner, address))) missing.set(nameOf(owner, address), { owner, address });

@@ -59,15 +59,12 @@ import {
   storeDescription,
 } from "./descriptions.ts";
 import { routingWarnings } from "./floating.ts";
-import type { MachinePod } from "./machine-plan.ts";
-import type { VirtualMachines } from "./machines.ts";
 import { hostOwner, hostsPrefix, isDockers, isHostExposed, isKept, ownerBy } from "./owners.ts";
 import { assertOutsideOthers, assertSameNetwork, interfaceFor, ipv6For, placeOf, requestIn } from "./placement.ts";
 import type { Settings } from "./settings.ts";
 
 export interface AttachDeps extends FeatureContext {
   readonly networks: Networks;
-  readonly machines: Pick<VirtualMachines, "admit" | "interfaces">;
 }
 
 /** A container to be attached, whose id and network namespace are known. */
@@ -81,8 +78,6 @@ export interface Joining {
   readonly addressRequests: readonly AddressRequest[];
   /** With prefix length. Default: the mesh's IPv6 addresses for its IPv4 addresses. */
   readonly ipv6?: readonly string[] | undefined;
-  /** The pod runs a virtual machine, which holds the address of the first request and decides the MAC. */
-  readonly machine?: MachinePod | undefined;
   /** The router's when absent. */
   readonly mtu?: number | undefined;
   readonly extras?: AttachExtras & {
@@ -198,8 +193,7 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
       const existing = isKnown ? await findAttachment(name) : undefined;
       if (existing !== undefined) assertSameNetwork(existing, network);
       else for (const requested of addressRequests) assertOutsideOthers(network, requested, deps.networks.usedHere());
-      const isMachine = existing === undefined ? joining.machine !== undefined : existing.isMachine === true;
-      if (existing !== undefined && !isMachine) await claimBorne(deps, owner, existing.addresses, signal);
+      if (existing !== undefined) await claimBorne(deps, owner, existing.addresses, signal);
       const before = existing === undefined ? known : await heldBy(deps.request, owner);
       const present = distinct([...(existing?.addresses ?? []), ...before]);
       assertRoomForAddresses(
@@ -209,16 +203,11 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
         joining.extras?.allowed ?? existing?.allowed,
         network.number,
       );
-      const wanted = isMachine ? [] : await addressesFor(deps.request, { owner, before }, addressRequests, signal);
+      const wanted = await addressesFor(deps.request, { owner, before }, addressRequests, signal);
       try {
         // A caller that went away would never learn of the attachment.
         if (isAbandoned()) throw apiError("API_TIMEOUT", "the caller went away");
-        const { machine: pod } = joining;
-        const [first = { kind: "default" }] = addressRequests;
-        const subnet = first.kind === "subnet" ? first.subnet : network.subnet;
-        const shared =
-          pod && !existing ? await deps.machines.admit({ ...name, pod, subnet }, first, signal) : undefined;
-        const addresses = shared ? [shared] : distinct([...(existing?.addresses ?? []), ...wanted]);
+        const addresses = distinct([...(existing?.addresses ?? []), ...wanted]);
         const request = {
           tag: existing?.tag,
           masquerade: existing?.masquerade,
@@ -228,7 +217,6 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
           allowed: joining.extras?.allowed ?? existing?.allowed,
           // Chosen here, because the container's link-local address follows from it.
           mac: joining.extras?.mac ?? existing?.mac ?? macFor(deps.ipam(), addresses),
-          ...(isMachine && { isMachine }),
           netns,
           ...name,
           mtu: joining.mtu ?? options.mtu,
@@ -425,7 +413,7 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
       const { ipv6Prefix, mode } = deps.ipam();
       if (mode === "bridged") for (const attachment of attached) await giveIpv6(attachment, ipv6Prefix);
       const now = deps.clock.now();
-      const owners = [...deps.ipam().allocations.map(({ owner }) => owner), ...deps.machines.interfaces()];
+      const owners = deps.ipam().allocations.map(({ owner }) => owner);
       // An interface that Docker brought back while no router was there is not in its container.
       const inside = new Set(attached.filter(({ waits }) => !waits).map((one) => nameOf(ownerBy(one))));
       const gone = owners.filter((owner) => !isKept(owner) && !inside.has(nameOf(owner)));

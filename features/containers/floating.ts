@@ -15,7 +15,7 @@ import { atMost, oneAtATime } from "../../host/turns.ts";
 import { givable } from "../../ipam-crdt/address-checks.ts";
 import { floatingOwner, type IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { type Range, within } from "../../ipam-crdt/range.ts";
-import { loansMax } from "../../ipam-crdt/record.ts";
+import { floatingMax } from "../../ipam-crdt/record.ts";
 import type { FeatureContext } from "../feature.ts";
 import { heldBy } from "./address-requests.ts";
 import { isKept } from "./owners.ts";
@@ -23,8 +23,6 @@ import { isKept } from "./owners.ts";
 type Interface = Pick<Attachment, "containerId" | "interface">;
 type Container = Interface & Pick<Attachment, "allowed" | "addresses">;
 
-/** The other loans of a usage record are for virtual machines. */
-const floatingMax = loansMax / 2;
 const claimsAtOnce = 16;
 const reconcileEveryMs = 5_000;
 
@@ -111,7 +109,7 @@ export class FloatingAddresses {
     const kept = this.#deps.ipam().allocations.flatMap((one) => (isKept(one.owner) ? one.addresses : []));
     const claim = (address: Ipv4) => () =>
       this.#deps.request(
-        { kind: "claim", owner: floatingOwner, address: { address, prefixLength: 32 }, move: "expect" },
+        { kind: "claim", owner: floatingOwner, address: { address, prefixLength: 32 }, isShared: true },
         undefined,
         signal,
       );

@@ -15,7 +15,6 @@ import { granted } from "./address-requests.ts";
 import type { Containers, Joining } from "./attach.ts";
 import type { Entrances } from "./entrances.ts";
 import type { Exposure } from "./exposure.ts";
-import type { VirtualMachines } from "./machines.ts";
 
 /** An address in both families; `ipv6` has its prefix length and is undefined where there is none. */
 export interface DualAddress {
@@ -24,7 +23,6 @@ export interface DualAddress {
 }
 
 export interface Overlay extends Pick<Containers, "describe" | "holdRoutes"> {
-  readonly machines: Pick<VirtualMachines, "podOf">;
   readonly networks: Networks;
   /** The default MTU of containers' interfaces. */
   readonly mtu: number;
@@ -68,7 +66,6 @@ export interface Overlay extends Pick<Containers, "describe" | "holdRoutes"> {
 
 interface OverlayParts extends FeatureContext {
   readonly containers: Containers;
-  readonly machines: VirtualMachines;
   readonly exposure: Exposure;
   readonly networks: Networks;
   readonly names: HostNames;
@@ -82,7 +79,6 @@ export function overlayOfRouter(parts: OverlayParts): Overlay {
     mtu,
     mac: parts.mac,
     networks: parts.networks,
-    machines: parts.machines,
     subnet: () => parts.settings().defaultSubnet,
     range: () => parts.settings().range,
     async ensureNetwork(name = defaultNetworkName, subnet, signal) {

@@ -24,22 +24,8 @@ export const cniPrefix = "cni:";
 /** Docker asks for an address before it names the container. No container's id starts like this. */
 export const dockersPrefix = "+docker:";
 
-/** Virtual machines, whose pods share an address. */
-const machinesPrefix = "vm:";
-/** The pod's interface on the cluster's own network, whose address the API server reports. */
-export const machineInterface = "eth0";
-
-/** `machine`: `namespace/uid`. */
-export function machineOwner(machine: string): AddressOwner {
-  return { container: machinesPrefix + machine, interface: machineInterface };
-}
-
 export function ownerBy({ containerId, interface: name }: Attachment): AddressOwner {
   return { container: containerId, interface: name };
-}
-
-export function isMachine({ container }: AddressOwner): boolean {
-  return container.startsWith(machinesPrefix);
 }
 
 /** The owner of an address that a caller of the API keeps. */
@@ -49,7 +35,7 @@ export function addressOwner(container: string, interfaceName: string): AddressO
 
 /** Addresses of these owners are kept without an interface. */
 export function isKept({ container }: AddressOwner): boolean {
-  return [callersPrefix, hostsPrefix, cniPrefix, machinesPrefix].some((prefix) => container.startsWith(prefix));
+  return [callersPrefix, hostsPrefix, cniPrefix].some((prefix) => container.startsWith(prefix));
 }
 
 export function isDockers({ container }: Pick<AddressOwner, "container">): boolean {

@@ -26,19 +26,19 @@ export function namesFeature(
   });
 }
 
-/** The same address is the gateway of virtual machines. */
+/** Routes and redirects the link-local address at which containers reach the DNS server. */
 export function dnsAddressFeature(
   context: FeatureContext,
   { listenAt }: NamesOptions,
-  { networks, machines }: { readonly networks: Networks; readonly machines: { interfaces(): readonly unknown[] } },
+  { networks }: { readonly networks: Networks },
 ): Feature {
   // Before that the segments are incomplete, and routes of the earlier router would be removed.
   let hasBegun = false;
   const declare = async () => {
     if (!hasBegun) return;
-    const isNeeded = listenAt.length > 0 || machines.interfaces().length > 0;
+    const isNeeded = listenAt.length > 0;
     const segments = [{ number: defaultNetwork, subnet: context.settings().range }, ...networks.usedHere()];
-    const tables = [dnsPortTable(listenAt.length > 0)];
+    const tables = [dnsPortTable(isNeeded)];
     await context.kernel.set("DNS address", { ...dnsAddressState(isNeeded ? segments : []), tables });
   };
   networks.watch(declare);

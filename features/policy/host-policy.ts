@@ -12,18 +12,12 @@ import type {
   PolicyStatusView,
   PolicyVerdictView,
 } from "../../api/policy.ts";
-import {
-  type LabelChange,
-  type PodObject,
-  type PolicyChanges,
-  type PolicyName,
-  policyIdOf,
-} from "../../api/policy-types.ts";
+import { type LabelChange, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, hostInterfaceName, identityOf, recordTag } from "../../host/attachment.ts";
+import { type Attachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
 import { filterBridgedFrames, releaseBridgedFrames } from "../../host/bridged-frames.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/periodic.ts";
@@ -223,24 +217,11 @@ export class HostPolicy {
     if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
   }
 
-  /** Waits for it as `beforeAttach` does; undefined without Kubernetes. @throws POLICY_POD_UNKNOWN */
-  async podObject(uid: string, signal: AbortSignal): Promise<PodObject | undefined> {
-    if (this.isOfKubernetes) await this.#objectOf(recordTag(uid), signal);
-    return this.#handedIn.podObject(uid);
-  }
-
-  /** The cluster's pods that belong to a virtual machine; undefined: the agent has sent nothing. */
-  machinePods(): readonly PodObject[] | undefined {
-    return this.#isHandedIn ? [...this.#handedIn.machinePods.values()] : undefined;
-  }
-
   /** Call it after an interface is gone, or was not made. Its address rests before reuse, so the caller need not wait. */
   afterDetach(container: Pick<PodInterface, "containerId" | "interface">): void {
     const gone = this.#here.take(container);
     if (gone === undefined) return;
-    // The connections of a virtual machine continue in its other pod.
-    const ended = gone.texts.filter((text) => !(gone.isMachine && this.#objects.podGroups.shared.has(text)));
-    if (this.#isFiltering) this.#forgetConnections(ended);
+    if (this.#isFiltering) this.#forgetConnections(gone.texts);
     // The next container with this address must not have the labels.
     const identity = identityOf(gone);
     const left = this.#mesh.isLabelled(identity) ? this.#here.addressesOf(identity) : [];

@@ -7,7 +7,7 @@ import { type Attachment, identityOf } from "../../host/attachment.ts";
 
 export type PodInterface = Pick<
   Attachment,
-  "containerId" | "runtimeId" | "interface" | "mac" | "addresses" | "ipv6" | "pod" | "isMachine"
+  "containerId" | "runtimeId" | "interface" | "mac" | "addresses" | "ipv6" | "pod"
 >;
 
 /** An interface on this host. Each change of any pod reads the addresses of all, so they are formatted once. */

@@ -8,7 +8,6 @@
  *   bridge NAME   outside NAME   inside NAME   netns PATH   mac MAC   mtu N   hairpin 0|1   alias TEXT
  *   make          the pair does not exist yet
  *   learns        the container may send from other MACs as well
- *   moves         its own MAC may move to another host, so it is not pinned
  *   chained       other CNI plugins may configure traffic control on the outer end
  *   shaped        one of them will do so, to limit the container's rate
  *   withoutIpv6   the interfaces are too narrow for IPv6
@@ -312,7 +311,7 @@ void attach(const Words &words, const ChecksumGuard &guard) {
   const unsigned outside = if_nametoindex(wordOf(words, "outside").c_str());
   const bool isUnguarded = isNew && !guardChecksums(host, words, outside, guard);
   if (isNew) configureOutside(host, words, outside, bridge, gso);
-  if (words.count("moves") == 0) pinMac(host, words, outside);
+  pinMac(host, words, outside);
   if (words.count("waits") > 0) {
     if (isUnguarded) endChecksumOffload(wordOf(words, "inside"));
     Message waiting(RTM_NEWLINK, 0, linkOf(if_nametoindex(wordOf(words, "inside").c_str())));

@@ -9,7 +9,6 @@ import { until } from "../lab/mesh-lab.ts";
 import { cluster, manifests, nodes, outside, type Pod } from "./cluster.ts";
 import { root } from "./images.ts";
 import { metalLbTests } from "./metallb.ts";
-import { migrateMachine } from "./migration.ts";
 import { hostPort, nodePorts, servicePort, singleObjects, webClient, webObjects } from "./web.ts";
 
 /** Where the API server answers on its own host without a password, meanwhile. */
@@ -128,10 +127,6 @@ test("a node without a pod reaches pods of others, and leads its NodePort to the
   expect(await reaches("h1")).toBe(true);
   await kubectl("delete", "networkpolicy/one-node", "pod/single", "service/single");
 });
-
-test("a virtual machine keeps its address, Service and policy on another node", { timeout: 600_000 }, () =>
-  migrateMachine(running),
-);
 
 test("pods reach pods of other nodes", { timeout: 300_000 }, async () => {
   await apply(webObjects);

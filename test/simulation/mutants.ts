@@ -69,8 +69,8 @@ export const mutants: readonly Mutant[] = [
     name: "one address is donated although a container holds it",
     seed: 5,
     file: "ipam-crdt/messages.ts",
-    find: "if (single && assigned.isUsed(address) && !moves) {",
-    replace: "if (single && !assigned.isUsed(address) && !moves) {",
+    find: "if (single && assigned.isUsed(address)) {",
+    replace: "if (single && !assigned.isUsed(address)) {",
   },
   {
     name: "a host goes on giving from what it donated",

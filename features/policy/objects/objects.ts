@@ -37,8 +37,6 @@ export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
   /** By uid. */
   readonly pods = new Map<string, Pod>();
-  /** The pods of virtual machines, by uid. */
-  readonly machinePods = new Map<string, PodObject>();
   readonly podGroups = new PodGroups();
   here: ReadonlySet<Pod> = new Set();
   policies: ReadonlyMap<string, Policy> = new Map();
@@ -175,10 +173,6 @@ export class Objects implements Cluster {
     };
   }
 
-  podObject(uid: string): PodObject | undefined {
-    return this.#podObjects.get(uid);
-  }
-
   /** Whether it is known which policies select the pod. ClusterNetworkPolicies select by the labels of its namespace, too. */
   has(pod: PodTag): boolean {
     const hasNamespace = (uid: string) => this.namespaces.has(this.#podObjects.get(uid)?.namespace ?? "");
@@ -216,8 +210,6 @@ export class Objects implements Cluster {
     if (this.#uids.get(id) !== uid) this.#removePod(id);
     this.#uids.set(id, uid);
     this.#podObjects.set(uid, object);
-    if (object.machine === undefined) this.machinePods.delete(uid);
-    else this.machinePods.set(uid, object);
     const tag = this.#tagOf(uid);
     const sharing = this.#sharing.get(tag) ?? [];
     if (!sharing.includes(uid)) this.#sharing.set(tag, [...sharing, uid]);
@@ -242,7 +234,7 @@ export class Objects implements Cluster {
       this.podGroups.change(before, pod);
       if (before?.isHere === true || pod?.isHere === true) this.#changeHere(before, pod);
       if (pod !== undefined) this.pods.set(object.uid, pod);
-      else for (const map of [this.pods, this.machinePods, this.#podObjects]) map.delete(object.uid);
+      else for (const map of [this.pods, this.#podObjects]) map.delete(object.uid);
     }
     if (left.length > 0)
       this.#sharing.set(

@@ -9,7 +9,6 @@ import type {
   NamedPort,
   NamespaceObject,
   NodeObject,
-  PodMachine,
   PodObject,
   PolicyObject,
   PolicyObjects,
@@ -87,28 +86,17 @@ export function namespaceOf(name: string, labels: unknown = {}): NamespaceObject
 }
 
 function readPod(value: unknown): PodObject {
-  const { uid, addresses, ports, machine, ...labelled } = fieldsOf(value, "the pod", [
+  const { uid, addresses, ports, ...labelled } = fieldsOf(value, "the pod", [
     ...labelledFields,
     "uid",
     "addresses",
     "ports",
-    "machine",
   ]);
   return {
     ...readLabelled(labelled),
     uid: textOf(uid, "uid"),
     addresses: readAddresses(addresses),
     ports: listOf(ports, "ports", portsMax).map(readNamedPort),
-    ...(machine !== undefined && { machine: readMachine(machine) }),
-  };
-}
-
-function readMachine(value: unknown): PodMachine {
-  const { uid, node, routerKey } = fieldsOf(value, "machine", ["uid", "node", "routerKey"]);
-  return {
-    uid: dnsLabelOf(uid, "machine.uid"),
-    ...(node !== undefined && { node: textOf(node, "machine.node") }),
-    ...(routerKey !== undefined && { routerKey: textOf(routerKey, "machine.routerKey") }),
   };
 }
 
