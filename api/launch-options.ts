@@ -5,7 +5,6 @@
  */
 import {
   defaultLogFile,
-  defaultMapPort,
   defaultMetricsPort,
   defaultMtu,
   defaultPort,
@@ -76,12 +75,6 @@ const table = {
     unset: "the host name",
     help: "name of this host in the output of all hosts; 1 to 63 letters, digits, - _ .",
   },
-  // As long as the graceful restart of a routing daemon (RFC 4724).
-  "restart-window": {
-    value: "SECONDS",
-    default: 120,
-    help: "how long other hosts keep sending to this host while its router restarts; 5 to 540",
-  },
   port: { value: "PORT", default: defaultPort, help: "TCP and UDP port; 1 to 65535" },
   "port-mapping": { help: "ask the home router to forward the port to this host, by PCP, NAT-PMP or UPnP" },
   mtu: {
@@ -130,20 +123,12 @@ const table = {
     unset: "none",
     help: "interfaces and networks, separated by commas, whose machines may connect to containers through this host",
   },
-  "no-host-address": { help: "give this host an address on the mesh only for weave expose and for routes" },
   "no-dns": { help: "do not run the DNS server; other hosts still resolve the names of this host's containers" },
   "dns-domain": { value: "DOMAIN", default: "weave.internal", help: "DNS domain of containers; the same on all hosts" },
   "dns-listen-address": {
     value: "ADDRESS",
     unset: "none",
     help: "further addresses of the DNS server, for other machines; containers ask 169.254.67.83",
-  },
-  // Short, because a container may move at any time and a query is cheap.
-  "dns-ttl": { value: "SECONDS", default: 1, help: "how long resolvers may cache an answer; 0 to 86400" },
-  "policy-established": {
-    value: "HOW",
-    default: "keep",
-    help: "connections that a new network policy forbids: keep them, or cut them",
   },
   "flood-filter": {
     value: "HOW",
@@ -161,7 +146,6 @@ const table = {
     default: `127.0.0.1:${defaultMetricsPort}`,
     help: "host:port of the Prometheus metrics; empty: no metrics",
   },
-  "map-port": { value: "PORT", default: defaultMapPort, help: "port of the map on 127.0.0.1; 1 to 65535" },
   "state-dir": {
     value: "DIR",
     default: defaultStateDirectory,

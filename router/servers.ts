@@ -2,8 +2,10 @@
  * The router's servers: the API, metrics and, on demand, the map. The API opens last, because its first answer means that the
  * router is ready. A port that another program has taken is a warning and does not stop the router.
  */
+
 import type { Server } from "node:http";
 import type { WeaveClient } from "../api/client.ts";
+import { defaultMapPort } from "../api/defaults.ts";
 import { apiError } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
 import { type Handlers, type Route, routes } from "../api/routes.ts";
@@ -72,7 +74,7 @@ export class Servers {
     this.#add(await serveMetrics(config.metricsAt, { ready, reading }));
     const onFault = (error: unknown) => log.logger.error({ error: sourceStack(error) }, "api-fault");
     const { id: self } = (await status()).router;
-    this.#map = new MapServer({ port: config.mapPort, self, keyFile: paths.mapKey }, handlers, onFault);
+    this.#map = new MapServer({ port: defaultMapPort, self, keyFile: paths.mapKey }, handlers, onFault);
     this.#beside.push(this.#map);
     await this.#map.resume();
     this.#api = createApiServer(handlers, onFault);

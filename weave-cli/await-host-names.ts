@@ -14,7 +14,7 @@ const pollMs = 100;
 /** The router gives systemd-resolved the domain once the host has its address. Returns at once on a host that takes none. */
 export async function awaitHostNames({ ipam, router }: StatusView): Promise<void> {
   const { settings } = parseConfigFile(readSettings(), configFile);
-  const isOff = ["no-dns", "no-host-address"].some((name) => settings.get(name)?.value === "true");
+  const isOff = settings.get("no-dns")?.value === "true";
   if (isOff || ipam.mode !== "bridged" || resolvedInstance() === undefined) return;
   const { members } = await new WeaveClient().call("GET /v1/members");
   if (members.some(({ id, networks }) => id === router.id && networks !== null)) return;

@@ -162,7 +162,7 @@ export class HostAddress {
     if (inside === undefined) return;
     throw apiError(
       "EXPOSE_REFUSED",
-      `it uses ${formatIpv4(inside)} outside the mesh, which is in the mesh's range ${formatCidr(range)}. weave expose takes an address anyway, and weave set no-host-address=true ends this warning`,
+      `it uses ${formatIpv4(inside)} outside the mesh, which is in the mesh's range ${formatCidr(range)}. weave expose takes an address anyway`,
     );
   }
 

@@ -1,7 +1,6 @@
 /** NetworkPolicy: `weave policy`. */
 import { withReading } from "../../base/metric.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import type { Established } from "./compiler/frame.ts";
 import { policyHandlers } from "./handlers.ts";
 import { HostPolicy, type PolicyKernel } from "./host-policy.ts";
 import { policyMetrics } from "./metrics.ts";
@@ -9,15 +8,11 @@ import { policyMetrics } from "./metrics.ts";
 /** `rest` is called after a burst of changes, when memory may be collected. */
 export function policyFeature(
   context: FeatureContext,
-  config: { readonly policyEstablished: Established; readonly expectPolicy: boolean },
+  config: { readonly expectPolicy: boolean },
   rest: () => void,
   kernel?: PolicyKernel,
 ): HostPolicy & Feature {
-  const policy = new HostPolicy(
-    { established: config.policyEstablished, isExpected: config.expectPolicy, rest },
-    context,
-    kernel,
-  );
+  const policy = new HostPolicy({ isExpected: config.expectPolicy, rest }, context, kernel);
   return Object.assign(policy, {
     handlers: policyHandlers(policy),
     metrics: async () => withReading(policyMetrics, { policy: await policy.status() }),

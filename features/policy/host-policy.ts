@@ -27,7 +27,7 @@ import { rangesOf } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
-import { dropGroup, type Established } from "./compiler/frame.ts";
+import { dropGroup } from "./compiler/frame.ts";
 import { type DropLog, openDropLog } from "./drop-log.ts";
 import { Enforcement } from "./enforcement.ts";
 import { groupGuard } from "./group-guard.ts";
@@ -49,7 +49,6 @@ import { forgetConnections } from "./tracked-connections.ts";
 import { type Judgement, judgementOn, relationOf, type Service } from "./verdict.ts";
 
 export interface PolicyOptions {
-  readonly established: Established;
   /** The Kubernetes agent will send objects, so pods wait for theirs from the first launch on. */
   readonly isExpected: boolean;
   /** Called after a burst of changes: memory may be collected now. */
@@ -108,7 +107,7 @@ export class HostPolicy {
     this.#mesh = new MeshObjects(this.#shared, { ...deps, addressOwners: () => deps.ipam().addressOwners });
     this.#arrivals = new Arrivals(deps.clock);
     this.#log = openLog(deps, kernel);
-    this.#compiler = new Compiler(options.established, this.#log !== undefined);
+    this.#compiler = new Compiler(this.#log !== undefined);
   }
 
   /** Without containers, as after a reboot, stored objects protect nothing and may be days old: pods then wait for the agent. */

@@ -242,7 +242,7 @@ test("whatever members tell, it is read and compiled", () => {
       for (const [name, value] of values) told.set(name, Buffer.from(JSON.stringify(value)));
       known();
       first.objects.place(new Map([...first.objects.pods.keys()].map((uid) => [uid, ["10.32.0.1"]])));
-      new Compiler("keep").compile(first.objects);
+      new Compiler().compile(first.objects);
     }),
   );
 });

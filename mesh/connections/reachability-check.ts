@@ -2,7 +2,7 @@
  * Checks whether we can dial the neighbours that dialled us. Through a NAT or a firewall TCP connects in one direction only,
  * which would show only when the connection is lost and the wrong end dials. So we dial each such neighbour at the address that
  * we see, and close the connection at once: after the neighbour was connected for a while, one neighbour at a time, and again
- * later if the dial failed. Our pings carry the result, so that both ends can show it. Nothing else depends on it.
+ * later if the dial failed. Our pings carry the result, so that `status` and `doctor` can name a closed port at both ends.
  */
 import type { Endpoint } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";

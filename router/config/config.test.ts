@@ -50,7 +50,7 @@ describe("configuration", () => {
   test("names are of one domain, with or without a dot at its end, and answered where one says", () => {
     const dnsOf = (...words: string[]) => read(words).dns;
     expect(dnsOf()).toEqual({ domain: "weave.internal", ttl: 1, listenAt: ["169.254.67.83"] });
-    expect(dnsOf("--dns-domain=Shop.Example.", "--dns-ttl=30")).toMatchObject({ domain: "shop.example", ttl: 30 });
+    expect(dnsOf("--dns-domain=Shop.Example.")).toMatchObject({ domain: "shop.example" });
     expect(dnsOf("--dns-listen-address=127.0.0.1,fd00::1").listenAt).toEqual(["169.254.67.83", "127.0.0.1", "fd00::1"]);
     expect(dnsOf("--no-dns", "--dns-listen-address=127.0.0.1").listenAt).toEqual([]);
   });
@@ -62,8 +62,6 @@ describe("configuration", () => {
     [["--port", "0"]],
     [["--port", "65536"]],
     [["--mtu=9001"]],
-    [["--restart-window=4"]],
-    [["--restart-window=541"]],
     [["--ipalloc-range=10.32.0.1/12"]],
     [["--ipalloc-range=10.32.0.0/30"]],
     [["--ipalloc-default-subnet=10.32.1.1/24"]],

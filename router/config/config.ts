@@ -18,7 +18,6 @@ import { type Cipher, ciphers } from "../../datapath/suite.ts";
 import { isOrigin } from "../../features/containers/entrance-rules.ts";
 import type { NamesOptions } from "../../features/dns/host-names.ts";
 import { nameOf } from "../../features/dns/registration.ts";
-import type { Established } from "../../features/policy/compiler/frame.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
@@ -37,6 +36,11 @@ import {
 } from "./settings.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
+
+/** How long other hosts keep sending to this host while its router restarts. Routing daemons use the same time (RFC 4724). */
+const restartWindowMs = 120_000;
+/** Short, because a container may move at any time and a query is cheap. */
+const dnsTtlSeconds = 1;
 
 export interface RouterConfig extends ServerOptions {
   /** As the user gave them: `h1`, `10.0.0.1:6783`. */
@@ -85,8 +89,6 @@ export interface RouterConfig extends ServerOptions {
   readonly mapsPort: boolean;
   /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
   readonly exposeFrom: readonly string[];
-  /** The treatment of established connections that a new policy forbids. */
-  readonly policyEstablished: Established;
   readonly dns: NamesOptions;
   /** Whether the host counts which addresses exchange traffic. */
   readonly countFlows: boolean;
@@ -170,7 +172,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     init: checkInit(settings.given("ipalloc-init")),
     name: checkName(settings.given("name"), sources.hostName ?? hostname()),
     // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
-    restartWindowMs: 1_000 * integer(settings.get("restart-window"), 5, 540),
+    restartWindowMs,
     port: integer(settings.get("port"), 1, 65_535),
     mtu: mtuOf(settings.get("mtu")),
     fastPath: checkFastPath(settings.get("fast-path")),
@@ -185,9 +187,8 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     kubernetes: role && choice(role, ["primary", "secondary"]),
     expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
     mapsPort: flag(settings.get("port-mapping")),
-    hasHostAddress: !role && !flag(settings.get("no-host-address")) && !flag(settings.get("expect-policy")),
+    hasHostAddress: !role && !flag(settings.get("expect-policy")),
     exposeFrom: checkOrigins(settings.given("expose-from")),
-    policyEstablished: choice(settings.get("policy-established"), ["keep", "cut"]),
     dns: checkDns(settings),
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
     countFlows: choice(settings.get("flows"), ["on", "off"]) === "on",
@@ -206,8 +207,6 @@ function checkIdentity(setting: Setting): "keep" | "new" {
   return choice(setting, ["keep", "new"]);
 }
 
-const ttlSecondsMax = 86_400;
-
 function checkDns(settings: Settings): NamesOptions {
   const [domain, at] = [settings.get("dns-domain"), settings.given("dns-listen-address")];
   const name = nameOf(domain.value);
@@ -220,7 +219,7 @@ function checkDns(settings: Settings): NamesOptions {
     throw invalidSetting("dns-listen-address", `${JSON.stringify(wrong)} is not a valid address`);
   return {
     domain: name,
-    ttl: integer(settings.get("dns-ttl"), 0, ttlSecondsMax),
+    ttl: dnsTtlSeconds,
     listenAt: flag(settings.get("no-dns")) ? [] : [...new Set([linkLocalAddress, ...listenAt])],
   };
 }

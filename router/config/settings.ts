@@ -134,15 +134,12 @@ export function choice<const Choice extends string>(setting: Setting, choices: r
 export interface ServerOptions {
   /** Where metrics are served; undefined: nowhere. */
   readonly metricsAt: Endpoint | undefined;
-  /** Where the map is served, on 127.0.0.1. */
-  readonly mapPort: number;
 }
 
 /** @throws CONFIG_INVALID */
 export function serverOptions(settings: Settings): ServerOptions {
   return {
     metricsAt: checkMetrics(settings.get("metrics-addr")),
-    mapPort: integer(settings.get("map-port"), 1, 65_535),
   };
 }
 

@@ -106,8 +106,12 @@ describe("the map's server", () => {
   const atSamePort = (keyFile: string) =>
     new MapServer({ port: Number(address.port), self: "n", keyFile: `${folder}/${keyFile}` }, handlers, () => {});
 
-  test("a taken port is an error that says what to do", async () => {
-    await expect(atSamePort("map.key").link()).rejects.toThrow(/EADDRINUSE.*weave set map-port/);
+  test("if the port is taken, the link names another one", async () => {
+    const second = atSamePort("map.key");
+    const url = new URL((await second.link()).url);
+    expect(url.port).not.toBe(address.port);
+    expect((await fetch(url)).status).toBe(200);
+    second.close();
   });
 
   test("the port is closed before the first link, and after the last session", async () => {

@@ -120,12 +120,13 @@ export class MapServer {
       },
     );
     server.maxConnections = connectionsMax;
-    await listenAt(server, { host: "127.0.0.1", port }).catch(({ message }: Error) => {
-      throw apiError(
-        "MAP_NOT_SERVED",
-        `cannot serve the map: ${message}. Choose another port: weave set map-port=PORT`,
-      );
-    });
+    const listen = (at: number) => listenAt(server, { host: "127.0.0.1", port: at });
+    // The link names the port, so any free one will do if another program has ours.
+    await listen(port)
+      .catch(() => listen(0))
+      .catch(({ message }: Error) => {
+        throw apiError("MAP_NOT_SERVED", `cannot serve the map: ${message}. Check that the loopback interface is up`);
+      });
     return { server, access };
   }
 }

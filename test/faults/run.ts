@@ -42,7 +42,6 @@ export interface FaultRunOptions {
   readonly connectionLimit?: number | undefined;
 }
 
-const restartWindowSeconds = 5;
 /** Small, so that hosts ask each other for space while addresses that were given back rest. */
 const range = "10.77.0.0/22";
 const startsAtOnce = 4;
@@ -187,13 +186,7 @@ function underFaults(lab: Lab, hosts: readonly FaultyHost[], plan: Plan, ledger:
 
 function launchFlags(mode: MeshMode, hosts: number): readonly string[] {
   const half = Array.from({ length: Math.ceil(hosts / 2) }, (_, index) => `10.99.0.${index + 1}/32`);
-  return [
-    `--restart-window=${restartWindowSeconds}`,
-    `--ipalloc-range=${range}`,
-    // The ledger accounts for each address.
-    "--no-host-address",
-    ...(mode === "trusted" ? [`--fast-path=trusted=${half.join(",")}`] : []),
-  ];
+  return [`--ipalloc-range=${range}`, ...(mode === "trusted" ? [`--fast-path=trusted=${half.join(",")}`] : [])];
 }
 
 async function inTurn<T>(items: readonly T[], atOnce: number, act: (item: T) => Promise<void>): Promise<void> {

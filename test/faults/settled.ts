@@ -110,7 +110,7 @@ async function notAgreed(hosts: readonly FaultyHost[], ledger: Ledger): Promise<
       const which = hosts.find(({ hostId }) => hostId === owner.id);
       if (which === undefined) missing.push(`${name} says that ${owner.id}, which is gone, has ${owner.addresses}`);
     }
-    missing.push(...leaksOf(host, ledger, listed, ipam.allocated));
+    missing.push(...leaksOf(host, ledger, listed, ipam));
   }
   if (rings.size > 1) missing.push(`there are ${rings.size} rings: ${[...rings].join(" / ")}`);
   return missing;
@@ -121,16 +121,16 @@ function leaksOf(
   host: FaultyHost,
   ledger: Ledger,
   listed: readonly { readonly id: string; readonly addresses: readonly string[] }[],
-  allocated: number,
+  { allocated, mode }: { readonly allocated: number; readonly mode: string | null },
 ): readonly string[] {
   const said = listed.map(({ id, addresses }) => `${id} ${addresses.map(withoutPrefix).join()}`);
   const held = ledger.ofHost(host.number).flatMap(({ name, held }) => (held ? [`${name} ${held.address}`] : []));
   const leaked = said.filter((one) => !held.includes(one)).map((one) => `${host.host.name} keeps ${one}`);
   const lost = held.filter((one) => !said.includes(one)).map((one) => `${host.host.name} does not list ${one}`);
+  // The router does not list the host's own address. A host takes one unless the mesh routes.
+  const used = held.length + (mode === "routed" ? 0 : 1);
   const counted =
-    allocated === held.length
-      ? []
-      : [`${host.host.name} says ${allocated} addresses are used, which are ${held.length}`];
+    allocated === used ? [] : [`${host.host.name} says ${allocated} addresses are used, which are ${used}`];
   return [...leaked, ...lost, ...counted];
 }
 

@@ -57,7 +57,7 @@ test("the default values are valid, and what is no value of ours is refused", ()
 });
 
 test("all options of a launch can be values, but for those that the pods decide", () => {
-  const names = ["dns-domain", "dns-listen-address", "dns-ttl", "no-dns"]; // the cluster has its own
+  const names = ["dns-domain", "dns-listen-address", "no-dns"]; // the cluster has its own
   const decided = [
     ...names,
     "join",
@@ -67,7 +67,6 @@ test("all options of a launch can be values, but for those that the pods decide"
     "kubernetes",
     "log-file",
     "name",
-    "no-host-address",
     "password-file",
     "port-mapping",
     "proxy",

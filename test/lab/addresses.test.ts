@@ -45,7 +45,7 @@ async function agreement(lab: Lab, hosts: readonly string[]): Promise<void> {
 const mesh = meshLab({
   hosts: 4,
   containers: 0,
-  words: ["--flag=--ipalloc-range=10.77.0.0/20", "--flag=--no-host-address"],
+  words: ["--flag=--ipalloc-range=10.77.0.0/20"],
 });
 const hosts = ["h1", "h2", "h3", "h4"];
 let lab: Lab;

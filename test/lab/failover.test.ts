@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { longestGapMs, type PingCount, type PingStream, startPing, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 3, encrypt: true, words: ["--flag=--restart-window=5"] });
+const lab = meshLab({ hosts: 3, encrypt: true });
 /** Three times the promised outage for traffic over a relay. */
 const outageMsMax = 3 * 5_000;
 
@@ -120,7 +120,11 @@ describe("between two hosts of three", () => {
     await until(async () => (await connectionTo("h1", "h2")).some(({ state }) => state === "stale"), {
       what: "the connection to be stale",
     });
-    await until(async () => !(await isLinked("h1", "h2")), { what: "the restart window to be over" });
+    await until(async () => !(await isLinked("h1", "h2")), {
+      what: "the restart window of two minutes to be over",
+      timeoutMs: 150_000,
+      everyMs: 1_000,
+    });
     await sleep(3_000);
     await pathBecomes("sleeve");
     await heal();

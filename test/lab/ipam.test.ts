@@ -16,7 +16,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { pingAllPairs, stopPings } from "./ping-stream.ts";
 import { follow } from "./remedy.ts";
 
-const lab = meshLab({ hosts: 4, containers: 1, words: ["--flag=--restart-window=5"] });
+const lab = meshLab({ hosts: 4, containers: 1 });
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 const patient = { timeoutMs: 60_000, everyMs: 300 };
 const underlayOf = (host: string) => `10.99.0.${host.slice(1)}`;
@@ -79,7 +79,7 @@ describe.runIf(isFull)("a host whose state is lost", () => {
     const state = join(hostNamed(await readLab(lab.name), "h2").folder, "state");
     for (const entry of await readdir(state)) await rm(join(state, entry), { recursive: true });
     const targets = ["h1", "h3", "h4"].map(underlayOf);
-    await lab.ok("h2", "weave", "launch", "--open", "--name=h2", "--restart-window=5", ...targets);
+    await lab.ok("h2", "weave", "launch", "--open", "--name=h2", ...targets);
     const warned = await until(
       async () => (await lab.json<StatusView>("h2", "status")).router.warnings.find((text) => text.includes(address)),
       { ...patient, what: "h2 to say what it found on its container" },

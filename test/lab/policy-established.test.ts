@@ -1,4 +1,4 @@
-/** Connections that a new policy forbids: `weave launch --policy-established`. */
+/** Connections that a new policy forbids continue. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import type { PolicyObjects } from "../../api/policy-types.ts";
@@ -8,12 +8,11 @@ import { startConversation } from "./policy-streams.ts";
 
 const denied = { podSelector: {}, policyTypes: ["Ingress", "Egress"] as const };
 
-describe.each(["keep", "cut"])("%s", (how) => {
-  const launchFlags = [`--policy-established=${how}`];
-  const lab = meshLab({ hosts: 1, containers: 0, launchers: () => ({}), launchFlags });
+describe("a new policy", () => {
+  const lab = meshLab({ hosts: 1, containers: 0, launchers: () => ({}) });
   const ground = policyGround(lab, 2, ["h1"]);
 
-  test("one that stands when it is forbidden", async () => {
+  test("does not end a connection that it forbids", async () => {
     const [from, to] = ground.pods;
     const objects: PolicyObjects = {
       namespaces: [{ name: "n", labels: {} }],
@@ -37,7 +36,6 @@ describe.each(["keep", "cut"])("%s", (how) => {
     await sleep(200);
     const before = conversation.answers();
     await sleep(1_000);
-    if (how === "keep") expect(conversation.answers()).toBeGreaterThan(before + 5);
-    else expect(conversation.answers()).toBe(before);
+    expect(conversation.answers()).toBeGreaterThan(before + 5);
   });
 });

@@ -201,28 +201,36 @@ describe("a mesh that routes, with a password", () => {
   });
 });
 
-describe("a mesh that routes, with a password and a trusted underlay", () => {
-  const flags = ["--mode=routed", "--fast-path=trusted=10.99.0.0/16", "--restart-window=5"];
-  const lab = meshLab({ hosts: 2, encrypt: true, words: flags.map((flag) => `--flag=${flag}`) });
+describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")(
+  "a mesh that routes, with a password and a trusted underlay",
+  () => {
+    const restartWindowMs = 120_000;
+    const flags = ["--mode=routed", "--fast-path=trusted=10.99.0.0/16"];
+    const lab = meshLab({ hosts: 2, encrypt: true, words: flags.map((flag) => `--flag=${flag}`) });
 
-  test("sends plain packets for as long as a router answers for it", async () => {
-    await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
-    const agreed = async () =>
-      (await lab.ok("h1", "nft", "list", "set", "inet", "weave_routed", "next_hops")).includes(addressOf(lab, "h2"));
-    for (const began = performance.now(); performance.now() - began < 8_000; await sleep(500))
-      expect(await agreed()).toBe(true);
-    const { pid } = (await lab.json<StatusView>("h1", "status")).router;
-    process.kill(pid, "SIGSTOP");
-    try {
-      await until(async () => !(await agreed()), { what: "the agreement to end" });
-      expect(await pings(lab, "h1c1", "h2c1")).toBe(false);
-    } finally {
-      process.kill(pid, "SIGCONT");
-    }
-    await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
-    expect(await pings(lab, "h1c1", "h2c1")).toBe(true);
-  });
-});
+    test("sends plain packets for as long as a router answers for it", { timeout: 420_000 }, async () => {
+      await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
+      const agreed = async () =>
+        (await lab.ok("h1", "nft", "list", "set", "inet", "weave_routed", "next_hops")).includes(addressOf(lab, "h2"));
+      for (const began = performance.now(); performance.now() - began < restartWindowMs + 3_000; await sleep(500))
+        expect(await agreed()).toBe(true);
+      const { pid } = (await lab.json<StatusView>("h1", "status")).router;
+      process.kill(pid, "SIGSTOP");
+      try {
+        await until(async () => !(await agreed()), {
+          what: "the agreement to end",
+          timeoutMs: restartWindowMs + 30_000,
+          everyMs: 1_000,
+        });
+        expect(await pings(lab, "h1c1", "h2c1")).toBe(false);
+      } finally {
+        process.kill(pid, "SIGCONT");
+      }
+      await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
+      expect(await pings(lab, "h1c1", "h2c1")).toBe(true);
+    });
+  },
+);
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("a mesh that routes, with a host behind a NAT", () => {
   const lab = meshLab({ hosts: 3, words: ["--nat=h3=port-restricted", "--flag=--mode=routed"] });

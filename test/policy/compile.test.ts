@@ -30,7 +30,7 @@ function changesFrom(before: RuleSet, after: RuleSet): readonly string[] {
   return transaction.changes;
 }
 
-function rulesOf(cluster: Cluster, compiler = new Compiler("keep")): Whole {
+function rulesOf(cluster: Cluster, compiler = new Compiler()): Whole {
   return wholeOf(compiler.compile(cluster).rules.values());
 }
 
@@ -67,7 +67,7 @@ test.each(kinds)("$kind: the rules of both hosts together let pass just what the
 test.each(kinds)("$kind: whatever was compiled before, the same cluster gives the same rules", ({ extend }) => {
   for (let seed = 0; seed < (isFull ? 30 : 10); seed++) {
     const random = seededRandom(seed);
-    const [cluster, compiler] = [new Objects(), new Compiler("keep")];
+    const [cluster, compiler] = [new Objects(), new Compiler()];
     let objects: PolicyObjects = { namespaces: [], pods: [], policies: [] };
     for (let round = 0; round < 12; round++) {
       const changed =
@@ -76,7 +76,7 @@ test.each(kinds)("$kind: whatever was compiled before, the same cluster gives th
       cluster.change(changesBetween(objects, next));
       place(cluster, next, 0);
       objects = next;
-      const { rules } = new Compiler("keep").compile(clusterOnHost(objects, 0));
+      const { rules } = new Compiler().compile(clusterOnHost(objects, 0));
       expect(changesFrom(rules, compiler.compile(cluster).rules), `seed ${seed}, round ${round}`).toEqual([]);
     }
   }
@@ -129,7 +129,7 @@ test("an address that two pods have, as while one of them ends, is the last one'
     policies: [{ metadata: { namespace: "n", name: "friends" }, spec: { podSelector: {}, ingress: [{ from }] } }],
   });
   cluster.place(new Map([[recordTag("here"), ["10.32.0.1"]]]));
-  const compiler = new Compiler("keep");
+  const compiler = new Compiler();
   const isLet = () =>
     lets(rulesOf(cluster, compiler), { from: "10.32.0.2", to: "10.32.0.1", protocol: "TCP", port: 80 });
   const seen = [isLet()];
@@ -163,7 +163,7 @@ test.each(["kubernetes", "mesh"] as const)(
         [`10.32.0.${last}`, `fd00::${last}`, `fe80::${last}`, `192.0.2.${last}`],
       ] as const;
     cluster.place(new Map([here("web", 1), here("db", 2)]));
-    const rules = rulesOf(cluster, new Compiler("keep"));
+    const rules = rulesOf(cluster, new Compiler());
     const cases = [
       ["10.32.0.1", "192.0.2.2", true],
       ["10.32.0.9", "192.0.2.2", false],
@@ -207,12 +207,12 @@ test("replicas on both sides of a block are judged anew when rules change, thoug
   const here = (...names: readonly string[]) =>
     cluster.place(new Map(names.map((name, at) => [recordTag(name), [`10.32.0.${at + 1}`]])));
   here("open", "ends");
-  const compiler = new Compiler("keep");
+  const compiler = new Compiler();
   compiler.compile(cluster);
   const none = { namespaces: [], pods: [], policies: [] };
   cluster.change({ set: none, removed: { ...none, pods: ["n/ends"] } });
   here("open");
-  const { rules } = new Compiler("keep").compile(cluster);
+  const { rules } = new Compiler().compile(cluster);
   expect(changesFrom(rules, compiler.compile(cluster).rules)).toEqual([]);
 });
 
@@ -228,7 +228,7 @@ test("pods with too many rules are told, from the first rule beyond the bound an
     policies: [policy("full", 400)],
   });
   cluster.place(new Map([[recordTag("p"), ["10.32.0.1"]]]));
-  const compiler = new Compiler("keep");
+  const compiler = new Compiler();
   const none = { namespaces: [], pods: [], policies: [] };
   const cut = [0, 1, 0].map((rules) => {
     cluster.change({ set: { ...none, policies: [policy("more", rules)] }, removed: none });

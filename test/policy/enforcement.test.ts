@@ -19,7 +19,7 @@ const size = { namespaces: 3, pods: 8, policies: 5 };
 
 test("one transaction leads from any cluster's rules to any other's, also for a router that was started anew", async () => {
   await using host = await scratchNamespace("policy");
-  const compiler = new Compiler("keep");
+  const compiler = new Compiler();
   let enforcement = new Enforcement(host.path);
   for (let seed = 0; seed < 12; seed++) {
     const random = seededRandom(seed);
@@ -43,7 +43,7 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
 
 test("after a foreign change all rules are written again", async () => {
   await using host = await scratchNamespace("policy");
-  const { rules } = new Compiler("keep").compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
+  const { rules } = new Compiler().compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
   const enforcement = new Enforcement(host.path);
   await enforcement.enforce(rules);
   const [table, element] = [...wholeOf(rules.values()).tables].flatMap(([name, { elements }]) =>
@@ -74,7 +74,7 @@ test("after a foreign change all rules are written again", async () => {
 test("a failure changes nothing, and the next attempt begins with what the kernel has", async () => {
   await using host = await scratchNamespace("policy");
   const [first, second] = [0, 1].map(
-    (at) => new Compiler("keep").compile(clusterOnHost(drawObjects(seededRandom(at), size), at)).rules,
+    (at) => new Compiler().compile(clusterOnHost(drawObjects(seededRandom(at), size), at)).rules,
   );
   const enforcement = new Enforcement(host.path);
   await enforcement.enforce(first!);
@@ -89,7 +89,7 @@ test("a failure changes nothing, and the next attempt begins with what the kerne
 
 test("while rules cannot be read nothing is taken to be in force", async () => {
   await using host = await scratchNamespace("policy");
-  const { rules } = new Compiler("keep").compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
+  const { rules } = new Compiler().compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
   const folder = mkdtempSync(`${tmpdir()}/weave-policy-`);
   const path = `${folder}/netns`;
   try {

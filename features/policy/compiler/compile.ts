@@ -12,7 +12,7 @@ import type { Cluster } from "../objects/cluster.ts";
 import { version } from "../objects/ip.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
-import { type Established, frameOf, fromHost, fromHostOf, toHost, toHostOf } from "./frame.ts";
+import { frameOf, fromHost, fromHostOf, toHost, toHostOf } from "./frame.ts";
 import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
 import { areSame, type Subject, type Subjects, subjectsOf } from "./subjects.ts";
 import { byDefault } from "./tiers.ts";
@@ -34,7 +34,6 @@ interface Isolated extends Omit<Compiled, "rules"> {
 }
 
 export class Compiler {
-  readonly #established: Established;
   readonly #frame: RuleGroup;
   readonly #fromHost: RuleGroup;
   readonly #directions = new Map<Direction, DirectionRules>();
@@ -42,11 +41,10 @@ export class Compiler {
   #isolated: Isolated;
 
   /** `isLogging`: the kernel reports dropped packets. */
-  constructor(established: Established, isLogging = true) {
-    this.#established = established;
-    this.#isolated = isolatedOf({ egress: [], ingress: [] }, established);
-    this.#frame = frameOf(established, isLogging);
-    this.#fromHost = fromHostOf(established);
+  constructor(isLogging = true) {
+    this.#isolated = isolatedOf({ egress: [], ingress: [] });
+    this.#frame = frameOf(isLogging);
+    this.#fromHost = fromHostOf();
   }
 
   compile(cluster: Cluster): Compiled {
@@ -67,7 +65,7 @@ export class Compiler {
     if (here === from?.here && policies === from.policies && namespaces === from.namespaces) return this.#isolated;
     const subjects = subjectsOf({ here, policies, namespaces });
     if (!directions.every((direction) => areSame(subjects[direction], this.#isolated.subjects[direction])))
-      this.#isolated = isolatedOf(subjects, this.#established);
+      this.#isolated = isolatedOf(subjects);
     this.#from = { here, policies, namespaces };
     return this.#isolated;
   }
@@ -82,7 +80,7 @@ export class Compiler {
   }
 }
 
-function isolatedOf(subjects: Subjects, established: Established): Isolated {
+function isolatedOf(subjects: Subjects): Isolated {
   const denies = ({ rules }: Subject) => rules.some(({ action }) => action === "Deny");
   const closed = subjects.ingress.filter((subject) => denies(subject) || !subject.rules.includes(byDefault));
   const senders = subjects.egress.filter(denies);
@@ -91,7 +89,7 @@ function isolatedOf(subjects: Subjects, established: Established): Isolated {
   return {
     subjects,
     ruleGroup: { tables: subjectTables(subjects) },
-    hostRules: senders.length === 0 ? undefined : toHostOf(established, sendersOf),
+    hostRules: senders.length === 0 ? undefined : toHostOf(sendersOf),
     closed: new Set(ipFamilies.flatMap((family) => addressesOf(closed, family))),
     cut: [...new Set(cut.map(({ pod }) => pod.id))],
   };

@@ -25,9 +25,6 @@ import { addressOf, version } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 
-/** The treatment of established connections that a new policy forbids. */
-export type Established = "keep" | "cut";
-
 /** The nfnetlink_log group that receives a sample of the dropped packets. */
 export const dropGroup = 6783;
 
@@ -63,12 +60,20 @@ const neighbourDiscovery = [
   "mld2-listener-report",
 ];
 
+/** Established connections continue, even if a new policy forbids them. */
+const alwaysAccepted: Chain = [
+  [match("ct state", "==", ["established", "related"]), accept],
+  [match("icmpv6 type", "==", neighbourDiscovery), accept],
+  // Without its reports a pod gets no multicast that a policy allows.
+  [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
+];
+
 /**
  * `isLogging`: the kernel can log packets to programs; where it cannot it refuses such rules.
  *
  * They lead to the chains `egress_peers` and `ingress_peers`, which judge new connections of subjects (`direction-rules.ts`).
  */
-export function frameOf(established: Established, isLogging: boolean): RuleGroup {
+export function frameOf(isLogging: boolean): RuleGroup {
   const denied = (direction: Direction): readonly [string, Chain] => {
     const sample = [limitPerSecond({ packets: 20, burst: 40 }), log(direction, dropGroup, 128)];
     return [`denied_${direction}`, [...(isLogging ? [sample] : []), [counterNamed(`denied_${direction}`), drop]]];
@@ -84,7 +89,7 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
     [
       start,
       [
-        ...alwaysAccepted(established),
+        ...alwaysAccepted,
         [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         // A pod may always reach itself, also by a Service.
@@ -127,31 +132,20 @@ export function frameOf(established: Established, isLogging: boolean): RuleGroup
 }
 
 /** Judges connections to the host itself. `senders`: the addresses of pods that have a Deny rule for egress. */
-export function toHostOf(established: Established, senders: (family: IpFamily) => Table): RuleGroup {
+export function toHostOf(senders: (family: IpFamily) => Table): RuleGroup {
   const judged = ipFamilies.map((family) => [
     match(addressOf("client", family), "==", set(`${toHost}${version[family]}`)),
     goto("egress_peers"),
   ]);
   return {
     tables: ipFamilies.map((family) => [`${toHost}${version[family]}`, senders(family)] as const),
-    chains: [[toHost, [...alwaysAccepted(established), ...judged]]],
+    chains: [[toHost, [...alwaysAccepted, ...judged]]],
   };
 }
 
 /** Judges the host's connections to its own pods. */
-export function fromHostOf(established: Established): RuleGroup {
+export function fromHostOf(): RuleGroup {
   return {
-    chains: [
-      [fromHost, [[match("oifname", "!=", anyBridge), accept], ...alwaysAccepted(established), [goto("ingress")]]],
-    ],
+    chains: [[fromHost, [[match("oifname", "!=", anyBridge), accept], ...alwaysAccepted, [goto("ingress")]]]],
   };
-}
-
-function alwaysAccepted(established: Established): Chain {
-  return [
-    [match("ct state", "==", established === "keep" ? ["established", "related"] : "related"), accept],
-    [match("icmpv6 type", "==", neighbourDiscovery), accept],
-    // Without its reports a pod gets no multicast that a policy allows.
-    [match("meta l4proto", "==", "igmp"), match("ip daddr", "==", "224.0.0.0/4"), accept],
-  ];
 }

@@ -59,7 +59,7 @@ export class FeatureRouter {
     this.context = context;
     const networks = networksFeature(context);
     this.networks = networks;
-    const policyConfig = { policyEstablished: "keep", expectPolicy: false } as const;
+    const policyConfig = { expectPolicy: false } as const;
     this.policy = policyFeature(context, policyConfig, () => {}, this.#policyKernel());
     const dns = { domain, ttl: 1, listenAt: [] };
     this.names = namesFeature(context, dns, { networks, containers: undefined as never });
