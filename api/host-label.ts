@@ -15,9 +15,10 @@ export function hostLabels(hosts: Iterable<Named>): (host: Named) => string {
   };
 }
 
-/** The host in a command that root pastes into a shell. Each host chooses its own name, so an unusual one is replaced by the id. */
-export function hostArgument({ id, name }: Named): string | null {
-  return /^\w[\w.-]*$/.test(name ?? "") ? name : id;
+/** The host in a command that root pastes into a shell: its id if its name is unusual, or if another of the `hosts` has it too. */
+export function hostArgument({ id, name }: Named, hosts: readonly Named[]): string | null {
+  const isShared = hosts.some((other) => other.id !== id && other.name?.toLowerCase() === name?.toLowerCase());
+  return !isShared && /^\w[\w.-]*$/.test(name ?? "") ? name : id;
 }
 
 /** The error for a name that several hosts have. */

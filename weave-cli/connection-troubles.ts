@@ -69,7 +69,7 @@ export function agoText(ageMs: number): string {
 
 /** The command that stops the attempts to connect to a host that is permanently gone. */
 export function removalOf(connection: ConnectionView, status: StatusView): string {
-  const host = hostArgument(connection);
+  const host = hostArgument(connection, [...status.peers, ...status.ipam.owners, ...status.connections]);
   if (host && status.router.mesh === "closed") return `weave host rm ${host} (on an admin)`;
   if (host && (ownsAddresses(connection, status) || !isTarget(connection, status))) return `weave host rm ${host}`;
   return `weave connect --remove ${connection.remote}`;

@@ -184,13 +184,15 @@ function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "net
 const states = ["admin", "member", "ejected"];
 
 /**
- * A hostile host can call itself anything, so names that an admin signed come first, of hosts in the `expected` states.
+ * Among the hosts in the `expected` states. A host may call itself otherwise than its admission does; both names count.
  * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
  */
 function hostCalled(parts: MembersOperations, text: string, expected: readonly string[]): NamedPeer {
   const { hosts } = parts.status();
   const exact = hosts.filter(({ peer, id }) => peer === text || id === text);
-  const found = exact.length > 0 ? exact : hosts.filter((host) => host.name === text && expected.includes(host.state));
+  const declared = new Set(parts.known().flatMap(({ peer, name }) => (name === text ? peer : [])));
+  const isCalled = ({ peer, name }: NamedPeer) => name === text || declared.has(peer);
+  const found = exact.length > 0 ? exact : hosts.filter((host) => isCalled(host) && expected.includes(host.state));
   if (found.length > 1)
     throw ambiguousHost(
       text,

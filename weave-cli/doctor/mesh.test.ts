@@ -75,6 +75,8 @@ test("the remedy for a host that is gone is the command that ends the warning", 
   expect(remedies("open", { targets, ipam: { owners: [{ id: "02:h4" }] } })).toEqual(["weave host rm h4"]);
   expect(remedies("open", { targets })).toEqual(["weave connect --remove 10.0.0.4"]);
   expect(remedies("open", {})).toEqual([]);
+  const replacement = { id: "02:new", name: "h4", reachable: true, connections: [] };
+  expect(remedies("closed", { peers: [replacement] })).toEqual(["weave host rm 02:h4 (on an admin)"]);
   const hostile = [connection({ state: "retrying", name: "h4; reboot" })];
   expect(remedies("closed", { connections: hostile })).toEqual(["weave host rm 02:h4 (on an admin)"]);
   // A host that others reach is not gone.

@@ -118,11 +118,11 @@ function notExposed({ from, to: { host, isHost, addresses } }: Connection): stri
   return `${host.name} accepts no connections from the mesh. To allow them, run weave expose there`;
 }
 
-function unusableRoute({ from, route, port, controlPort }: Connection): string | undefined {
+function unusableRoute({ from, route, port, controlPort, members }: Connection): string | undefined {
   if (route === undefined) return undefined;
   const { network, host, state, conflict } = route;
   if (state === "unapproved")
-    return `the route to ${network} is not approved. On an admin, run weave route approve ${network} ${hostArgument(host)}`;
+    return `the route to ${network} is not approved. On an admin, run weave route approve ${network} ${hostArgument(host, members)}`;
   if (state === "down") return `${host.name}, the gateway to ${network}, does not answer`;
   if (conflict !== null && from.isHost && from.host?.state === "self")
     return `${from.text} does not use the route to ${network}, because its own network ${conflict} overlaps it`;
