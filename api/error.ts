@@ -87,6 +87,8 @@ export type RouterErrorCode =
   | "SHARED_VALUE_REFUSED"
   /** Admins are dismissed first, with the recovery phrase. */
   | "HOST_IS_ADMIN"
+  /** Another member has this name, in upper or lower case. */
+  | "HOST_NAME_TAKEN"
   /** A host cannot eject or dismiss itself. */
   | "HOST_IS_SELF"
   /** This admin has reached its limit of invitations or admissions. */
@@ -191,6 +193,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   MESH_WITHOUT_ADMINS: 409,
   NOT_AN_ADMIN: 403,
   HOST_IS_ADMIN: 409,
+  HOST_NAME_TAKEN: 409,
   HOST_IS_SELF: 409,
   ADMIN_FULL: 409,
   NETWORK_LIMIT_REACHED: 409,

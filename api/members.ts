@@ -109,6 +109,8 @@ export const EjectRequest = v.object({
 
 export const AdmitRequest = v.object({ peer });
 
+export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters, digits, - _ .") });
+
 export const RecoverRequest = v.object({
   phrase: about(word, "The 12 words of the recovery phrase."),
   dismiss: v.optional(about(listOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."), []),

@@ -297,6 +297,27 @@ paths:
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, EJECTED_BY_ANOTHER, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/members/rename:
+    post:
+      summary: Give a host another name
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+                name: {type: string, minLength: 1, maxLength: 4096, description: "1 to 63 letters, digits, - _ ."}
+              required: [peer, name]
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
+        default:
+          description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, HOST_NAME_TAKEN, ADMIN_FULL
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/eject:
     post:
       summary: "Eject a host: all members refuse it, and remove its names and labels"

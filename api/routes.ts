@@ -35,6 +35,7 @@ import {
   MembersView,
   RecoverRequest,
   RecoveryKey,
+  RenameRequest,
 } from "./members.ts";
 import { EventView, FlowsView, MapLinkView, MapView } from "./mesh-map.ts";
 import { MulticastView } from "./multicast.ts";
@@ -167,6 +168,12 @@ export const routes = {
     request: AdmitRequest,
     answer: done,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMIN_FULL"],
+  },
+  "POST /v1/members/rename": {
+    summary: "Give a host another name",
+    request: RenameRequest,
+    answer: done,
+    errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS", "HOST_NAME_TAKEN", "ADMIN_FULL"],
   },
   "POST /v1/members/eject": {
     summary: "Eject a host: all members refuse it, and remove its names and labels",

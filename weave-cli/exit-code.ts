@@ -46,6 +46,7 @@ const kindOfCode: Readonly<Record<KnownCode, ExitKind>> = {
   MESH_WITHOUT_ADMINS: "refused",
   NOT_AN_ADMIN: "refused",
   HOST_IS_ADMIN: "refused",
+  HOST_NAME_TAKEN: "refused",
   HOST_IS_SELF: "refused",
   ADMIN_FULL: "refused",
   SHARED_VALUES_FULL: "refused",

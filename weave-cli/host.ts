@@ -20,6 +20,11 @@ export async function list({ json = false }: { readonly json?: boolean }): Promi
   });
 }
 
+export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {
+  await new WeaveClient().call("POST /v1/members/rename", { peer: host, name });
+  print({ json }, { host, name }, () => `${host} is now called ${name}`);
+}
+
 export interface RemoveOptions extends EjectOptions {
   readonly force?: boolean;
 }

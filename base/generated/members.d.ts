@@ -77,6 +77,7 @@ export namespace members {
         invitation: Uint8Array;
         terms?: (members.Terms.$Properties|null);
         keepsToken: boolean;
+        renames: number;
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -92,6 +93,7 @@ export namespace members {
             invitation?: (Uint8Array|null);
             terms?: (members.Terms.$Properties|null);
             keepsToken?: (boolean|null);
+            renames?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;

@@ -265,6 +265,7 @@ export const members = $root.members = (() => {
         Host.prototype.invitation = $util.newBuffer([]);
         Host.prototype.terms = null;
         Host.prototype.keepsToken = false;
+        Host.prototype.renames = 0;
 
         Host.encode = function (message, writer, _depth) {
             if (!writer)
@@ -289,6 +290,8 @@ export const members = $root.members = (() => {
                 $root.members.Terms.encode(message.terms, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.keepsToken != null && $Object.hasOwnProperty.call(message, "keepsToken") && message.keepsToken !== false)
                 writer.uint32(64).bool(message.keepsToken);
+            if (message.renames != null && $Object.hasOwnProperty.call(message, "renames") && message.renames !== 0)
+                writer.uint32(72).uint32(message.renames);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -389,6 +392,15 @@ export const members = $root.members = (() => {
                             message.keepsToken = value;
                         else
                             delete message.keepsToken;
+                        continue;
+                    }
+                case 9: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.renames = value;
+                        else
+                            delete message.renames;
                         continue;
                     }
                 }

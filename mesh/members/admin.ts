@@ -1,10 +1,12 @@
 /** The actions of an admin, and of a user with the recovery phrase. Each one checks its request and signs statements. */
+
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
 import type { ClosedMesh } from "./closed-mesh.ts";
 import type { AdmissionRequest } from "./credentials.ts";
+import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
 import { type AdminRequest, done, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
@@ -21,6 +23,7 @@ import {
   type InvitationsChange,
   type InvitationsStatement,
   invitationsMax,
+  renamesMax,
   type Statement,
 } from "./statement.ts";
 import { formerMembersOf, releaseSeconds, successionOf } from "./succession.ts";
@@ -61,7 +64,7 @@ export class Admin {
           "this host is not an admin. In Kubernetes, run `kubectl delete node NAME` to eject a host",
         );
       }
-      const names = this.#membership.admins().map(({ value }) => value.name);
+      const names = this.#membership.admins().map(({ value }) => this.#membership.nameOf(value.peer));
       return refused("NOT_AN_ADMIN", `this host is not an admin: run the command on ${names.join(" or ") || "one"}`);
     }
     switch (request.kind) {
@@ -73,6 +76,8 @@ export class Admin {
         return this.#eject(request);
       case "admit":
         return this.#admit(request);
+      case "rename":
+        return this.#rename(request);
     }
   }
 
@@ -86,8 +91,8 @@ export class Admin {
     const { present, seconds } = this.#context;
     const others = before.appointments().flatMap(({ value }) => (value.peer === this.#self ? [] : value));
     // Hosts accept address tokens only from keys that are or were admins.
-    const dismissals = others.map(({ peer, name }) => appointmentOf(peer, name, true, seconds));
-    this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
+    const dismissals = others.map(({ peer }) => appointmentOf(peer, before.nameOf(peer), true, seconds));
+    this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment(before)]);
     const dismissed = new Set(others.map(({ peer }) => peer));
     const succession = successionOf(before, { self: this.#self, dismissed, present, seconds });
     this.#sign([...formerMembersOf(before, seconds), ...succession].filter(({ peer }) => peer !== this.#self));
@@ -103,7 +108,8 @@ export class Admin {
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     // In one write: after a crash between two, the invitation would admit another host.
     const used = endsWithUse(invitation) ? [this.#invitationsWith(without(invitation.key))] : [];
-    this.#sign([{ ...admissionOf(request, seconds), invitation: invitation.key, terms: invitation.terms }, ...used]);
+    const host = { peer: request.peer, name: this.#membership.freeNameFor(request.peer, request.name) };
+    this.#sign([{ ...admissionOf(host, seconds), invitation: invitation.key, terms: invitation.terms }, ...used]);
   }
 
   /** Ejects ephemeral hosts that are gone. Their invitations stay valid. */
@@ -156,11 +162,33 @@ export class Admin {
   #admit(host: NamedPeer): MembersReply {
     if (this.#membership.isMember(host.peer)) return done;
     if (this.#isFull() && this.#membership.standingOf(host.peer).state === "unknown") return full;
-    this.#sign([this.#statementOf(host)]);
+    // A host that returns may have lost its name. A new key belongs to a Node of Kubernetes, which must have the Node's name
+    // even while its former key is a member.
+    const statement = this.#statementOf(host);
+    const isKnown = this.#membership.wasMember(host.peer);
+    this.#sign([isKnown ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name)) : statement]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
     if (!ejection || this.#membership.isMember(host.peer)) return done;
     const admin = this.#membership.nameOf(ejection.author);
     return refused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.name}: run the command there too`);
+  }
+
+  #rename({ peer, name }: NamedPeer): MembersReply {
+    const naming = this.#membership.namingOf(peer);
+    if (!this.#membership.isMember(peer))
+      return refused("PEER_UNKNOWN", `cannot rename ${naming.name || "this host"}: it is not a member`);
+    if (!isHostName(name))
+      return refused(
+        "API_REQUEST_INVALID",
+        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, - _ .`,
+      );
+    if (this.#membership.freeNameFor(peer, name) !== name)
+      return refused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
+    // Our statement may be an ejection that an appointment hides. It must stay one.
+    const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
+    if (!own && this.#isFull()) return full;
+    this.#sign([renamed({ ...(own?.statement.value ?? this.#statementOf({ peer, name })), ...naming }, name)]);
+    return done;
   }
 
   #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
@@ -181,9 +209,10 @@ export class Admin {
       : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
   }
 
-  /** Another admission of a host, on the terms that it had. */
+  /** Another admission of a host, with the name and the terms that it had. */
   #statementOf(host: NamedPeer): HostStatement {
-    return { ...admissionOf(host, this.#context.seconds), ...this.#membership.originOf(host.peer) };
+    const naming = this.#membership.wasMember(host.peer) && this.#membership.namingOf(host.peer);
+    return { ...admissionOf(host, this.#context.seconds), ...this.#membership.originOf(host.peer), ...naming };
   }
 
   #ejectionOf(host: NamedPeer, afterSeconds: number, keepsToken: boolean): HostStatement {
@@ -226,8 +255,14 @@ export class Admin {
     return this.#context.mesh.records.usage(this.#self).records >= admissionsMax;
   }
 
-  #ownAppointment(): Statement {
-    return appointmentOf(this.#self, this.#context.name, false, this.#context.seconds);
+  #ownAppointment(known = this.#membership): Statement {
+    const name = known.nameOf(this.#self) || this.#context.name;
+    return appointmentOf(
+      this.#self,
+      known.isMember(this.#self) ? name : known.freeNameFor(this.#self, name),
+      false,
+      this.#context.seconds,
+    );
   }
 
   #invitationsWith(change: InvitationsChange, cancelled: readonly Invitation[] = []): InvitationsStatement {
@@ -244,6 +279,11 @@ const full = refused(
   "ADMIN_FULL",
   `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave recover`,
 );
+
+function renamed(statement: HostStatement, name: string): HostStatement {
+  if (name === statement.name) return statement;
+  return { ...statement, name, renames: Math.min(statement.renames + 1, renamesMax) };
+}
 
 function without(key: PeerKey): InvitationsChange {
   return (open) => open.filter((one) => one.key !== key);

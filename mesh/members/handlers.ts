@@ -95,6 +95,10 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       await parts.request({ kind: "admit", ...hostCalled(parts, peer, ["ejected"]) });
       return done;
     },
+    "POST /v1/members/rename": async ({ peer, name }) => {
+      await parts.request({ kind: "rename", peer: parts.peerKeyOf(peer), name });
+      return done;
+    },
     "POST /v1/members/eject": async ({ peer, releaseSeconds, keepToken: keepsToken }) => {
       await parts.request({
         kind: "eject",

@@ -9,6 +9,7 @@ import type { Terms } from "./terms.ts";
 
 export interface MembersOptions {
   readonly identity: Identity;
+  /** The name that this host asks for at its first admission. */
   readonly name: string;
   /** Founds a closed mesh with this recovery key, unless this host is in a closed mesh already. */
   readonly found?: Identity | undefined;
@@ -46,6 +47,8 @@ export type AdminRequest =
   | ({ readonly kind: "eject"; readonly releaseSeconds: number; readonly keepsToken?: boolean } & NamedPeer)
   /** Takes back an ejection by this host, or admits a host without an invitation. */
   | ({ readonly kind: "admit" } & NamedPeer)
+  /** Gives a member another name. */
+  | ({ readonly kind: "rename" } & NamedPeer)
   /** Makes this host an admin, and dismisses others. All hosts keep the state that this host knows. */
   | { readonly kind: "recover"; readonly recoveryKey: Identity; readonly dismiss: readonly PeerKey[] };
 

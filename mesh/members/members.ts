@@ -115,6 +115,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh?.membership.wasMember(peer) ?? true;
   }
 
+  /** The signed name of a present or former member. This host has the name that it asks for until it is admitted. */
+  nameOf(peer: PeerKey): string {
+    const name = this.#mesh?.membership.nameOf(peer) || this.#next?.mesh.membership.nameOf(peer);
+    return name || (peer === this.#self ? this.#options.name : "");
+  }
+
   /** An ejected host keeps its terms. */
   termsOf(peer: PeerKey): Terms {
     const isOfNext = this.#next?.mesh.membership.isMember(peer) === true && !this.#mesh?.membership.isMember(peer);
@@ -157,7 +163,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** The text for the refusal `invitation-expired`. */
   expiryText(credentials: Uint8Array): string | undefined {
-    return this.#mesh && expiryText(this.#mesh, credentials, this.#options.name, this.#seconds());
+    return this.#mesh && expiryText(this.#mesh, credentials, this.nameOf(this.#self), this.#seconds());
   }
 
   refusalProof(peer: PeerKey, credentials: Uint8Array = none): Uint8Array {

@@ -5,8 +5,10 @@
  * A host is a member if it is an admin, or if an admin admitted it and no admin ejects it. The recovery key alone
  * appoints and dismisses admins. Statements of a dismissed admin are ignored.
  */
+
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
+import { freeName } from "./host-name.ts";
 import {
   type AdminStatement,
   endsWithUse,
@@ -138,10 +140,32 @@ export class Membership {
     };
   }
 
-  /** The name that an admin signed; empty: unknown. */
+  /** The signed name; empty: unknown. */
   nameOf(peer: PeerKey): string {
-    const statement = (this.standingOf(peer).proof.at(-1) ?? this.#statements.get(peer)?.[0])?.value;
-    return statement && statement.kind !== "invitations" ? statement.name : "";
+    return this.namingOf(peer).name;
+  }
+
+  /**
+   * The newest name, which the next statement about a host must repeat. Names that only dismissed admins signed count if there
+   * is no other one.
+   */
+  namingOf(peer: PeerKey): Pick<HostStatement, "name" | "renames"> {
+    const appointment = this.#appointments.get(peer);
+    const records = [...(this.#statements.get(peer) ?? []), ...(appointment ? [appointment] : [])];
+    const counts = ({ author }: MemberRecord) => Number(this.isAdmin(author) || !this.wasAdmin(author));
+    const renamesIn = ({ value }: MemberRecord) => (value.kind === "host" ? value.renames : 0);
+    const [newest] = records.toSorted(
+      (a, b) =>
+        counts(b) - counts(a) || renamesIn(b) - renamesIn(a) || b.version - a.version || (a.author < b.author ? -1 : 1),
+    );
+    return { name: newest?.value.name ?? "", renames: newest ? renamesIn(newest) : 0 };
+  }
+
+  /** `wanted`, or a similar name if another member has it. O(hosts). */
+  freeNameFor(peer: PeerKey, wanted: string): string {
+    const others = [...this.hosts()].filter((other) => other !== peer && this.isMember(other));
+    const taken = new Set(others.map((other) => this.nameOf(other).toLowerCase()));
+    return freeName(wanted, (name) => taken.has(name));
   }
 
   /** The statements of current admins, each with the admin's appointment. */

@@ -29,6 +29,8 @@ export interface HostStatement {
   readonly peer: PeerKey;
   readonly ejected: boolean;
   readonly name: string;
+  /** How often the host was renamed. It orders the names that several admins signed, whatever their clocks show. */
+  readonly renames: number;
   readonly at: number;
   /** For an ejected host: how long its addresses rest (grace-periods.ts). */
   readonly releaseSeconds: number;
@@ -59,6 +61,8 @@ export type Statement = AdminStatement | HostStatement | InvitationsStatement;
 
 export const membersKindName = "member";
 export const hostNameBytesMax = 63;
+/** At this count the later of two names holds. */
+export const renamesMax = 0xffff_ffff;
 export const invitationsMax = 1_024;
 /** Dismissed ones too. */
 export const adminsMax = 256;
@@ -98,6 +102,7 @@ export function admissionOf({ peer, name }: Pick<HostStatement, "peer" | "name">
     peer,
     ejected: false,
     name,
+    renames: 0,
     at,
     releaseSeconds: 0,
     invitation: undefined,
@@ -155,7 +160,7 @@ function statementOut(statement: Statement): wire.Statement.$Properties {
       return { admin: { key: keyBytes(peer), dismissed, name: printable(name, hostNameBytesMax), at } };
     }
     case "host": {
-      const { peer, ejected, name, at, releaseSeconds, invitation, keepsToken } = statement;
+      const { peer, ejected, name, renames, at, releaseSeconds, invitation, keepsToken } = statement;
       const cameBy = invitation === undefined ? {} : { invitation: keyBytes(invitation) };
       const terms = termsOut(statement.terms);
       return {
@@ -168,6 +173,7 @@ function statementOut(statement: Statement): wire.Statement.$Properties {
           ...cameBy,
           terms,
           ...(keepsToken && { keepsToken }),
+          ...(renames > 0 && { renames }),
         },
       };
     }
@@ -201,6 +207,7 @@ export function decodeStatement(bytes: Uint8Array): Result<Statement> {
       peer: peerKeyOf(host.key),
       ejected: host.ejected ?? false,
       name,
+      renames: host.renames ?? 0,
       at: host.at ?? 0,
       releaseSeconds: host.releaseSeconds ?? 0,
       invitation: host.invitation?.length === 32 ? peerKeyOf(host.invitation) : undefined,

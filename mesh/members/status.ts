@@ -28,7 +28,7 @@ function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): Host
   const { state, proof, terms } = membership.standingOf(peer);
   const record = proof.at(-1);
   if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
-  const { name, at } = record.value;
+  const [name, { at }] = [membership.nameOf(peer), record.value];
   const id = hostIdOf(crypto, keyBytes(peer));
   const invitation = record.value.kind === "host" ? record.value.invitation : undefined;
   return { peer, id, name, state, at, by: state === "admin" ? undefined : record.author, invitation, terms };

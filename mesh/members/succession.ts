@@ -35,7 +35,12 @@ export function successionOf(
     const statement = record.value.kind === "admin" ? admissionOf(record.value, seconds) : record.value;
     const grace = statement.ejected && dismissed.has(record.author) ? releaseSeconds : statement.releaseSeconds;
     const isCertain = peer === self || present.has(peer) || statements.some(({ author }) => !dismissed.has(author));
-    (isCertain ? certain : inherited).push({ ...statement, releaseSeconds: grace, ...membership.originOf(peer) });
+    (isCertain ? certain : inherited).push({
+      ...statement,
+      releaseSeconds: grace,
+      ...membership.originOf(peer),
+      ...membership.namingOf(peer),
+    });
   }
   const membersFirst = inherited.toSorted((a, b) => Number(a.ejected) - Number(b.ejected));
   return [...certain, ...membersFirst.slice(0, inheritedMax)];

@@ -20,6 +20,7 @@ import type { NamesOptions } from "../../features/dns/host-names.ts";
 import { nameOf } from "../../features/dns/registration.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
+import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
 import type { IpamInit } from "../core-types.ts";
 import { readProxy } from "./proxy.ts";
@@ -340,8 +341,8 @@ function checkRelay(setting: Setting): number | undefined {
 }
 
 function checkName(setting: Setting | undefined, hostName: string): string {
-  if (setting === undefined) return hostName.replace(/[^A-Za-z0-9_.-]/g, "-").slice(0, 63) || "host";
-  if (/^[A-Za-z0-9_.-]{1,63}$/.test(setting.value)) return setting.value;
+  if (setting === undefined) return asHostName(hostName);
+  if (isHostName(setting.value)) return setting.value;
   throw invalidSetting(
     setting.source,
     `${JSON.stringify(setting.value)} is not valid. Use 1 to 63 letters, digits, - _ .`,

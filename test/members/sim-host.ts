@@ -28,7 +28,7 @@ export class SimHost {
     const seed = new Uint8Array(32).fill(1);
     new DataView(seed.buffer).setUint32(0, number);
     this.identity = identityOf(crypto, seed);
-    this.name = `h${number}`;
+    this.name = options.name ?? `h${number}`;
     this.options = options;
     this.#send = send;
     this.members = this.#launched();

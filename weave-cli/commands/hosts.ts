@@ -6,7 +6,7 @@ import { command } from "./command.ts";
 export function addCommands(program: Command): void {
   const host = command(program, {
     usage: "host",
-    summary: "List and remove the hosts of the mesh",
+    summary: "List, rename and remove the hosts of the mesh",
     details: "To add a host, use weave invite.",
     examples: [
       ["host ls", ""],
@@ -20,6 +20,16 @@ export function addCommands(program: Command): void {
     details: "weave status shows how this host reaches them.",
     examples: [["host ls", ""]],
   }).action(async (options: { json?: boolean }) => (await import("../host.ts")).list(options));
+
+  command(host, {
+    usage: "rename <host> <name>",
+    summary: "Give a host another name",
+    details:
+      "HOST is a name, or an id from weave host ls. Run it on an admin. All hosts show the new name, and a DNS name that weave expose gave the host follows it.",
+    examples: [["host rename ubuntu-2 office", ""]],
+  }).action(async (peer: string, name: string, options: { json?: boolean }) =>
+    (await import("../host.ts")).rename(peer, name, options),
+  );
 
   command(host, {
     usage: "rm <hosts...>",

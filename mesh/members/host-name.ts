@@ -1,0 +1,26 @@
+/** The rules for the name of a host, which is signed with its admission (docs/decisions/0106-one-signed-name.md). */
+import { hostNameBytesMax } from "./statement.ts";
+
+/** 1 to 63 letters, digits, - _ . */
+export function isHostName(text: string): boolean {
+  return /^[\w.-]+$/.test(text) && text.length <= hostNameBytesMax;
+}
+
+/** The valid name that is closest to a machine's host name, or to any other text. */
+export function asHostName(text: string): string {
+  return text.replace(/[^\w.-]/g, "-").slice(0, hostNameBytesMax) || "host";
+}
+
+/**
+ * The first of `wanted`, `wanted-2`, `wanted-3`, ... that is free, as a valid name. Names are compared without case, as DNS
+ * does, so `isTaken` gets them in lower case.
+ */
+export function freeName(wanted: string, isTaken: (lowerCase: string) => boolean): string {
+  const base = asHostName(wanted);
+  let name = base;
+  for (let number = 2; isTaken(name.toLowerCase()); number++) {
+    const suffix = `-${number}`;
+    name = base.slice(0, hostNameBytesMax - suffix.length) + suffix;
+  }
+  return name;
+}
