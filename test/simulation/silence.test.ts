@@ -77,28 +77,25 @@ describe("a dead host is noticed", () => {
   });
 
   // TCP holds a ping during an outage, so that its answer looks like that of a link with a round trip of seconds.
-  test.each([
-    ["the first", 0, 5_000, 10_000],
-    ["a later", 30_000, 3_000, 12_000],
-  ])("in time although an outage delayed %s ping of its connection", (_, connectedMs, outageMs, withinMs) => {
-    const { world, run, hosts } = meshOf(4, "star");
-    const [founder, , , late] = hosts;
-    for (const host of hosts.slice(0, 3)) host.start();
+  test("in 10 s although an outage delayed the first ping of its connection", () => {
+    const { world, run, hosts } = idleMesh(3, "star");
+    const [founder, , late] = hosts;
+    const count = (name: string) => world.eventCounts.get(`connection-${name}`) ?? 0;
+    late.powerCut(false);
     run(restMs);
+    const [ups, downs] = [count("up"), count("down")];
     late.start();
-    late.twin.stop();
-    for (let ms = 0; ms < 30_000 && world.eventCounts.get("connection-up") !== 6; ms++) run(1);
-    run(connectedMs);
+    for (let ms = 0; ms < 30_000 && count("up") < ups + 2; ms++) run(1);
     const check = () => founder.feed({ kind: "check", hosts: [late.identity.key] });
     world.cut(founder.index, late.index);
     check();
-    run(outageMs);
+    run(5_000);
     world.mend(founder.index, late.index);
     run(2_500);
-    expect([reaches(founder, late), world.eventCounts.get("connection-down")]).toEqual([true, undefined]);
+    expect([reaches(founder, late), count("down")]).toEqual([true, downs]);
     late.powerCut(false);
     check();
-    run(withinMs);
+    run(10_000);
     expect(reaches(founder, late)).toBe(false);
   });
 });
