@@ -63,13 +63,13 @@ test("without nftables, doctor names it and not each of its parts", async () => 
 
 test("launch names all required options at once, and changes nothing", async () => {
   using _removed = remove(required);
-  const { stderr } = await weave(9, "launch", "--open");
+  const { stderr } = await weave(9, "launch");
   expect(lacking(stderr)).toEqual(Object.values(required));
   expect((await run("sh", ["-c", "ip link; nft list tables"])).stdout).not.toContain("weave");
 });
 
 test("without all optional modules, launch names each loss and containers talk", async () => {
-  const { stderr } = await weave(0, "launch", "--open");
+  const { stderr } = await weave(0, "launch");
   expect(lacking(stderr)).toEqual(Object.values(optional));
   expect(stderr).toContain("CONFIG_VXLAN (module vxlan), so there is no fast path");
   // With --foreground, the log is all that a user sees.

@@ -1,13 +1,12 @@
 /**
  * No address is ever assigned twice: not by two sides of a partition, not after an old copy of a state directory was
  * restored, not when the addresses of dead hosts are reclaimed. A lab of 4 hosts with a small range, so that hosts have
- * to ask each other for space; and first boots of 2 hosts without any flag.
+ * to ask each other for space; and first boots of 2 hosts with `--open`.
  */
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { ContainerView } from "../../api/containers.ts";
-import type { RunResult } from "../../host/run.ts";
 import { buildLab } from "../../weave-cli/lab/build.ts";
 import { labDown } from "../../weave-cli/lab/down.ts";
 import { labRun } from "../../weave-cli/lab/exec.ts";
@@ -49,8 +48,6 @@ const mesh = meshLab({
 });
 const hosts = ["h1", "h2", "h3", "h4"];
 let lab: Lab;
-/** Under way between two tests. */
-let withoutMajority: Promise<RunResult> | undefined;
 
 beforeAll(async () => {
   lab = await readLab(mesh.name);
@@ -141,47 +138,26 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
     }
   });
 
-  test("rmpeer is refused for a living host, and takes over from a dead one", async () => {
-    expect(await weave("h1", "rmpeer", "h4")).toMatchObject({
-      status: 5,
-      stderr: expect.stringMatching(/IPAM_PEER_SEEN/),
-    });
-    expect(await weave("h1", "rmpeer", "h1")).toMatchObject({
-      status: 5,
-      stderr: expect.stringMatching(/weave reset/),
-    });
-    expect(await weave("h1", "rmpeer", "unknown")).toMatchObject({
+  test("the admin takes over the addresses of a dead host", async () => {
+    expect(await weave("h1", "host", "rm", "unknown")).toMatchObject({
       status: 4,
       stderr: expect.stringMatching(/PEER_UNKNOWN/),
     });
-
-    const before = await share("h1", "h4");
+    const [own, before] = [await share("h1", "h1"), await share("h1", "h4")];
     expect(before).toBeGreaterThan(0);
     await labKill(mesh.name, "h4", "host");
-    const removed = await until(
-      async () => {
-        const { status, stdout } = await weave("h1", "rmpeer", "h4", "--json");
-        return status === 0 && (JSON.parse(stdout) as { peer: string; takenOver: number }[]);
-      },
-      { what: "the others to miss h4", timeoutMs: patienceMs, everyMs: 500 },
-    );
-    expect(removed).toEqual([{ peer: "h4", takenOver: before }]);
+    expect(await weave("h2", "host", "rm", "--now", "h4")).toMatchObject({
+      status: 5,
+      stderr: expect.stringMatching(/NOT_AN_ADMIN/),
+    });
+    expect(await weave("h1", "host", "rm", "--now", "h4")).toMatchObject({ status: 0 });
+    await expect.poll(() => share("h1", "h1"), { timeout: patienceMs }).toBe(own + before);
     await agreement(lab, ["h1", "h2", "h3"]);
     expect(await share("h2", "h4")).toBe(0);
     // h4 is still a target of the others, and doctor shows the remedy.
     const remedies = async () => (await weave("h2", "doctor")).stdout.match(/(?<=gone for good: ).*/g) ?? [];
     await follow(mesh, "h2", (await remedies()).join("\n"));
     expect(await remedies()).toEqual([]);
-
-    // h1 is the only one left of three, so no majority can confirm the removal. That takes 15 s, so the next tests run meanwhile.
-    await Promise.all(["h2", "h3"].map((host) => weave(host, "stop")));
-    withoutMajority = until(
-      async () => {
-        const refused = await weave("h1", "rmpeer", "h3");
-        return !refused.stderr.includes("IPAM_PEER_SEEN") && refused;
-      },
-      { what: "h1 to miss h3", timeoutMs: patienceMs, everyMs: 500 },
-    );
   });
 });
 
@@ -193,7 +169,7 @@ async function established(client: ReturnType<typeof clientOf>): Promise<number>
   return connections.filter(({ state }) => state === "established").length;
 }
 
-describe("first boot without flags", () => {
+describe("first boot with --open", () => {
   const name = `t${process.pid}-boot`;
   const inside = (host: string, ...args: string[]) =>
     labRun({ lab: name, member: host, command: "weave", args }, { timeoutMs: patienceMs });
@@ -234,13 +210,4 @@ describe("first boot without flags", () => {
     expect(ping).toMatchObject({ status: 0 });
     for (const host of ["h2", "h1"]) expect(await inside(host, "reset", "--force")).toMatchObject({ status: 0 });
   });
-});
-
-test("rmpeer without a majority is refused, and done by force with a warning", async () => {
-  const refused = await withoutMajority;
-  expect(refused).toMatchObject({ status: 5, stderr: expect.stringMatching(/IPAM_NO_MAJORITY/) });
-  const forced = await weave("h1", "rmpeer", "--force", "h3");
-  expect(forced).toMatchObject({ status: 0, stdout: expect.stringMatching(/^took over \d+ addresses of h3/) });
-  expect(forced.stderr).toMatch(/h3 is alive, two containers may get the same of its \d+ addresses/);
-  expect(await share("h1", "h3")).toBe(0);
 });

@@ -12,8 +12,9 @@ import { run } from "../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
+import { approveRoute } from "./admin.ts";
 import { addressOf, netnsOf } from "./fast-path-lab.ts";
-import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
+import { type LabProgram, type MeshLab, meshLab, programOf, trustedUnderlay, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteOf } from "./site.ts";
 import { unpacked } from "./unpacked.ts";
 
@@ -67,6 +68,7 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
       await site.connect(host);
       await lab.ok(host, "ip", "route", "add", network, "via", machine);
       await lab.ok(host, "sh", "-c", block("weave route add"));
+      await approveRoute(lab, host, network);
       await runScript(host);
       await startBird(
         host,
@@ -177,7 +179,7 @@ describe("a bridged mesh behind two hosts", () => {
 });
 
 describe("each host of a routed mesh with its own blocks", () => {
-  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
+  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed", trustedUnderlay] });
   const upstream = upstreamOf(lab, ["h1", "h2"]);
 
   test("sends packets directly to each container's host, also after an address moved", async () => {

@@ -10,7 +10,7 @@ import { launchArguments } from "../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 2, encrypt: true });
+const lab = meshLab({ hosts: 2 });
 /** A router that starts and a handshake, on a machine that is busy with other labs. */
 const patienceMs = 60_000;
 const best = readHardwareAes() ? "aes-256-gcm" : "chacha20-poly1305";

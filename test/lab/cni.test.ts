@@ -279,17 +279,13 @@ describe("STATUS", () => {
     await until(async () => (await status()).status === 0, { what: "the router to notice" });
   });
 
-  // The last one: h1 is alone then. h2 would dial it again, and bring it the ring.
-  test("is 50 while the first ring waits for other hosts", async () => {
+  // The last one: h1 has left the mesh then.
+  test("is 50 while the host waits to join its mesh", async () => {
     await labKill(lab.name, "h2", "router");
+    const { token } = await lab.json<{ token: string }>("h1", "invite", "--address=10.99.0.2");
     await lab.ok("h1", "weave", "reset", "--force");
-    lab.start("h1", "weave", "launch", "--open", "--foreground", "--ipalloc-init=consensus=3");
-    const of = { container: "early", netns: (await newPod()).path, config: network() };
-    await until(async () => (await status()).status === 0, { what: "the router" });
-    const added = call({ command: "ADD", ...of, killAfterMs: 2_000 });
-    await until(async () => (await status()).status === 1, { what: "the ring to be asked for" });
+    lab.start("h1", "weave", "launch", "--foreground", `--join=${token}`);
     for (const plugin of ["weave-net", "weave-ipam"])
-      expect(await status(plugin)).toMatchObject(failed(50, /waiting for other hosts/));
-    await added;
+      await expect.poll(() => status(plugin), { timeout: 60_000 }).toMatchObject(failed(50, /has not joined its mesh/));
   });
 });

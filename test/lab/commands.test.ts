@@ -20,6 +20,7 @@ import { recordOf } from "../../weave-cli/lab/process.ts";
 import { hostNamed, type LabHost, readLab } from "../../weave-cli/lab/state.ts";
 import { isAlive } from "../../weave-cli/processes.ts";
 import { othersRemembered } from "../package/remembered.ts";
+import { invite, makeAdmin } from "./admin.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
 
@@ -30,6 +31,9 @@ let h1: LabHost;
 beforeAll(async () => {
   h1 = hostNamed(await readLab(mesh.name), "h1");
   await run("ip", ["netns", "add", blue]);
+  // The mesh outlives the reset of h1. Each launch would remind of the phrase's file.
+  await makeAdmin(mesh, "h2");
+  await mesh.ok("h1", "rm", "/var/lib/weave/recovery-phrase");
 });
 
 afterAll(() => run("ip", ["netns", "del", blue], { acceptStatus: [0, 1] }));
@@ -130,18 +134,18 @@ describe("launch", () => {
     const listener = mesh.start("h1", process.execPath, "-e", "require('net').createServer().listen(6783)");
     const isHeld = async () => (await inside("h1", "ss", "-Hltn", "sport = :6783")).stdout !== "";
     await until(isHeld, { what: "the listener" });
-    const { status, stderr } = await on("h1", "launch", "--open", "h2");
+    const { status, stderr } = await on("h1", "launch", "h2");
     expect({ status, stderr }).toEqual({ status: 9, stderr: expect.stringContaining("6783") });
     await listener.stop();
     await until(async () => !(await isHeld()), { what: "an end of it" });
     // As in a container without --privileged: no container could be attached.
     const readOnly = "mount --bind /proc/sys /proc/sys && mount -o remount,bind,ro /proc/sys";
-    const refused = await inside("h1", "unshare", "--mount", "sh", "-c", `${readOnly} && weave launch --open h2`);
+    const refused = await inside("h1", "unshare", "--mount", "sh", "-c", `${readOnly} && weave launch h2`);
     expect(refused).toMatchObject({ status: 9, stderr: expect.stringMatching(/lacks \/proc\/sys .*remount,rw/) });
   });
 
   test("two at once: one router, and the other launch is told so instead of taking it for its own", async () => {
-    const launches = await Promise.all([on("h1", "launch", "--open", "h2"), on("h1", "launch", "--open", "h2")]);
+    const launches = await Promise.all([on("h1", "launch", "h2"), on("h1", "launch", "h2")]);
     expect(launches.map(({ status, stderr }) => `${status} ${stderr}`).toSorted()).toEqual([
       "0 ",
       expect.stringMatching(/^3 .*ROUTER_ALREADY_RUNNING/),
@@ -149,17 +153,8 @@ describe("launch", () => {
     await done("stop");
   });
 
-  test("warns of a password file that every user may read, and goes on", async () => {
-    await inside("h1", "sh", "-c", "echo secret >/etc/weave/password && chmod 644 /etc/weave/password");
-    const { status, stderr } = await on("h1", "launch", "--password-file=/etc/weave/password");
-    expect({ status, stderr }).toEqual({ status: 0, stderr: expect.stringContaining("chmod o= /etc/weave/password") });
-    expect((await json<StatusView>("status")).router.warnings).toHaveLength(1);
-    await done("stop");
-    await inside("h1", "rm", "/etc/weave/password");
-  });
-
   test("a stop also ends a datapath process that hangs", async () => {
-    await done("launch", "--open", "h2");
+    await done("launch", "h2");
     await done("status", "--wait=30");
     const pid = (await json<StatusView>("status")).datapath.pid ?? expect.fail("no datapath process");
     process.kill(pid, "SIGSTOP");
@@ -168,7 +163,7 @@ describe("launch", () => {
   });
 
   test("a stop fails if it cannot end the datapath process", async () => {
-    await done("launch", "--open", "h2");
+    await done("launch", "h2");
     await done("status", "--wait=30");
     const { router, datapath } = await json<StatusView>("status");
     process.kill(router.pid, "SIGTERM");
@@ -182,8 +177,8 @@ describe("launch", () => {
   });
 
   test("returns when the router is ready, and its supervisor starts it again", async () => {
-    const launched = await json<StatusView>("launch", "--open", "h2", "--name=first");
-    expect(launched.router).toMatchObject({ name: "first", encryption: false, port: 6783, mtu: 1376 });
+    const launched = await json<StatusView>("launch", "h2", "--name=first");
+    expect(launched.router).toMatchObject({ name: "first", encryption: true, port: 6783, mtu: 1376 });
     const { router } = await json<StatusView>("status");
     expect(router.pid).toBe(launched.router.pid);
     process.kill(router.pid, "SIGKILL");
@@ -276,11 +271,11 @@ describe("status, report, logs and version", () => {
     const whole = await json<StatusView>("status");
     const text = await done("status");
     expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/12/);
-    expect(text).toMatch(/^h2 .* direct +NO /m);
-    expect(await done("host", "ls")).toMatch(new RegExp(`^first +${whole.router.id}`, "m"));
+    expect(text).toMatch(/^h2 .* direct +yes /m);
+    expect(await done("host", "ls")).toMatch(new RegExp(`^h1 +${whole.router.id} +admin`, "m"));
     const views: Readonly<Record<string, readonly string[]>> = {
       peers: ["first", "h2", "10.99.0.2"],
-      connections: ["10.99.0.2", "established", "unencrypted", "h2"],
+      connections: ["10.99.0.2", "established", "encrypted", "h2"],
       targets: ["h2"],
       ipam: ["10.32.0.0/12", "first", "h2", "% of the range"],
       gossip: ["topology", "ring", "LAG", "MISMATCHES", "QUEUE", "MERGES", "QUARANTINED", "REFUSED"],
@@ -316,7 +311,7 @@ describe("status, report, logs and version", () => {
     expect(await statusOf("h2", "stop")).toBe(0);
     await follower.printed("connection-down");
     await follower.stop();
-    expect(await statusOf("h2", "launch", "--open", "h1")).toBe(0);
+    expect(await statusOf("h2", "launch", "h1")).toBe(0);
   });
 
   test("a reader that has read enough ends what follows, and is no fault", async () => {
@@ -356,8 +351,8 @@ describe("set", () => {
     for (const wrong of ["mtu=12", "identity=keep", "state-dir=/var/lib/weave/other"])
       expect(await statusOf("h1", "set", wrong), wrong).toBe(2);
     expect((await router()).pid).toBe(pid);
-    // Only the router knows that its mesh is open.
-    const refused = await on("h1", "set", "name=third", "open=false");
+    // Only the router knows that its mesh is encrypted.
+    const refused = await on("h1", "set", "name=third", "open=true");
     expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining("previous settings") });
     expect([(await router()).name, await stored()]).toEqual(["second", text]);
 
@@ -386,12 +381,7 @@ describe("stop, launch and reset", () => {
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
 
     // The configuration file supplies the options that no flag sets.
-    await inside(
-      "h1",
-      "sh",
-      "-c",
-      "printf 'open = true\\nmtu = 1200\\nname = fromfile\\npeers = h2\\n' >/etc/weave/weave.conf",
-    );
+    await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nname = fromfile\\npeers = h2\\n' >/etc/weave/weave.conf");
     const launched = await json<StatusView>("launch", "--name=fromflag");
     expect(launched.router).toMatchObject({ id: router.id, name: "fromflag", mtu: 1200 });
     expect(launched.targets.map(({ target }) => target)).toEqual(["h2"]);
@@ -419,8 +409,21 @@ describe("stop, launch and reset", () => {
     expect(heir).toMatchObject({ self: true, share: 1 });
     expect(await json("reset", "--force")).toMatchObject({ wasRunning: false });
     // As new: another identity, and the mesh's ring.
-    const launched = await json<StatusView>("launch", "--open", "h2");
+    const launched = await mesh.json<StatusView>("h1", "join", await invite(mesh, "h2"));
     expect(launched.router).toMatchObject({ name: "h1", mtu: 1376 });
     expect((await done("attach", blue)).trim()).toMatch(/^10\.\d+\.\d+\.\d+$/);
+  });
+
+  test("a launch warns of a password file that every user may read, and goes on", async () => {
+    await on("h1", "reset", "--force");
+    await inside(
+      "h1",
+      "sh",
+      "-c",
+      "head -c 32 /dev/urandom | base64 >/etc/weave/password && chmod 644 /etc/weave/password",
+    );
+    const { status, stderr } = await on("h1", "launch", "--password-file=/etc/weave/password");
+    expect({ status, stderr }).toEqual({ status: 0, stderr: expect.stringContaining("chmod o= /etc/weave/password") });
+    expect((await json<StatusView>("status")).router.warnings).toHaveLength(1);
   });
 });

@@ -6,10 +6,10 @@
 import { expect, test } from "vitest";
 import type { DatapathView } from "../../api/status.ts";
 import { awaitCarried, pathBecomes, peerOf } from "./fast-path-lab.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 import { sendNumbered } from "./numbered-datagrams.ts";
 
-const lab = meshLab({ hosts: 3 });
+const lab = meshLab({ hosts: 3, words: [trustedUnderlay] });
 
 const isReady = async (host: string) => (await lab.exec(host, "weave", "status", "--ready")).status === 0;
 const passes = async (from: string, to: string, ...words: readonly string[]) =>

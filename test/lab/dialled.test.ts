@@ -46,7 +46,7 @@ test("a host whose NAT forwards the TCP port alone is dialled, and sends to the 
   const targets = await lab.json<{ target: string }[]>("h1", "status", "targets");
   await lab.ok("h1", "weave", "forget", ...targets.map(({ target }) => target));
   await lab.ok("h1", "weave", "stop");
-  await lab.ok("h1", "weave", "launch", "--open", "--no-discovery");
+  await lab.ok("h1", "weave", "launch", "--no-discovery");
   expect(await lab.json("h1", "status", "targets")).toEqual([]);
   await lab.ok("h2", "weave", "connect", "10.99.0.1");
   const reaches = async () => (await lab.exec("h1c1", "ping", "-c1", "-W1", lab.address("h2c1"))).status === 0;

@@ -14,7 +14,6 @@ import { unpacked } from "./unpacked.ts";
 const lab = meshLab({
   hosts: 4,
   containers: 2,
-  encrypt: true,
   words: ["--nat=h2=full-cone,h3=port-restricted,h4=symmetric"],
 });
 const hosts = ["h2", "h3", "h4"];

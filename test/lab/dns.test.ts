@@ -16,6 +16,7 @@ import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/scratch-namespace.ts";
 import { processesOf } from "../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
+import { approveName } from "./admin.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 
 const lab = meshLab({ hosts: 3 });
@@ -194,8 +195,9 @@ test("the DNS server still answers after weave hide", async () => {
 });
 
 test("a name can be looked up as weave dns ls prints it", async () => {
+  await approveName(lab, "h2", "my_app.v1.2.weave.internal");
   await lab.ok("h2", "weave", "dns-add", "192.0.2.3", "--name", "my_app.v1.2.weave.internal");
-  const isListed = async () => (await lab.ok("h1", "weave", "status", "dns")).includes("my_app.v1.2 ");
+  const isListed = async () => /^my_app\.v1\.2 .*192\.0\.2\.3/m.test(await lab.ok("h1", "weave", "status", "dns"));
   await until(isListed, { what: "the name" });
   expect(await lab.ok("h1", "weave", "dns-lookup", "my_app.v1.2")).toBe("192.0.2.3\n");
 });
@@ -258,6 +260,7 @@ test("a host finds containers through systemd-resolved without a command, also a
 
 test("names are added and taken back one by one, and fifty addresses need TCP", async () => {
   const many = Array.from({ length: 50 }, (_, at) => `192.0.2.${at}`);
+  for (const name of ["many", "*.apps"]) await approveName(lab, "h2", name);
   await lab.ok("h2", "weave", "dns-add", ...many, "--name", "many");
   await lab.ok("h2", "weave", "dns-add", "192.0.2.99", "--name", "*.apps", "--service", "http=8080");
   await lab.ok("h1", "weave", "dns-add", "192.0.2.100", "--name", "many.weave.internal");

@@ -1,6 +1,6 @@
 /**
  * `weave doctor` on a host without a router: every possible obstacle to a launch is created at once, found by its code,
- * and removed. The lab (4 hosts, no password) has two hosts behind NATs, which is not a fault although no host can dial
+ * and removed. The lab (4 hosts) has two hosts behind NATs, which is not a fault although no host can dial
  * them. Then firewalls and a VPN get in the way of packets, and the remedies that doctor prints are run.
  */
 import { join } from "node:path";
@@ -15,7 +15,7 @@ import { placeUfw } from "./ufw-host.ts";
 
 const lab = meshLab({ hosts: 4, containers: 2, words: ["--nat=h1=port-restricted,h2=symmetric-sequential"] });
 
-test("a mesh without a password is healthy, NATs or not", () => expectHealth(lab));
+test("a mesh is healthy, NATs or not", () => expectHealth(lab));
 
 test("each thing that is in a router's way is found, and gone when it is mended", async () => {
   const shell = (script: string) => lab.ok("h4", "sh", "-ec", script);
@@ -139,7 +139,7 @@ test("a first host learns of its closed port before another host tries to join, 
   const shell = shellOf("h3");
   await shell("weave reset --force");
   expect(await shell("iptables -S; ip6tables -S")).not.toMatch(/ufw6?-after.*(weave|169.254)/);
-  await shell("ufw --force reset; ufw enable; weave launch --open --port 7000");
+  await shell("ufw --force reset; ufw enable; weave launch --port 7000");
   expect(await cure(lab, "h3", "firewall-tcp-input", /from other hosts/)).toBe("ufw allow 7000");
   await using isolated = await scratchNamespace("isolated");
   const policy =

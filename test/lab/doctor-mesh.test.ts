@@ -10,7 +10,7 @@ import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { expectHealth, troublesAt } from "./doctor-ground.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 4, encrypt: true });
+const lab = meshLab({ hosts: 4 });
 const shell = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 
 /** Waits until a host finds these problems, and perhaps their consequences. */

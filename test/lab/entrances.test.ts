@@ -15,7 +15,7 @@ import { ipBatch } from "../../weave-cli/lab/ip-batch.ts";
 import { addressOf, netnsOf, peerOf } from "./fast-path-lab.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { type Device, lanLab } from "./lan-lab.ts";
-import { type LabProgram, type MeshLab, meshLab, programOf, until } from "./mesh-lab.ts";
+import { type LabProgram, type MeshLab, meshLab, programOf, trustedUnderlay, until } from "./mesh-lab.ts";
 import { carrierBecomes } from "./segments.ts";
 import { capture, macOf } from "./tap-capture.ts";
 
@@ -136,7 +136,7 @@ async function pathBecomes(lab: MeshLab, host: string, wanted: string): Promise<
 describe("a closed mesh", () => {
   // To h1, h2 has the sleeve, h3 VXLAN, h4 a relay and h5 only TCP.
   const launchFlags = ["--fast-path", "trusted=10.99.0.1/32,10.99.0.3/32"];
-  const lab = meshLab({ hosts: 5, containers: 2, encrypt: true, launchers: () => ({}), launchFlags });
+  const lab = meshLab({ hosts: 5, containers: 2, launchers: () => ({}), launchFlags });
   const lans = lanLab(lab);
   const docker = dockersBridge(lab, "h3");
   let device: Device;
@@ -351,7 +351,7 @@ describe("a closed mesh", () => {
 });
 
 describe("a routed mesh", () => {
-  const lab = meshLab({ hosts: 2, containers: 2, words: ["--flag=--mode=routed"] });
+  const lab = meshLab({ hosts: 2, containers: 2, words: ["--flag=--mode=routed", trustedUnderlay] });
   const docker = dockersBridge(lab, "h1");
 
   test("no hostile frame enters by: container, towards plain routes", async () => {

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { longestGapMs, type PingCount, type PingStream, startPing, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 3, encrypt: true });
+const lab = meshLab({ hosts: 3 });
 /** Three times the promised outage for traffic over a relay. */
 const outageMsMax = 3 * 5_000;
 

@@ -21,7 +21,7 @@ import { UnderlayCapture } from "./underlay-capture.ts";
 import { isProbe, vxlanIn } from "./vxlan-in-capture.ts";
 
 describe("an encrypted mesh whose hosts trust no underlay", () => {
-  const lab = meshLab({ hosts: 2, encrypt: true });
+  const lab = meshLab({ hosts: 2 });
 
   test("has no VXLAN, and a rule that lets none out", async () => {
     await until(async () => (await lab.exec("h1c1", "ping", "-c1", "-W1", lab.address("h2c1"))).status === 0, {
@@ -47,7 +47,6 @@ describe("an encrypted mesh of which two hosts trust each other's underlay, and 
   // The third trusts the first.
   const lab = meshLab({
     hosts: 3,
-    encrypt: true,
     words: ["--flag=--fast-path=trusted=10.99.0.1/32,10.99.0.2/32"],
   });
   afterAll(() => capture.remove());
@@ -91,7 +90,7 @@ describe("an encrypted mesh of which two hosts trust each other's underlay, and 
 });
 
 describe("a mesh whose underlay is IPv6", () => {
-  const lab = meshLab({ hosts: 2, words: ["--underlay=ipv6"] });
+  const lab = meshLab({ hosts: 2, open: true, words: ["--underlay=ipv6"] });
 
   test("has a fast path like any, which is left and taken", async () => {
     const stream = await sendNumbered(lab, "h1c1", "h2c1", { port: 7_001 });

@@ -27,7 +27,7 @@ import { sendNumbered } from "./numbered-datagrams.ts";
 type Pair = readonly [from: string, to: string];
 
 describe("a mesh without encryption", () => {
-  const lab = meshLab({ hosts: 4 });
+  const lab = meshLab({ hosts: 4, open: true });
   let port = 7_000;
 
   /** A stream that the kernel carries. */

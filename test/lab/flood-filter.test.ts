@@ -27,7 +27,7 @@ describe.each([
 ])("$mode, path $path", ({ mode, path }) => {
   const lab = meshLab({
     hosts: 2,
-    encrypt: path === "sleeve",
+    open: path === "fast",
     launchers: () => ({}),
     launchFlags: [`--flood-filter=${mode}`],
   });

@@ -9,7 +9,7 @@ import type { FlowsView, FlowView } from "../../api/mesh-map.ts";
 import type { PeerView } from "../../api/status.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { pathBecomes } from "./fast-path-lab.ts";
-import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
+import { type MeshLab, meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 
 const program = fileURLToPath(new URL("program.ts", import.meta.url));
 const datagrams = 300;
@@ -34,12 +34,12 @@ function flowTo(lab: MeshLab, host: string, address: string, port: number, isWho
 
 const ways = [
   { path: "sleeve", words: [] },
-  { path: "fast", words: [] },
-  { path: "fast", words: ["--flag=--mode=routed"] },
+  { path: "fast", words: [trustedUnderlay] },
+  { path: "fast", words: ["--flag=--mode=routed", trustedUnderlay] },
 ] as const;
 
 describe.each(ways)("by the path $path, launched with $words", ({ path, words }) => {
-  const lab = meshLab({ hosts: 2, containers: 2, encrypt: path === "sleeve", words });
+  const lab = meshLab({ hosts: 2, containers: 2, words });
 
   test.each([
     ["another host", "h2c1", ["h1", "h2"]],

@@ -7,7 +7,7 @@ import type { DatapathView, ReadyView } from "../../api/status.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 describe("a mesh of three hosts", () => {
-  const lab = meshLab({ hosts: 3, encrypt: true });
+  const lab = meshLab({ hosts: 3 });
   const ask = async <Answer>(...words: string[]) => {
     const { status, stdout } = await lab.exec("h1", "weave", ...words, "--json");
     return { status, answer: JSON.parse(stdout) as Answer };

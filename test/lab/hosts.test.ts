@@ -114,7 +114,7 @@ test("a lab that is given up while it comes up leaves nothing", async () => {
       hosts: 2,
       containers: 1,
       topology: "full",
-      encrypt: false,
+      encrypt: true,
       signal: AbortSignal.timeout(afterMs),
     });
     await expect(coming).rejects.toMatchObject({ name: "TimeoutError" });
@@ -124,7 +124,7 @@ test("a lab that is given up while it comes up leaves nothing", async () => {
 });
 
 test("a lab that does not come up says why, and is taken down again", async () => {
-  const failing = labUp({ name, hosts: 1, containers: 0, topology: "full", encrypt: false, launchFlags: ["--mtu=1"] });
+  const failing = labUp({ name, hosts: 1, containers: 0, topology: "full", encrypt: true, launchFlags: ["--mtu=1"] });
   await expect(failing).rejects.toMatchObject({ code: "LAB_NOT_READY", message: expect.stringContaining("mtu") });
   expect((await labList()).map((lab) => lab.name)).not.toContain(name);
 });

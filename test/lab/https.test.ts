@@ -10,7 +10,7 @@ import { blocksOf } from "../markdown.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { unpacked } from "./unpacked.ts";
 
-const lab = meshLab({ hosts: 5, encrypt: true, words: ["--nat=h4=port-restricted"] });
+const lab = meshLab({ hosts: 5, words: ["--nat=h4=port-restricted"] });
 const folder = mkdtempSync("/tmp/weave-https-");
 const front = "tls://mesh.example.com:443";
 const proxy = "http://robot:s3cret%40%2Fx@10.99.0.5:3128";

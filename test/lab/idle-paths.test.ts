@@ -4,9 +4,9 @@ import { beforeAll, expect, test } from "vitest";
 import { addressOf, awaitCarried, backMsMax, cut, vxlanPort } from "./fast-path-lab.ts";
 import { counting, type MeshLab, meshLab } from "./mesh-lab.ts";
 
-const vxlan = meshLab({ hosts: 3 });
-const routed = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
-const blocked = meshLab({ hosts: 2, encrypt: true, words: ["--nat=h2=udp-blocked"] });
+const vxlan = meshLab({ hosts: 3, open: true });
+const routed = meshLab({ hosts: 2, open: true, words: ["--flag=--mode=routed"] });
+const blocked = meshLab({ hosts: 2, words: ["--nat=h2=udp-blocked"] });
 const ping = (lab: MeshLab, to: string, ...flags: string[]) => lab.ok("h1c1", "ping", "-c1", ...flags, lab.address(to));
 
 beforeAll(async () => {

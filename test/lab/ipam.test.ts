@@ -1,8 +1,7 @@
 /**
  * Address management across hosts and meshes, with real routers and containers: both families for every address, also
  * for users' own and after a restart; addresses of containers that outlived their router's state; other ranges and
- * other meshes refused with the way out named at both ends; and `weave ipam`. A lab of 4 hosts; most of it is of the
- * full run.
+ * other meshes refused with the way out named at both ends; and `weave ipam`. Most of it is of the full run.
  */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,32 +11,36 @@ import type { ExplainView } from "../../api/diagnosis.ts";
 import type { ConnectionView, IpamView, StatusView } from "../../api/status.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { invite } from "./admin.ts";
+import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { pingAllPairs, stopPings } from "./ping-stream.ts";
 import { follow } from "./remedy.ts";
 
-const lab = meshLab({ hosts: 4, containers: 1 });
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 const patient = { timeoutMs: 60_000, everyMs: 300 };
 const underlayOf = (host: string) => `10.99.0.${host.slice(1)}`;
-const netnsOf = (container: string) => lab.containers().find(({ name }) => name === container)?.netns ?? "";
-const attach = async (host: string, ...addressRequests: string[]): Promise<ContainerView> =>
-  lab.json<ContainerView>(host, "attach", ...addressRequests, netnsOf(`${host}c1`));
 const withoutPrefix = (text: string | undefined) => text?.split("/")[0] ?? "";
-const ipamOf = (host: string) => lab.json<IpamView>(host, "status", "ipam");
 
-async function reaches(from: string, to: string): Promise<boolean> {
-  return (await lab.exec(from, "ping", "-c1", "-w5", to)).status === 0;
+function commandsOf(lab: MeshLab) {
+  const netnsOf = (container: string) => lab.containers().find(({ name }) => name === container)?.netns ?? "";
+  return {
+    netnsOf,
+    attach: (host: string, ...addressRequests: string[]) =>
+      lab.json<ContainerView>(host, "attach", ...addressRequests, netnsOf(`${host}c1`)),
+    reaches: async (from: string, to: string) => (await lab.exec(from, "ping", "-c1", "-w5", to)).status === 0,
+    /** `weave ipam`, whatever its exit status. */
+    explain: async (host: string, about: string) => {
+      const { status, stdout } = await lab.exec(host, "weave", "ipam", about, "--json");
+      return { status, answer: JSON.parse(stdout) as ExplainView };
+    },
+  };
 }
 
-/** `weave ipam`, whatever its exit status. */
-async function explain(host: string, about: string): Promise<{ status: number; answer: ExplainView }> {
-  const { status, stdout } = await lab.exec(host, "weave", "ipam", about, "--json");
-  return { status, answer: JSON.parse(stdout) as ExplainView };
-}
+describe.runIf(isFull)("addresses in a mesh of 3 hosts", () => {
+  const lab = meshLab({ hosts: 3 });
+  const { netnsOf, attach, reaches, explain } = commandsOf(lab);
 
-describe.runIf(isFull)("addresses of both families", () => {
-  test("come with each one of several, also outside the range, and reach other hosts", async () => {
+  test("both families come with each one of several, also outside the range, and reach other hosts", async () => {
     const first = await attach("h1", "192.168.77.1/24", "net:10.34.1.0/24");
     await attach("h2", "192.168.77.2/24", "net:10.34.1.0/24");
     expect(first.addresses.length).toBe(3);
@@ -69,30 +72,21 @@ describe.runIf(isFull)("addresses of both families", () => {
     expect(await attach("h1")).toMatchObject({ addresses: before?.addresses, ipv6: before?.ipv6 });
     expect(await reaches("h2c1", withoutPrefix(before?.ipv6[0]))).toBe(true);
   });
-});
 
-describe.runIf(isFull)("a host whose state is lost", () => {
-  test("says whose the addresses of its containers are, and gets them when the old one is removed", async () => {
+  test("a host whose state is lost says whose the addresses of its containers are, and gets them when the old one is removed", async () => {
     const address = lab.address("h2c1");
     const old = (await lab.json<StatusView>("h2", "status")).router;
     await labKill(lab.name, "h2", "router");
     const state = join(hostNamed(await readLab(lab.name), "h2").folder, "state");
     for (const entry of await readdir(state)) await rm(join(state, entry), { recursive: true });
-    const targets = ["h1", "h3", "h4"].map(underlayOf);
-    await lab.ok("h2", "weave", "launch", "--open", "--name=h2", ...targets);
+    await lab.ok("h2", "weave", "join", "--name=h2-again", await invite(lab));
     const warned = await until(
       async () => (await lab.json<StatusView>("h2", "status")).router.warnings.find((text) => text.includes(address)),
       { ...patient, what: "h2 to say what it found on its container" },
     );
     expect(warned).toMatch(/belongs to .*, which (is not reachable|does not answer): reconnect the host, or remove it/);
 
-    const twice = await lab.exec("h1", "weave", "rmpeer", "h2", "unknown");
-    expect(twice).toMatchObject({ status: 5, stderr: expect.stringMatching(/PEER_UNKNOWN(.*\n)*.*PEER_AMBIGUOUS/) });
-    await until(async () => (await lab.exec("h1", "weave", "rmpeer", old.id)).status === 0, {
-      ...patient,
-      what: "h1 to remove the old h2",
-    });
-    expect((await lab.ok("h1", "weave", "rmpeer", old.id)).trim()).toBe(`took over 0 addresses of ${old.id}`);
+    await lab.ok("h1", "weave", "host", "rm", "--now", old.id);
     await until(
       async () => {
         const { answer } = await explain("h2", address);
@@ -107,15 +101,19 @@ describe.runIf(isFull)("a host whose state is lost", () => {
       },
       { ...patient, what: "h3 to hear of it" },
     );
-    expect(seen.sentence).toMatch(/was given to a container by h2$/);
-    expect(seen.address?.claims[0]?.origin).toMatch(/h1 gave it to h2$/);
+    expect(seen.sentence).toMatch(/was given to a container by h2-again$/);
+    expect(seen.address?.claims[0]?.origin).toMatch(/h1 gave it to h2-again$/);
     await until(() => reaches("h1c1", address), { ...patient, what: "h1c1 to reach it" });
     expect((await explain("h3", old.id)).answer.peer?.addresses).toBe(0);
     expect((await lab.exec("h1", "weave", "ipam", "unknown")).status).toBe(4);
   });
 });
 
-describe("hosts launched apart", () => {
+// Hosts of two meshes with invitations refuse each other before they compare their rings.
+describe("hosts launched apart with --open", () => {
+  const lab = meshLab({ hosts: 4, open: true });
+  const { attach, reaches } = commandsOf(lab);
+  const ipamOf = (host: string) => lab.json<IpamView>(host, "status", "ipam");
   const refused = (host: string, other: string, code: string) =>
     until(
       async () =>
@@ -132,16 +130,7 @@ describe("hosts launched apart", () => {
 
   test.runIf(isFull)("with other ranges refuse each other before there is a ring", async () => {
     const launch = (host: string, range: string, ...peers: string[]) =>
-      lab.ok(
-        host,
-        "weave",
-        "launch",
-        "--open",
-        `--name=${host}`,
-        `--ipalloc-range=${range}`,
-        "--ipalloc-init=consensus=2",
-        ...peers,
-      );
+      lab.ok(host, "weave", "launch", "--open", `--name=${host}`, `--ipalloc-range=${range}`, ...peers);
     await launch("h3", "10.40.0.0/16");
     await launch("h4", "10.41.0.0/16", underlayOf("h3"));
     await refused("h4", "h3", "other-range");

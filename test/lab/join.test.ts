@@ -25,7 +25,6 @@ beforeAll(async () => {
     containers: 1,
     topology: "full",
     encrypt: true,
-    launchFlags: [`--ipalloc-init=consensus=${residents}`],
   });
   const first = hostsOf(lab).slice(0, residents);
   await startHosts(lab, first, performance.now() + 60_000);

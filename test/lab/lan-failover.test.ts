@@ -7,7 +7,7 @@ import { beforeAll, expect, test } from "vitest";
 import { arrivals, type Device, flows, lanLab } from "./lan-lab.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 4, containers: 0, encrypt: true });
+const lab = meshLab({ hosts: 4, containers: 0 });
 const lans = lanLab(lab);
 const hostsOf = { a: ["h1", "h2"], b: ["h3", "h4"] };
 const everybody = "ff:ff:ff:ff:ff:ff";

@@ -1,10 +1,10 @@
 /** One host's LAN port: refusals, the rights of its devices, restarts, and removal. */
 import { beforeAll, expect, test } from "vitest";
 import { arrivals, type Device, flows, lanLab } from "./lan-lab.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 
-// Open, so that the kernel carries frames between the hosts by VXLAN.
-const lab = meshLab({ hosts: 3 });
+// The kernel carries frames between the hosts by VXLAN.
+const lab = meshLab({ hosts: 3, words: [trustedUnderlay] });
 const lans = lanLab(lab);
 let near: Device;
 let far: Device;

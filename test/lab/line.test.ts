@@ -15,7 +15,7 @@ const program = fileURLToPath(new URL("broadcast-program.ts", import.meta.url));
 const restoredMsMax = 15_000;
 
 describe("a line of 3 hosts", () => {
-  const lab = meshLab({ hosts: 3, topology: "line", encrypt: true });
+  const lab = meshLab({ hosts: 3, topology: "line" });
   const datapath = (host: string) => lab.json<DatapathView>(host, "status", "datapath");
 
   test("traffic between its ends relays through the middle, and status says so", async () => {
@@ -76,7 +76,7 @@ describe("a line of 3 hosts", () => {
 });
 
 describe("a triangle of 3 hosts", () => {
-  const lab = meshLab({ hosts: 3, encrypt: true });
+  const lab = meshLab({ hosts: 3 });
 
   // Cut one way only, so that h3 still hears h1 directly when h2 begins to relay: then both paths carry h1's frames.
   test("while the ways around change a broadcast never arrives twice", async () => {

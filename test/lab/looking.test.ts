@@ -8,7 +8,7 @@ import { run } from "../../host/run.ts";
 import type { PeerRate } from "../../weave-cli/top.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 2, encrypt: true });
+const lab = meshLab({ hosts: 2 });
 const folder = mkdtempSync(`${tmpdir()}/weave-looking-`);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

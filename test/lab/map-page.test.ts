@@ -7,7 +7,7 @@ import type { MapLinkView } from "../../api/mesh-map.ts";
 import { openBrowser, type Visit, visit } from "../map/browser.ts";
 import { meshLab } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 3, encrypt: true, words: ["--nat=h2=port-restricted"] });
+const lab = meshLab({ hosts: 3, words: ["--nat=h2=port-restricted"] });
 let browser: Browser;
 let looking: Visit;
 let page: Page;

@@ -4,7 +4,7 @@ import type { MapHostView, MapView } from "../../api/mesh-map.ts";
 import { labKill } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 3, encrypt: true });
+const lab = meshLab({ hosts: 3 });
 
 const hostIn = ({ hosts }: MapView, name: string) => hosts.find((host) => host.name === name) as MapHostView;
 

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 4, encrypt: true });
+const lab = meshLab({ hosts: 4 });
 const policy = fileURLToPath(new URL("../policy/deny-web.yaml", import.meta.url));
 let phrase = "";
 

@@ -9,7 +9,7 @@ import { labFolder } from "../../weave-cli/lab/state.ts";
 import { arrives, reach, shutOut } from "./intrusion.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const base = meshLab({ hosts: 4, encrypt: true, words: ["--nat=h2=port-restricted,h3=udp-blocked"] });
+const base = meshLab({ hosts: 4, words: ["--nat=h2=port-restricted,h3=udp-blocked"] });
 /** Containers get new addresses when their hosts join again. */
 const addresses = new Map<string, string>();
 const lab = { ...base, address: (container: string) => addresses.get(container) ?? base.address(container) };

@@ -13,7 +13,7 @@ describe.each([
   { path: "plain routes", flags: ["--flag=--mode=routed"] },
   { path: "tunnels between segments", flags: ["--flag=--mode=routed"], isApart: true },
 ])("$path", ({ flags, isApart }) => {
-  const lab = meshLab({ hosts: 3, encrypt: true, words: ["--flag=--fast-path=trusted=10.99.0.0/16", ...flags] });
+  const lab = meshLab({ hosts: 3, words: ["--flag=--fast-path=trusted=10.99.0.0/16", ...flags] });
 
   test("members drop the packets of an ejected host", async () => {
     if (isApart) {

@@ -9,7 +9,7 @@ import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
-const lab = meshLab({ hosts: 4, encrypt: true });
+const lab = meshLab({ hosts: 4 });
 const membersOf = (host: string) => lab.json<MembersView>(host, "host", "ls");
 const stateOf = async (host: string, about: string) =>
   (await membersOf(host)).members.find(({ name }) => name === about)?.state;

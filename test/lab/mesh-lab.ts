@@ -2,8 +2,11 @@
  * A lab of the real product for one test file: up before the file's tests under a name of its own, down after them whatever
  * happened; programs left in the background end with it.
  *
- *     const lab = meshLab({ hosts: 3, encrypt: true });
+ *     const lab = meshLab({ hosts: 3 });
  *     test("...", async () => { await lab.ok("h1c1", "ping", "-c1", lab.address("h2c1")); });
+ *
+ * The mesh is the one that users get: it is encrypted, its first host without a NAT is founder and admin, and the other
+ * hosts join with a token.
  *
  * Programs are started as `weave lab exec` does it, but without the 250 ms of processor time that this command takes.
  */
@@ -25,8 +28,9 @@ export interface MeshLabOptions {
   /** Containers on each host; 1 when absent. */
   readonly containers?: number;
   readonly topology?: "full" | "line" | "ring" | "star";
-  readonly encrypt?: boolean;
-  /** Encrypted by a password, and not closed. */
+  /** Hosts launch with `--open`. Only for tests of unencrypted packets and of the automatic fast path. */
+  readonly open?: boolean;
+  /** Hosts launch with `--password-file`. Only for tests of passwords. */
   readonly password?: boolean;
   /** Further words of `weave lab up`. */
   readonly words?: readonly string[];
@@ -72,6 +76,8 @@ export interface MeshLab {
 
 /** The command at the repository's root. */
 export const weave = join(installation, "weave");
+/** A word of `weave lab up`: the kernel carries the packets between hosts, without encryption. */
+export const trustedUnderlay = "--flag=--fast-path=trusted=10.99.0.0/16";
 /** Long: another file's lab or a build may be using the processors. */
 const commandMsMax = 110_000;
 const anyStatus = Array.from({ length: 256 }, (_, status) => status);
@@ -117,13 +123,13 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   hooks.beforeAll(async () => {
     if (options.launchers !== undefined || options.password === true) {
       const { hosts = 3, containers = 1, topology = "full", launchFlags = [], password = false } = options;
-      const encrypt = password || options.encrypt === true;
+      const encrypt = options.open !== true;
       const launchers = options.launchers?.() ?? {};
       up = await labUp({ name, hosts, containers, topology, encrypt, password, launchFlags, launchers });
       return;
     }
     const words = [`--hosts=${options.hosts ?? 3}`, `--containers=${options.containers ?? 1}`];
-    words.push(`--topology=${options.topology ?? "full"}`, ...(options.encrypt === true ? [] : ["--open"]));
+    words.push(`--topology=${options.topology ?? "full"}`, ...(options.open === true ? ["--open"] : []));
     up = JSON.parse(await lab("up", ...words, ...(options.words ?? []), "--json")) as LabView;
   }, commandMsMax);
 

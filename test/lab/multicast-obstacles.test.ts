@@ -30,7 +30,7 @@ test("to a container that may neither open nor accept connections", async () => 
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   await writeFile(join(folder, "closed.yaml"), closed);
   await lab.ok("h2", "weave", "attach", "--label", "app=db", "--namespace", "shop", await labNetns(lab.name, "h2c1"));
-  await lab.ok("h2", "weave", "policy", "apply", folder);
+  await lab.ok("h1", "weave", "policy", "apply", folder);
   await until(async () => (await lab.exec("h2c1", "ping", "-c1", "-W1", lab.address("h1c1"))).status === 1, {
     what: "the policy to hold",
   });

@@ -8,7 +8,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { awaitUnheard, countUnderlay, listen, startStream } from "./multicast-programs.ts";
 
 const [hosts, seconds] = process.env["WEAVE_TEST_FULL"] === "1" ? [20, 600] : [4, 2];
-const lab = meshLab({ hosts, encrypt: true });
+const lab = meshLab({ hosts });
 const bystanders = Array.from({ length: hosts - 2 }, (_, at) => `h${at + 3}`);
 const group = "239.1.2.3";
 

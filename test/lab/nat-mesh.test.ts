@@ -17,7 +17,7 @@ const kinds: readonly NatKind[] = isFull
   : ["none", "port-restricted", "full-cone", "symmetric", "udp-blocked", "none"];
 const hosts = kinds.map((kind, at) => ({ name: `h${at + 1}`, container: `h${at + 1}c1`, kind }));
 const nats = hosts.flatMap(({ name, kind }) => (kind === "none" ? [] : [`${name}=${kind}`]));
-const lab = meshLab({ hosts: hosts.length, encrypt: true, words: [`--nat=${nats.join(",")}`] });
+const lab = meshLab({ hosts: hosts.length, words: [`--nat=${nats.join(",")}`] });
 type Host = (typeof hosts)[number];
 
 const promisedMs = 5_000;

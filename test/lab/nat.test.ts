@@ -26,7 +26,7 @@ const reaches = async (from: string, address: string) =>
   (await inside(from, "ping", "-n", "-c1", "-W0.3", address)).status === 0;
 
 beforeAll(async () => {
-  lab = await buildLab({ name, hosts: natKinds.length, containers: 0, topology: "full", encrypt: false, nats });
+  lab = await buildLab({ name, hosts: natKinds.length, containers: 0, topology: "full", encrypt: true, nats });
 });
 
 afterAll(async () => {
@@ -95,7 +95,7 @@ test("a public host moves: to another address, and to one family alone", async (
 test("a mapping that is not used is forgotten in the time that is given", async () => {
   const small = `${name}-t`;
   const nats = { h2: "port-restricted", h3: "full-cone" } as const;
-  const asked = { name: small, hosts: 3, containers: 0, topology: "full", encrypt: false, nats } as const;
+  const asked = { name: small, hosts: 3, containers: 0, topology: "full", encrypt: true, nats } as const;
   await buildLab({ ...asked, natTimeoutSeconds: 1 });
   const answersTo = async (host: string, port: string) => {
     const run = (member: string, ...args: string[]) =>

@@ -1,5 +1,5 @@
 /**
- * The devices of a separate network under real routers, in an open mesh, where the kernel carries it by VXLAN. h1c2 and h2c2 are
+ * The devices of a separate network under real routers, on a trusted underlay, where the kernel carries it by VXLAN. h1c2 and h2c2 are
  * in the network; h3 does not have it. The tests build on each other. datapath-networks.test.ts has the sleeve.
  */
 import { beforeAll, expect, test } from "vitest";
@@ -7,10 +7,10 @@ import type { ContainerView } from "../../api/containers.ts";
 import { numberOf } from "../../features/networks/network.ts";
 import { bridgeOf, tapOf, vxlanDevicesOf } from "../../host/network-devices.ts";
 import { pathBecomes } from "./fast-path-lab.ts";
-import { meshLab, until } from "./mesh-lab.ts";
+import { meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 import { startPing, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 3, containers: 2 });
+const lab = meshLab({ hosts: 3, containers: 2, words: [trustedUnderlay] });
 const network = numberOf("db");
 const vxlan = vxlanDevicesOf(network).IPv4;
 const joined = new Map<string, ContainerView>();

@@ -15,7 +15,7 @@ import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { filterBridges } from "./bridged-filtering.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0, encrypt: true });
+const lab = meshLab({ hosts: 2, containers: 0 });
 
 interface Member {
   readonly host: string;

@@ -17,7 +17,7 @@ async function expectDirect(lab: MeshLab, arrived: () => Promise<number>): Promi
 }
 
 describe("a queue of 3 s that other programs fill", () => {
-  const lab = meshLab({ hosts: 2, encrypt: true });
+  const lab = meshLab({ hosts: 2 });
 
   test("does not end the path", async () => {
     await lab.lab("rate", "h1", "h2", "2mbit");
@@ -33,7 +33,7 @@ describe("a queue of 3 s that other programs fill", () => {
 });
 
 describe("a round trip of 5 s", () => {
-  const lab = meshLab({ hosts: 2, encrypt: true });
+  const lab = meshLab({ hosts: 2 });
 
   test("does not make a container give up a neighbour that it confirms", async () => {
     await ping(lab, "-c1");
@@ -45,7 +45,7 @@ describe("a round trip of 5 s", () => {
 });
 
 describe("a host behind a NAT that reaches only a second address", () => {
-  const lab = meshLab({ hosts: 2, encrypt: true, words: ["--nat=h2=port-restricted"] });
+  const lab = meshLab({ hosts: 2, words: ["--nat=h2=port-restricted"] });
 
   test("gets a direct path", async () => {
     await lab.ok("h1", "ip", "address", "add", "10.99.7.7/16", "dev", "eth0");
@@ -57,7 +57,7 @@ describe("a host behind a NAT that reaches only a second address", () => {
 });
 
 describe("a host with a second uplink, chosen by the source address", () => {
-  const lab = meshLab({ hosts: 2, encrypt: true });
+  const lab = meshLab({ hosts: 2 });
 
   test("keeps a direct path when the first one fails", async () => {
     const ip = (host: string, ...lines: string[]) => lab.ok(host, "sh", "-ec", `ip ${lines.join("; ip ")}`);

@@ -1,4 +1,4 @@
-/** NetworkPolicy without Kubernetes: labels given at attach, policies applied on one host and in force on all. */
+/** NetworkPolicy without Kubernetes: labels given at attach, policies applied on the admin and in force on all. */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,6 +7,7 @@ import type { PolicyStatusView } from "../../api/policy.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/scratch-namespace.ts";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { blocksOf } from "../markdown.ts";
+import { makeAdmin } from "./admin.ts";
 import { sendDatagram } from "./forged-datagram.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
@@ -61,10 +62,10 @@ spec:
     - from: [{ podSelector: { matchLabels: { app: web } } }]
 `;
 
-test("a policy applied on one host holds on all, until it is deleted on any", async () => {
+test("a policy that the admin applies holds on all hosts, until it is deleted", async () => {
   await untilWelcome(["web", "other", "free"]);
   await writeFile(join(folder, "db.yaml"), manifest);
-  expect(await lab.ok("h3", "weave", "policy", "apply", folder)).toBe("applied shop/db\n");
+  expect(await lab.ok("h1", "weave", "policy", "apply", folder)).toBe("applied shop/db\n");
   await untilWelcome(["web"]);
   const seen = await lab.json<PolicyStatusView>("h1", "policy", "list");
   expect(seen.policies).toMatchObject([{ namespace: "shop", name: "db", pods: [`shop/${made.get("db")!.name}`] }]);
@@ -76,9 +77,9 @@ test("a policy applied on one host holds on all, until it is deleted on any", as
   await labStart(lab.name, "h1", { connected: true });
   await untilWelcome(["web"]);
 
-  expect(await lab.ok("h2", "weave", "policy", "delete", "shop/db")).toBe("deleted shop/db\n");
+  expect(await lab.ok("h1", "weave", "policy", "delete", "shop/db")).toBe("deleted shop/db\n");
   await untilWelcome(["web", "other", "free"]);
-  expect((await lab.exec("h2", "weave", "policy", "delete", "shop/db")).stderr).toContain("unknown policy shop/db");
+  expect((await lab.exec("h1", "weave", "policy", "delete", "shop/db")).stderr).toContain("unknown policy shop/db");
 });
 
 test("a forged packet from outside the mesh opens no connection past a policy", async () => {
@@ -142,19 +143,19 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   const [, device, linkLocal] = /^\d+: (\S+) +inet6 ([0-9a-f:]+)/.exec(shown.stdout) ?? [];
   const pingLinkLocal = async () => (await web.run("ping", "-c1", "-W1", `${linkLocal}%${device}`)).status;
   await until(async () => (await pingLinkLocal()) === 0, { what: "the link-local address to answer" });
-  expect(await lab.ok("h3", "weave", "policy", "apply", file)).toBe("applied guard\n");
+  expect(await lab.ok("h1", "weave", "policy", "apply", file)).toBe("applied guard\n");
   await untilWelcome(["other", "free"]);
   expect(await pingLinkLocal()).toBe(1);
 
   await writeFile(file, manifest);
-  await lab.ok("h3", "weave", "policy", "apply", file);
+  await lab.ok("h1", "weave", "policy", "apply", file);
   await untilWelcome([]);
   expect((await lab.exec("h1", "weave", "policy", "explain", web.address, `${db.address}:5432`)).stdout).toContain(
     "the Admin rule guard ingress 1 (no-web) denies it",
   );
   expect(await lab.ok("h1", "weave", "policy", "list")).toMatch(/^guard +Admin +10 +1 +0 +[1-9]/m);
   expect(await lab.ok("h1", "weave", "policy", "show", "guard")).toMatch(/^ingress 1 +no-web +Deny +[1-9]/m);
-  expect(await lab.ok("h2", "weave", "policy", "delete", "guard")).toBe("deleted guard\n");
+  expect(await lab.ok("h1", "weave", "policy", "delete", "guard")).toBe("deleted guard\n");
   await untilWelcome(["web"]);
   await lab.ok("h1", "weave", "policy", "delete", "shop/db");
 });
@@ -235,6 +236,7 @@ test("a host that takes its policies from Kubernetes ignores those that others a
   });
   expect(await welcome()).toEqual([]);
   await writeFile(file, letting("{}"));
+  await makeAdmin(lab, "h2");
   await lab.ok("h2", "weave", "policy", "apply", file);
   const isOn = async (host: string) => (await lab.ok(host, "weave", "policy", "show", "shop/db")).includes("ingress 1");
   await until(() => isOn("h3"), { what: "the policy to reach the other hosts" });

@@ -64,7 +64,7 @@ test.concurrent("a host that cannot filter bridged frames admits no container, a
   await using namespace = await scratchNamespace("unfiltered");
   await lab.ok("h2", "weave", "stop");
   const owner = await lockTables(lab, "h2", ["inet weave_host_ports"]);
-  const refused = await lab.exec("h2", "weave", "launch", "--open");
+  const refused = await lab.exec("h2", "weave", "launch");
   expect(refused.status).not.toBe(0);
   expect(refused.stderr).toContain("table inet weave_host_ports");
   expect(await troublesAt(lab, "h2")).toContain("fail router");
@@ -72,7 +72,7 @@ test.concurrent("a host that cannot filter bridged frames admits no container, a
 
   // As without the module. A Kubernetes node needs it before its first pod.
   await lab.ok("h2", "mount", "-t", "tmpfs", "none", "/proc/sys/net/bridge");
-  await lab.ok("h2", "weave", "launch", "--open", "--expect-policy");
+  await lab.ok("h2", "weave", "launch", "--expect-policy");
   const remedy = expect.stringContaining("modprobe br_netfilter");
   expect(await failedChecks("h2")).toContainEqual({ name: "policy", ok: false, detail: remedy });
   expect(await troublesAt(lab, "h2")).toContain("fail policy");

@@ -2,7 +2,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 4, containers: 0, encrypt: true, words: ["--nat=h2=port-restricted,h3=symmetric"] });
+const lab = meshLab({ hosts: 4, containers: 0, words: ["--nat=h2=port-restricted,h3=symmetric"] });
 const [home, office] = ["h2", "h3"];
 const weave = (host: string, ...words: string[]) => lab.ok(host, "weave", ...words);
 

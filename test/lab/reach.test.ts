@@ -15,7 +15,7 @@ describe.each([
   { hosts: 3, encrypt: false },
   { hosts: 8, encrypt: true },
 ])("$hosts hosts, encrypted: $encrypt", ({ hosts, encrypt }) => {
-  const lab = meshLab({ hosts, encrypt });
+  const lab = meshLab({ hosts, open: !encrypt });
   const names = () => lab.containers().map((container) => container.name);
 
   test("every container has an address of its own, and every pair of routers is connected", async () => {

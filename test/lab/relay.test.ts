@@ -19,7 +19,7 @@ import { UnderlayCapture } from "./underlay-capture.ts";
 const program = fileURLToPath(new URL("marker-program.ts", import.meta.url));
 const port = "7100";
 const backMsMax = 5_000;
-const mesh = meshLab({ hosts: 4, encrypt: true });
+const mesh = meshLab({ hosts: 4 });
 let lab: Lab;
 
 beforeAll(async () => {

@@ -4,7 +4,8 @@
  */
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
+import { approveRoute } from "./admin.ts";
+import { type MeshLab, meshLab, trustedUnderlay, until } from "./mesh-lab.ts";
 import { startsPrograms } from "./started-programs.ts";
 
 /** Far less than the period of the reconciler's timer, so only a netlink event leads to a repair in time. */
@@ -102,7 +103,7 @@ async function expectCleanReset(lab: MeshLab): Promise<void> {
 }
 
 describe("a bridged mesh with all features", () => {
-  const lab = meshLab({ hosts: 2, containers: 2 });
+  const lab = meshLab({ hosts: 2, containers: 2, words: [trustedUnderlay] });
 
   test("every table is right again after a rule was replaced, inserted or flushed", async () => {
     const weave = (...words: string[]) => lab.ok("h1", "weave", ...words);
@@ -123,6 +124,7 @@ describe("a bridged mesh with all features", () => {
 
   test("every routing rule, route and address is back after it was deleted, and no program runs for that", async () => {
     await lab.ok("h2", "weave", "route", "add", "192.168.6.0/24");
+    await approveRoute(lab, "h2", "192.168.6.0/24");
     await damageRouting(lab, [
       /pref 6780/,
       /pref 6791/,
@@ -143,7 +145,7 @@ describe("a bridged mesh with all features", () => {
 });
 
 describe("a routed mesh", () => {
-  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
+  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed", trustedUnderlay] });
 
   test("every table is right again after a rule was replaced, inserted or flushed", async () => {
     await until(async () => (await lab.ok("h1", "nft", "list", "chains")).includes("tunnels_leaving"), {

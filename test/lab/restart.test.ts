@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { longestGapMs, pingAllPairs, stopPings } from "./ping-stream.ts";
 
-const lab = meshLab({ hosts: 3, encrypt: true });
+const lab = meshLab({ hosts: 3 });
 const hosts = ["h1", "h2", "h3"];
 const downMs = 10_000;
 /** Three times the promised time for traffic to resume. */

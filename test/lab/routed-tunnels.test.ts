@@ -33,7 +33,7 @@ const best = tunnels.at(-1) as Tunnel;
 const outer = { ipip: "ip protocol 4", vxlan: "udp dport 6785" } as const;
 
 const flags = ["--mode=routed", "--fast-path=trusted=10.99.0.0/16"];
-const lab = meshLab({ hosts: 2, encrypt: true, words: flags.map((flag) => `--flag=${flag}`) });
+const lab = meshLab({ hosts: 2, words: flags.map((flag) => `--flag=${flag}`) });
 const pair = ["h1", "h2"] as const;
 let hostId = "";
 

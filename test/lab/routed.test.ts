@@ -1,6 +1,6 @@
 /**
  * A mesh that routes, with real packets: containers' own packets on the underlay and no tunnel around them, a tunnel or the
- * sleeve for a host whose segment drops them, and back; and in a mesh with a password none of them, regardless of the routes.
+ * sleeve for a host whose segment drops them, and back; and in an encrypted mesh none of them, regardless of the routes.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -49,8 +49,8 @@ async function hold(capture: Buffer, content: Buffer, ...filter: string[]): Prom
 const pings = async (lab: MeshLab, from: string, to: string) =>
   (await lab.exec(from, "ping", "-c1", "-W1", lab.address(to))).status === 0;
 
-describe("a mesh that routes, without a password", () => {
-  const lab = meshLab({ hosts: 3, words: ["--flag=--mode=routed"] });
+describe("a mesh that routes, without encryption", () => {
+  const lab = meshLab({ hosts: 3, open: true, words: ["--flag=--mode=routed"] });
 
   test("refuses separate networks", async () => {
     const creating = lab.client("h1").call("POST /v1/networks", { name: "db" });
@@ -172,12 +172,12 @@ add rule inet segment in iifname "eth0" ip saddr ${range} drop
   });
 });
 
-describe("a mesh that routes, with a password", () => {
+describe("a mesh that routes, with encryption", () => {
   let capture: UnderlayCapture;
   beforeAll(() => {
     capture = new UnderlayCapture(lab.name);
   });
-  const lab = meshLab({ hosts: 2, encrypt: true, words: ["--flag=--mode=routed"] });
+  const lab = meshLab({ hosts: 2, words: ["--flag=--mode=routed"] });
   afterAll(() => capture.remove());
 
   test("puts no container's packet on the wire, though a route leads there", async () => {
@@ -202,11 +202,11 @@ describe("a mesh that routes, with a password", () => {
 });
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")(
-  "a mesh that routes, with a password and a trusted underlay",
+  "a mesh that routes, with encryption and a trusted underlay",
   () => {
     const restartWindowMs = 120_000;
     const flags = ["--mode=routed", "--fast-path=trusted=10.99.0.0/16"];
-    const lab = meshLab({ hosts: 2, encrypt: true, words: flags.map((flag) => `--flag=${flag}`) });
+    const lab = meshLab({ hosts: 2, words: flags.map((flag) => `--flag=${flag}`) });
 
     test("sends plain packets for as long as a router answers for it", { timeout: 420_000 }, async () => {
       await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
@@ -233,7 +233,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")(
 );
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("a mesh that routes, with a host behind a NAT", () => {
-  const lab = meshLab({ hosts: 3, words: ["--nat=h3=port-restricted", "--flag=--mode=routed"] });
+  const lab = meshLab({ hosts: 3, open: true, words: ["--nat=h3=port-restricted", "--flag=--mode=routed"] });
 
   test("reaches that one by the sleeve, and the others directly", async () => {
     await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);

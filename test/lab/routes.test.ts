@@ -17,7 +17,7 @@ const metadata = "169.254.169.254";
 /** The gateways reach it, and do not announce it. */
 const privateServer = "192.168.6.10";
 
-const lab = meshLab({ hosts: 3, containers: 2, encrypt: true });
+const lab = meshLab({ hosts: 3, containers: 2 });
 const site = siteOf(lab, [internet, metadata, privateServer]);
 const [second, third] = [siteAddressOf("h2"), siteAddressOf("h3")];
 

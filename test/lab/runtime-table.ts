@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { labKill, labStart } from "../../weave-cli/lab/power.ts";
+import { approveName, approveRoute } from "./admin.ts";
 import { dockerClient, endContainers } from "./docker-host.ts";
 import { type MeshLab, meshLab, until } from "./mesh-lab.ts";
 import { makeBusyboxImage } from "./podman-host.ts";
@@ -168,7 +169,11 @@ async function setUp(lab: MeshLab, site: Site, folder: string, runtimes: readonl
   await Promise.all(hosts.map((host) => installRuntimes(lab, host, folder)));
   await site.connect("h2");
   await lab.ok("h2", "ip", "route", "replace", "default", "via", machine);
-  for (const network of [siteNetwork, "default"]) await lab.client("h2").call("PUT /v1/routes", { network });
+  for (const network of [siteNetwork, "default"]) {
+    await lab.client("h2").call("PUT /v1/routes", { network });
+    await approveRoute(lab, "h2", network);
+  }
+  await approveName(lab, "h2", "printer");
   await lab.ok("h2", "weave", "dns-add", machine, "--name", "printer");
   await writeFile(join(folder, "policies.yaml"), runtimes.map(policyOf).join("\n---\n"));
   await lab.ok("h1", "weave", "policy", "apply", join(folder, "policies.yaml"));

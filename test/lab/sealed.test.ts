@@ -95,7 +95,7 @@ describe.each([{ encrypt: true }, { encrypt: false }])("a capture of 3 hosts, en
   beforeAll(() => {
     capture = new UnderlayCapture(lab.name);
   });
-  const lab = meshLab({ hosts: 3, encrypt, ...(!encrypt && { words: ["--flag=--fast-path=off"] }) });
+  const lab = meshLab({ hosts: 3, ...(!encrypt && { open: true, words: ["--flag=--fast-path=off"] }) });
   afterAll(() => capture.remove());
 
   test(encrypt ? "gives nothing away" : "would find what containers send", async () => {
@@ -138,7 +138,7 @@ describe.each([{ encrypt: true }, { encrypt: false }])("a capture of 3 hosts, en
 });
 
 describe("a relay between 3 hosts in a line", () => {
-  const lab = meshLab({ hosts: 3, topology: "line", encrypt: true });
+  const lab = meshLab({ hosts: 3, topology: "line" });
 
   test("carries unicast that it cannot read, also in its memory", async () => {
     const host = hostNamed(await readLab(lab.name), "h2");

@@ -5,7 +5,7 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
 describe("with a round trip of 5 s", () => {
-  const lab = meshLab({ hosts: 2, encrypt: true });
+  const lab = meshLab({ hosts: 2 });
 
   test("a host joins, gets an address, and traces a container by its name", async () => {
     await lab.ok("h2", "weave", "reset", "--force");
@@ -28,7 +28,7 @@ describe("with a round trip of 5 s", () => {
 });
 
 describe("in an idle mesh", () => {
-  const lab = meshLab({ hosts: 3, topology: "line", encrypt: true });
+  const lab = meshLab({ hosts: 3, topology: "line" });
 
   test("a question for a name tests the way to its host", async () => {
     const connections = async () =>
@@ -54,7 +54,7 @@ describe("in an idle mesh", () => {
 });
 
 describe("the first command after a silent death", () => {
-  const lab = meshLab({ hosts: 4 });
+  const lab = meshLab({ hosts: 3 });
 
   /** Unlike a killed process, a stopped one does not close its connections. */
   async function freeze(host: string): Promise<Disposable> {
@@ -64,11 +64,8 @@ describe("the first command after a silent death", () => {
     return { [Symbol.dispose]: () => void signal("SIGCONT") };
   }
 
-  test("removes the host, or shows that it is down", async () => {
+  test("shows that the host is down", async () => {
     expect(await lab.ok("h1", "weave", "status")).toMatch(/h3 .*direct/);
-    expect((await lab.exec("h1", "weave", "host", "rm", "h4")).stderr).toContain("IPAM_PEER_SEEN");
-    using _h4 = await freeze("h4");
-    await lab.ok("h1", "weave", "host", "rm", "h4");
     using _h3 = await freeze("h3");
     expect(await lab.ok("h1", "weave", "status")).toMatch(/h3 .*down/);
   });
@@ -79,7 +76,7 @@ describe.each([
   ["on the TCP fallback", "h1", ["--nat=h3=udp-blocked"]],
   ["behind a relay", "h2", ["--nat=h2=symmetric,h3=symmetric"]],
 ])("a host with traffic %s", (where, sender, words) => {
-  const lab = meshLab({ hosts: 3, encrypt: words.length > 0, words });
+  const lab = meshLab({ hosts: 3, open: words.length === 0, words });
 
   test("is missed long before the keepalive would show it", async () => {
     await lab.start(`${sender}c1`, "ping", "-i0.5", lab.address("h3c1")).printed("bytes from");

@@ -7,7 +7,7 @@ import { labFolder } from "../../weave-cli/lab/state.ts";
 import { meshLab, until, weave } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
 
-const lab = meshLab({ hosts: 3, encrypt: true });
+const lab = meshLab({ hosts: 3 });
 const shell = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 const statusOf = (host: string) => lab.client(host).call("GET /v1/status");
 const stateOf = (host: string) => join(labFolder(lab.name), host, "state");

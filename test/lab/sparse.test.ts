@@ -9,7 +9,7 @@ import { longestGapMs, startPing, stopPings } from "./ping-stream.ts";
 
 const hosts = ["h1", "h2", "h3", "h4", "h5", "h6"];
 const limit = 2;
-const lab = meshLab({ hosts: hosts.length, encrypt: true, words: [`--flag=--conn-limit=${limit}`] });
+const lab = meshLab({ hosts: hosts.length, words: [`--flag=--conn-limit=${limit}`] });
 
 const status = async (host: string): Promise<StatusView> => lab.client(host).call("GET /v1/status");
 

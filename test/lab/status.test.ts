@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Summary } from "../../weave-cli/hosts-text.ts";
 import { meshLab } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 4, encrypt: true, words: ["--nat=h2=port-restricted,h3=port-restricted,h4=udp-blocked"] });
+const lab = meshLab({ hosts: 4, words: ["--nat=h2=port-restricted,h3=port-restricted,h4=udp-blocked"] });
 const patient = { timeout: 45_000, interval: 300 };
 const status = (host: string, ...view: string[]) => lab.ok(host, "weave", "status", ...view);
 const anyWarning = / ! (?!this router was held up)/;

@@ -7,7 +7,7 @@ import type { TraceResult } from "../../weave-cli/trace/trace.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 
-const lab = meshLab({ hosts: 2, containers: 2, encrypt: true });
+const lab = meshLab({ hosts: 2, containers: 2 });
 const site = siteOf(lab);
 const netnsOf = (container: string) =>
   netnsOfName(lab.containers().find(({ name }) => name === container)?.netns ?? "");

@@ -25,7 +25,7 @@ const request = (more: Partial<LabRequest> = {}): LabRequest => ({
   hosts: 3,
   containers: 1,
   topology: "full",
-  encrypt: false,
+  encrypt: true,
   ...more,
 });
 

@@ -11,7 +11,7 @@ import { cniCaller } from "./cni-calls.ts";
 import { network } from "./cni-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 2, encrypt: true });
+const lab = meshLab({ hosts: 2 });
 
 const ip = (netns: string, lines: readonly string[]) =>
   run("ip", ["-batch", "-"], { netns, input: `${lines.join("\n")}\n`, timeoutMs: 60_000 });

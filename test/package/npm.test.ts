@@ -54,7 +54,7 @@ describe("the npm package", () => {
 
     test("launches a router, and is upgraded without a lost packet", { timeout: 5 * minute }, async () => {
       await lab.lab("kill", "h1");
-      await lab.ok("h1", "weave", "launch", "--open", "h2");
+      await lab.ok("h1", "weave", "launch", "h2");
       const before = await router();
       expect(await lab.ok("h1", "cat", `/proc/${before}/cmdline`)).toContain(installed);
       const ping = await startPing(lab, "h1c1", "h2c1");
