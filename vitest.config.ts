@@ -16,7 +16,7 @@ const labFiles = (names: string) =>
 /** The lab tests of `./test/run`: every module with real packets, and every real client. */
 const labs = labFiles(`
   clients cni cni-plugins commands datapath dns docker fast-path-bulk ipam kubernetes-sites lan map-page members
-  multicast-stream netavark networks policy-mesh routes runtime-table-core runtimes services
+  multicast-stream netavark networks policy-mesh routes runtime-table-core runtimes services tls
 `);
 /** These count every packet or byte of memory, or keep all processors busy. */
 const labsAlone = labFiles("faults join map-large reach restart strangers");

@@ -76,6 +76,11 @@ const table = {
     help: "name of this host in the output of all hosts; 1 to 63 letters, digits, - _ .",
   },
   port: { value: "PORT", default: defaultPort, help: "TCP and UDP port; 1 to 65535" },
+  "tls-port": {
+    value: "PORT",
+    unset: "none",
+    help: "also accept connections on this TCP port, for hosts that can reach only port 443; they dial tls://ADDRESS:PORT",
+  },
   "port-mapping": { help: "ask the home router to forward the port to this host, by PCP, NAT-PMP or UPnP" },
   mtu: {
     value: "BYTES",

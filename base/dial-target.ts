@@ -3,7 +3,7 @@ import { type Endpoint, formatEndpoint, parseHostPort } from "./address.ts";
 
 /** `host` may be a name. */
 export interface DialTarget extends Endpoint {
-  /** A front such as nginx ends TLS at this port, with a certificate for `host`. The port is not the router's own. */
+  /** The port is not the router's own: it is its `--tls-port`, or a front such as nginx passes TLS on by the name `host`. */
   readonly tls?: true;
   /** Dial it through this host's proxy, which resolves the name. Not part of the text. */
   readonly proxied?: true;

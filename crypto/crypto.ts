@@ -24,15 +24,6 @@ export interface Crypto {
   kemKeyPair(seed: Uint8Array): KemKeyPair;
   /** A new secret (32 bytes) for the owner of the key; `undefined` for an invalid key. Draws its own randomness. */
   encapsulate(publicKey: Uint8Array): { readonly secret: Uint8Array; readonly ciphertext: Uint8Array } | undefined;
-
-  /** ristretto255 (RFC 9496): `generator` is mapped from 64 uniform bytes, `scalar` reduced from 64 random bytes. */
-  ristrettoMultiplyMapped(uniform: Uint8Array, scalar: Uint8Array): Uint8Array;
-  /** `undefined` when `element` does not decode or the result is the identity. */
-  ristrettoMultiply(element: Uint8Array, scalar: Uint8Array): Uint8Array | undefined;
-
-  /** NaCl secretbox: 32-byte key, 24-byte nonce; 16 bytes longer than the plaintext. */
-  seal(key: Uint8Array, nonce: Uint8Array, plaintext: Uint8Array): Uint8Array;
-  open(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined;
 }
 
 /** Sizes of ML-KEM-768. */

@@ -2,7 +2,6 @@
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { realCrypto, stretchPassword, systemRandom } from "./primitives.ts";
-import { RecordOpener, RecordSealer } from "./record.ts";
 import { standInCrypto } from "./stand-in.ts";
 
 const hex = (text: string) => fromHex(text)!;
@@ -53,40 +52,6 @@ describe.each([
     expect(pair.decapsulate(ciphertext)).not.toEqual(secret);
     expect(pair.decapsulate(ciphertext.slice(1))).toBeUndefined();
     expect(crypto.encapsulate(pair.publicKey.slice(1))).toBeUndefined();
-  });
-
-  it("multiply in either order", () => {
-    const [a, b] = [bytes(3, 64), bytes(4, 64)];
-    const g = bytes(9, 64);
-    expect(crypto.ristrettoMultiply(crypto.ristrettoMultiplyMapped(g, a), b)).toEqual(
-      crypto.ristrettoMultiply(crypto.ristrettoMultiplyMapped(g, b), a),
-    );
-    expect(crypto.ristrettoMultiply(bytes(0), a)).toBeUndefined();
-    expect(crypto.ristrettoMultiply(bytes(1, 7), a)).toBeUndefined();
-  });
-
-  it("open what was sealed, only with the same key, nonce and bytes", () => {
-    for (const length of [0, 1, 63, 64, 1400]) {
-      const sealed = crypto.seal(bytes(1), bytes(2, 24), bytes(3, length));
-      expect(sealed).toHaveLength(length + 16);
-      expect(crypto.open(bytes(1), bytes(2, 24), sealed)).toEqual(bytes(3, length));
-      expect(crypto.open(bytes(9), bytes(2, 24), sealed)).toBeUndefined();
-      expect(crypto.open(bytes(1), bytes(9, 24), sealed)).toBeUndefined();
-      sealed[sealed.length - 1]! ^= 1;
-      expect(crypto.open(bytes(1), bytes(2, 24), sealed)).toBeUndefined();
-      expect(crypto.open(bytes(1), bytes(2, 24), sealed.slice(0, 15))).toBeUndefined();
-    }
-  });
-
-  it("carry records in order only", () => {
-    const sealer = new RecordSealer(crypto, bytes(1));
-    const [first, second, third] = ["one", "two", "three"].map((text) => sealer.seal(utf8Encode(text)));
-    const opener = new RecordOpener(crypto, bytes(1));
-    expect(opener.open(first!)).toEqual(utf8Encode("one"));
-    expect(opener.open(first!)).toBeUndefined();
-    expect(opener.open(third!)).toBeUndefined();
-    expect(opener.open(second!)).toEqual(utf8Encode("two"));
-    expect(opener.open(third!)).toEqual(utf8Encode("three"));
   });
 });
 

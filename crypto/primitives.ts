@@ -1,6 +1,6 @@
 /**
- * The real `Crypto`: Ed25519, X25519, ML-KEM, HKDF, SHA and scrypt by node:crypto, secretbox by tweetnacl, ristretto255 by @noble/curves.
- * Signing keys become key objects once and are cached, because building one costs as much as using it. Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides, ristretto255 about 1 ms.
+ * The real `Crypto`: Ed25519, X25519, ML-KEM, HKDF, SHA and scrypt by node:crypto.
+ * Signing keys become key objects once and are cached, because building one costs as much as using it. Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides.
  */
 import {
   createHash,
@@ -16,8 +16,6 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
-import nacl from "tweetnacl";
 import { toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "./crypto.ts";
@@ -59,21 +57,6 @@ export const realCrypto: Crypto = {
     if (key === undefined) return undefined;
     const { sharedKey, ciphertext } = encapsulate(key);
     return { secret: new Uint8Array(sharedKey), ciphertext: new Uint8Array(ciphertext) };
-  },
-
-  ristrettoMultiplyMapped: (uniform, scalar) => mapToElement(uniform).multiply(reduceScalar(scalar)).toBytes(),
-  ristrettoMultiply(element, scalar) {
-    try {
-      const product = ristretto255.Point.fromBytes(element).multiply(reduceScalar(scalar));
-      return product.is0() ? undefined : product.toBytes();
-    } catch {
-      return undefined; // not a canonical encoding
-    }
-  },
-
-  seal: (key, nonce, plaintext) => nacl.secretbox(plain(plaintext), plain(nonce), plain(key)),
-  open(key, nonce, sealed) {
-    return nacl.secretbox.open(plain(sealed), plain(nonce), plain(key)) ?? undefined;
   },
 };
 
@@ -145,22 +128,4 @@ function digest(algorithm: "sha256" | "sha512", parts: readonly Uint8Array[]): U
   const hash = createHash(algorithm);
   for (const part of parts) hash.update(part);
   return new Uint8Array(hash.digest());
-}
-
-/** The element derivation of RFC 9496, 4.3.4. */
-function mapToElement(uniform: Uint8Array): InstanceType<typeof ristretto255.Point> {
-  if (ristretto255_hasher.deriveToCurve === undefined)
-    throw new Error("@noble/curves derives no ristretto255 elements");
-  return ristretto255_hasher.deriveToCurve(uniform) as InstanceType<typeof ristretto255.Point>;
-}
-
-/** Little-endian, modulo the group's order; never 0, which no random draw meets and the library refuses. */
-function reduceScalar(bytes: Uint8Array): bigint {
-  const value = BigInt(`0x${toHex(bytes.toReversed()) || "0"}`) % ristretto255.Point.Fn.ORDER;
-  return value === 0n ? 1n : value;
-}
-
-/** tweetnacl accepts plain `Uint8Array`s only. */
-function plain(bytes: Uint8Array): Uint8Array {
-  return bytes.constructor === Uint8Array ? bytes : Uint8Array.from(bytes);
 }

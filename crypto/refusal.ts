@@ -1,25 +1,17 @@
 /**
- * Why a connection was refused: stable codes that both ends, the log and `weave status connections` show. A refusal before
- * authentication is for display only, because an attacker on the path can write one.
+ * Why a connection was refused: stable codes that both ends, the log and `weave status connections` show.
  */
 import { newIdentityRemedy } from "../base/remedies.ts";
 
 /** The meaning of each code, with advice for the user. */
 export const refusalMeanings = {
-  /** Both sides encrypt, and their passwords or recovery keys differ (or an attacker altered the offers). */
+  /** The two sides prove no common secret: their passwords or recovery keys differ, or only one has --open. */
   "wrong-password":
-    "the hosts are in different meshes, or their passwords differ: join with a token of this mesh, or with the same password",
-  /** One side was launched with --open, the other without. */
-  "password-on-one-side":
-    "only one of the two hosts encrypts: reset the new host, then use --open only if the mesh has it",
-  /** The offers were altered on their way, in a mesh without password. */
-  altered: "the handshake was altered on its way: something between the hosts interferes",
+    "the hosts are in different meshes, or their passwords differ: join with a token of this mesh, or with the same password. Use --open only if the mesh has it",
   /** The ranges of protocol versions do not overlap. */
   "no-common-version": "the two hosts have no common protocol version: upgrade the older one",
   /** The connection leads back to this very host. */
   self: "the address leads back to this host",
-  /** The id in the offer does not derive from the key that was proved. */
-  "wrong-id": "the host's id does not belong to its key",
   /** Another peer of the mesh with another key has the same id. */
   "duplicate-id": "another host in the mesh has the same id: give one of them a new identity",
   /** Two living hosts prove the same key. */

@@ -1,6 +1,6 @@
 /**
  * A `Crypto` for simulations of many routers. A fast keyed hash replaces every primitive, with the same lengths and the same
- * failures (a wrong key, an altered byte or another generator), so protocols behave the same at a thousandth of the cost. IT
+ * failures (a wrong key or an altered byte), so protocols behave the same at a thousandth of the cost. IT
  * PROTECTS NOTHING: public keys reveal secrets, seals do not hide, and any host can sign. Only tests and the simulator import it.
  * Deterministic on every platform: 32-bit integer arithmetic only.
  */
@@ -37,27 +37,6 @@ export const standInCrypto: Crypto = {
     const ciphertext = squeeze(absorb(12, [publicKey]), kemCiphertextBytes);
     return { ciphertext, secret: squeeze(absorb(13, [publicKey, ciphertext]), 32) };
   },
-
-  ristrettoMultiplyMapped: (uniform, scalar) =>
-    masked(squeeze(absorb(7, [uniform]), 32), squeeze(absorb(8, [scalar]), 32)),
-  ristrettoMultiply(element, scalar) {
-    if (element.length !== 32 || element.every((byte) => byte === 0)) return undefined;
-    return masked(element, squeeze(absorb(8, [scalar]), 32));
-  },
-
-  seal(key, nonce, plaintext) {
-    const sealed = new Uint8Array(plaintext.length + 16);
-    sealed.set(squeeze(absorb(9, [key, nonce, plaintext]), 16));
-    sealed.set(plaintext, 16);
-    return sealed;
-  },
-  open(key, nonce, sealed) {
-    if (sealed.length < 16) return undefined;
-    const plaintext = sealed.slice(16);
-    const tag = squeeze(absorb(9, [key, nonce, plaintext]), 16);
-    for (let i = 0; i < 16; i++) if (tag[i] !== sealed[i]) return undefined;
-    return plaintext;
-  },
 };
 
 type Lanes = readonly [number, number, number, number];
@@ -66,12 +45,12 @@ function signatureOf(publicKey: Uint8Array, message: Uint8Array): Uint8Array {
   return squeeze(absorb(5, [publicKey, message]), 64);
 }
 
-/** Exclusive or, so that multiplying by two scalars gives the same result in either order. */
+/** Exclusive or. */
 function masked(bytes: Uint8Array, mask: Uint8Array): Uint8Array {
   return bytes.map((byte, i) => byte ^ (mask[i] as number));
 }
 
-/** Four lanes of multiply-and-rotate over the parts and their lengths. Every frame of every host passes here. */
+/** Four lanes of multiply-and-rotate over the parts and their lengths. */
 function absorb(domain: number, parts: readonly Uint8Array[]): Lanes {
   let a = Math.imul(domain, 0x9e3779b1);
   let b = 0x85ebca77;

@@ -45,7 +45,7 @@ class Router {
       { identity, unicastChannels: [], limits: gossipDefaults },
     );
     const tcp: TcpTransport = new TcpTransport(
-      { host: "127.0.0.1", port, defaultPort: port, acceptedMax: 100 },
+      { identitySeed: identity.seed, host: "127.0.0.1", port, defaultPort: port, acceptedMax: 100 },
       (input) => router.step(input),
     );
     const router = new Router(mesh, gossip, tcp);
@@ -54,7 +54,7 @@ class Router {
     return router;
   }
 
-  /** One after the other: sealed frames must leave in the order in which they were sealed. */
+  /** One after the other: frames must leave in the order in which they were written. */
   step(input: MeshInput): void {
     this.#todo.push(() => this.#meshStep(input));
     if (this.#todo.length > 1) return;
@@ -153,9 +153,8 @@ describe("three routers on loopback", () => {
       );
       const stranger = await Router.start(base + 5, [`127.0.0.1:${base}`], new Uint8Array(32).fill(8));
       routers.push(stranger);
-      const expected = password ? "wrong-password" : "password-on-one-side";
-      await until(() => stranger.mesh.status().connections[0]?.reason?.code === expected);
-      expect(routers[0]?.mesh.status().counters[`ended ${expected}`]).toBeGreaterThan(0);
+      await until(() => stranger.mesh.status().connections[0]?.reason?.code === "wrong-password");
+      expect(routers[0]?.mesh.status().counters["ended wrong-password"]).toBeGreaterThan(0);
       expect(routers.slice(0, 3).map(established)).toEqual([2, 2, 2]);
     });
 });

@@ -23,8 +23,16 @@ import type { Millis } from "../base/time.ts";
 /** A dial failed at a proxy or a front. Only the user can fix `tunnel-refused`. */
 export type TunnelCode = "tunnel-failed" | "tunnel-refused";
 
-export type MeshInput =
-  | Wake
+/** The result of a connection's TLS handshake. */
+export interface SecureChannel {
+  /** The peer's Ed25519 key, 32 bytes. */
+  readonly publicKey: Uint8Array;
+  /** 32 secret bytes that only the two ends of this connection have (RFC 8446, section 7.5). */
+  readonly exporter: Uint8Array;
+}
+
+/** Reports of the sockets. `accepted` and `dialed` mean that TCP is open; bytes follow only after `secured`. */
+export type TransportInput =
   | {
       readonly kind: "accepted";
       readonly connection: ConnectionId;
@@ -38,11 +46,18 @@ export type MeshInput =
       readonly reason: string;
       readonly code?: TunnelCode;
     }
+  /** A front sent a line of the PROXY protocol before TLS. `client`: the address that the line names, if any. */
+  | { readonly kind: "forwarded"; readonly connection: ConnectionId; readonly client: string | undefined }
+  | { readonly kind: "secured"; readonly connection: ConnectionId; readonly channel: SecureChannel }
   | { readonly kind: "bytes"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   | { readonly kind: "closed"; readonly connection: ConnectionId; readonly reason: string }
   /** How many bytes the kernel has not taken yet. */
   | { readonly kind: "backlog"; readonly connection: ConnectionId; readonly bytes: number }
-  | { readonly kind: "resolved"; readonly target: string; readonly endpoints: readonly DialTarget[] }
+  | { readonly kind: "resolved"; readonly target: string; readonly endpoints: readonly DialTarget[] };
+
+export type MeshInput =
+  | Wake
+  | TransportInput
   /** `replace` forgets all targets that are not listed. */
   | { readonly kind: "connect"; readonly targets: readonly string[]; readonly replace: boolean }
   | { readonly kind: "forget"; readonly targets: readonly string[] }
@@ -94,7 +109,7 @@ export type MeshOutput =
   /** Another living host has our identity: allocate nothing until `fence-lifted`. See `status().fenced`. */
   | { readonly kind: "fenced"; readonly addresses: readonly string[]; readonly reason: string }
   | { readonly kind: "fence-lifted" }
-  /** The credentials of a peer that we refuse, or that refuses us. */
+  /** The credentials of a peer that is not a member yet, or the records with which a peer refuses us. */
   | {
       readonly kind: "credentials";
       readonly peer: PeerKey;
@@ -156,7 +171,7 @@ export interface MeshDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** At most 3 secrets of 32 bytes; none in an open mesh. Called for each handshake, which uses the first and accepts all. */
+  /** At most 2 secrets. Called for each handshake, which succeeds if the peer has one of them. */
   readonly secrets: () => readonly Uint8Array[];
   /** Absent: each record is decoded as it comes. */
   readonly records?: RecordReader | undefined;

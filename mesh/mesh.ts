@@ -5,7 +5,7 @@
  * and view), `ConnectionLimit` (which connections to keep) and `ReachabilityCheck`. Each input goes to one of them.
  * Then everything runs that is due: heartbeats and deadlines, publication, routes, dials.
  */
-import { formatEndpoint } from "../base/address.ts";
+import { formatEndpoint, parseHostPort } from "../base/address.ts";
 import { assert, unreachable } from "../base/assert.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { event, type Machine } from "../base/machine.ts";
@@ -16,9 +16,9 @@ import { ConnectionLimit } from "./connections/connection-limit.ts";
 import { ConnectionMaker } from "./connections/connection-maker.ts";
 import { dialLimitMs } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
-import { defaultHandshakeLimits, HandshakeLimit } from "./connections/handshake-limit.ts";
-import { type NeighbourListener, Neighbours, type Refusal } from "./connections/neighbours.ts";
-import { PeerAdmission } from "./connections/peer-admission.ts";
+import { OwnLaunch } from "./connections/launch-proof.ts";
+import { type NeighbourListener, Neighbours } from "./connections/neighbours.ts";
+import { PeerAdmission, type Refusal } from "./connections/peer-admission.ts";
 import { ReachabilityCheck } from "./connections/reachability-check.ts";
 import { StaleNeighbours } from "./connections/stale-neighbours.ts";
 import { StoredTargets } from "./connections/stored-targets.ts";
@@ -27,7 +27,7 @@ import { KnownMesh } from "./known-mesh.ts";
 import { connectionStatuses, ownStatus } from "./mesh-status.ts";
 import type { MeshDeps, MeshInput, MeshOptions, MeshOutput, MeshStatus, TopologyView } from "./mesh-types.ts";
 import { throughMapping } from "./peer-endpoints.ts";
-import { alternativesMax, gossipBytesMax } from "./wire.ts";
+import { alternativesMax, gossipBytesMax, type LaunchProof } from "./wire.ts";
 
 /** A wake-up that is later than this means that this host lacked processor time, so silent neighbours get more time. */
 const starvedMs = 1_000;
@@ -38,6 +38,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   readonly #admission: PeerAdmission;
   readonly #neighbours: Neighbours;
   readonly #known: KnownMesh;
+  readonly #launch: OwnLaunch;
   readonly #maker: ConnectionMaker;
   readonly #targets: StoredTargets;
   readonly #limit: ConnectionLimit;
@@ -61,8 +62,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#admission = new PeerAdmission(deps, options, () => this.#known.reachableRecords());
     this.#neighbours = this.#makeNeighbours();
     this.#known = this.#makeKnownMesh();
+    this.#launch = new OwnLaunch(deps.crypto, this.#known.own, options);
     this.#maker = new ConnectionMaker(
-      { random: deps.random, known: this.#known, secrets: deps.secrets },
+      { random: deps.random, known: this.#known },
       {
         self: options.identity.key,
         defaultPort: options.port,
@@ -172,13 +174,14 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #makeNeighbours(): Neighbours {
     const { crypto, random } = this.#deps;
-    const handshakeLimit = new HandshakeLimit(defaultHandshakeLimits);
-    const forwardedLimit = new HandshakeLimit(defaultHandshakeLimits);
     const deps = {
       crypto,
       random,
-      handshakeLimit,
-      forwardedLimit,
+      secrets: () => {
+        const secrets = this.#deps.secrets();
+        return secrets.length > 0 ? secrets : [new Uint8Array(0)];
+      },
+      launch: { proof: () => this.#launch.proof(), acceptTwin: (proof: LaunchProof) => this.#launch.acceptTwin(proof) },
       admission: this.#admission,
       listener: this.#neighbourListener(),
     };
@@ -190,7 +193,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       output: (output) => void this.#outputs.push(output),
       count: (what) => this.#count(what),
       whyRefuse: (connection) => this.#whyRefuse(connection),
-      authenticated: (connection, peer) => {
+      introduced: (connection) => this.#introduced(connection),
+      proved: (connection, peer) => {
         this.#forgetWakeAts();
         this.#maker.authenticated(connection.id, peer);
         if (this.#maker.destinationOf(connection.id)?.target !== undefined)
@@ -225,8 +229,12 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #start(now: Millis): void {
     this.#lifetime = "running";
-    this.#outputs.push({ kind: "persist", writes: [this.#admission.bootNonces.write()] });
     this.#known.start(now);
+    // The neighbours of the last launch must get through a flood, too. The link of a tunnel is no address.
+    for (const peer of this.#known.own.linkedPeers) {
+      const seen = parseHostPort(this.#known.own.remoteOf(peer) ?? "", this.#options.port);
+      if (seen) this.#neighbours.expectMemberAt(seen.host);
+    }
     this.#targets.start(now, this.#options.targets);
   }
 
@@ -247,6 +255,12 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       case "closed":
         if (this.#reachability.ended(now, input.connection, false)) return;
         this.#neighbours.closed(now, input.connection, input.reason, "code" in input ? input.code : undefined);
+        return;
+      case "forwarded":
+        this.#neighbours.forwarded(now, input.connection, input.client);
+        return;
+      case "secured":
+        this.#neighbours.secured(now, input.connection, input.channel);
         return;
       case "bytes":
         this.#neighbours.received(now, input.connection, input.bytes);
@@ -275,6 +289,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         return;
       case "members-changed":
         this.#dropStrangers();
+        this.#neighbours.judgeWaiting(now);
         return;
       case "own-addresses":
         this.#neighbours.sendAddresses(now, input.addresses);
@@ -319,45 +334,39 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#neighbours.closeAll(now, "stopping", undefined, record);
   }
 
+  /** Passes the credentials of a peer that is not a member yet to the members, which may then admit it. */
+  #introduced(connection: Connection): void {
+    const { remote, hello } = connection;
+    if (!remote || !hello || this.#admission.isOfOtherMesh(hello)) return;
+    if (this.#deps.members?.isMember(remote.key) === false) this.#credentialsShown(connection, hello.credentials);
+  }
+
   #whyRefuse(connection: Connection): Refusal | undefined {
     const { remote, hello } = connection;
-    assert(remote && hello, "the connection is authenticated");
+    assert(remote && hello, "the hello has arrived");
     if (this.#lifetime === "stopped") return { code: "stopping" };
-    const refusal = this.#admission.whyRefuse(remote, hello);
-    if (refusal === "cloned-identity") {
+    const refusal = this.#admission.whyRefuse(connection, remote, hello);
+    if (refusal?.code === "cloned-identity") {
       const ends = [connection.localEndpoint, connection.remoteEndpoint].filter((end) => end !== undefined);
       this.#twinSeen(ends.map(formatEndpoint), "the two hosts met");
     }
-    if (refusal) {
-      this.#credentialsShown(connection, hello.credentials);
-      const message =
-        refusal === "invitation-expired" && hello.credentials
-          ? this.#deps.members?.expiryText(hello.credentials)
-          : undefined;
-      return { code: refusal, message, ...this.#proofAgainst(remote.key, hello.credentials) };
-    }
+    if (refusal) return refusal;
     if (!this.#limit.isFullFor(connection, remote.key)) return undefined;
     return { code: "connection-limit", alternatives: this.#known.someEndpoints(alternativesMax, remote.key) };
   }
 
   #credentialsShown({ remote, hello }: Connection, credentials: Uint8Array | undefined): void {
-    if (remote && hello && credentials)
-      this.#outputs.push({ kind: "credentials", peer: remote.key, name: hello.name, credentials });
-  }
-
-  #proofAgainst(peer: PeerKey, credentials?: Uint8Array): Pick<Refusal, "proof"> {
-    const proof = this.#deps.members?.refusalProof(peer, credentials) ?? new Uint8Array(0);
-    return proof.length > 0 ? { proof } : {};
+    if (remote && credentials)
+      this.#outputs.push({ kind: "credentials", peer: remote.key, name: hello?.name ?? "", credentials });
   }
 
   /** Disconnects and forgets hosts that are no longer members. Other hosts may have become members. */
   #dropStrangers(): void {
     const isMember = (peer: PeerKey) => this.#deps.members?.isMember(peer) ?? true;
     for (const connection of Array.from(this.#neighbours.connections)) {
-      const peer = connection.remote?.key;
-      if (peer === undefined || isMember(peer)) continue;
-      const code = this.#deps.members?.whyRefuse(peer, new Uint8Array(0)) ?? "not-a-member";
-      this.#neighbours.drop(this.#now, connection, code, this.#proofAgainst(peer).proof);
+      const refusal =
+        connection.remote && connection.isAdmitted && this.#admission.refusalOfMembers(connection.remote.key);
+      if (refusal) this.#neighbours.drop(this.#now, connection, refusal.code, refusal.record);
     }
     this.#known.dropStrangers();
     this.#maker.dropStrangers(isMember);
@@ -397,9 +406,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   #connectionEnded(connection: Connection, end: ConnectionEnd): void {
     this.#forgetWakeAts();
-    const isRetried = this.#maker.ended(this.#now, connection.id, end);
+    this.#maker.ended(this.#now, connection.id, end);
     if (connection.outbound) this.#limit.neighboursChanged(this.#now);
-    if (isRetried) return;
     if (!isUneventful(end)) this.#count(`ended ${end.code}`);
     if (["ejected", "not-a-member"].includes(end.code) && end.byRemote) this.#credentialsShown(connection, end.record);
     const isNeighbour = connection.remote !== undefined && this.#neighbours.active.has(connection.remote.key);
@@ -439,10 +447,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     for (const made of this.#maker.wake(now, this.#limit.room()))
       if (made.kind === "resolve") this.#outputs.push(made);
       else
-        this.#maker.dialing(
-          this.#neighbours.dial(now, made.endpoint, made.destination.secret, dialLimitMs(made.destination)),
-          made.destination,
-        );
+        this.#maker.dialing(this.#neighbours.dial(now, made.endpoint, dialLimitMs(made.destination)), made.destination);
   }
 
   #earliestWake(): Millis {

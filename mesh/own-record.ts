@@ -93,6 +93,10 @@ export class OwnRecord {
       this.#links.set(peer, { remote, outbound, staleSince: never, staleUntil: never });
   }
 
+  get incarnation(): number {
+    return this.#incarnation;
+  }
+
   get shortId(): number {
     return this.#shortId;
   }
@@ -170,16 +174,16 @@ export class OwnRecord {
     if (record.incarnation < this.#incarnation) return false;
     while (this.#sightings.length > 0 && now - (this.#sightings[0] as Millis) > ownSightingsMs) this.#sightings.shift();
     this.#sightings.push(now);
-    this.#continueAbove(record.incarnation);
+    this.continueAbove(record.incarnation);
     return this.#sightings.length > ownSightingsMax || this.#fence.cause !== undefined;
   }
 
   /** Publishes a record that a running twin must answer. */
   probe(): void {
-    this.#continueAbove(this.#incarnation);
+    this.continueAbove(this.#incarnation);
   }
 
-  #continueAbove(incarnation: number): void {
+  continueAbove(incarnation: number): void {
     this.#incarnation = Math.min(counterMax, incarnation + 1);
     this.#version = 0;
     this.#dirty = this.#isUrgent = true;

@@ -1,6 +1,9 @@
 /**
- * The sockets of control connections. Executes the mesh's `dial`, `resolve`, `write` and `close`, and reports
- * `accepted`, `dialed`, `dial-failed`, `bytes`, `closed`, `backlog` and `resolved`.
+ * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write` and `close`, and reports
+ * each `TransportInput`.
+ *
+ * `accepted` and `dialed` are reported when TCP is open, before TLS costs anything. The mesh counts handshakes and limits their time
+ * from then on, and may close the connection at once. `secured` follows, and only then are there bytes in either direction.
  *
  * Connections that the mesh dials have odd numbers, accepted ones even numbers. After `close` nothing more is reported
  * of a connection. Its socket gets up to `lingerMs` to flush its output, and discards its input: closing a socket with
@@ -13,28 +16,31 @@
 import { lookup } from "node:dns/promises";
 import { createServer, type Server, Socket } from "node:net";
 import { networkInterfaces } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import type { TLSSocket } from "node:tls";
 import type { Endpoint } from "../base/address.ts";
 import { type DialTarget, isTunnel, parseTarget } from "../base/dial-target.ts";
 import { WeaveError } from "../base/error.ts";
 import { parseIp, unmapped } from "../base/ip.ts";
 import { bypasses, type HttpProxy } from "../base/proxy.ts";
-import type { ConnectionId, MeshInput, MeshOutput } from "./mesh-types.ts";
+import { readProxyLine } from "./connections/fronts.ts";
+import type { ConnectionId, MeshOutput, TransportInput } from "./mesh-types.ts";
+import { channelOf, HostTls } from "./tls.ts";
 
-export type TransportInput = Extract<
-  MeshInput,
-  { readonly kind: "accepted" | "dialed" | "dial-failed" | "bytes" | "closed" | "backlog" | "resolved" }
->;
 export type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "close" }>;
 
 export interface TcpTransportOptions {
+  /** The 32 secret bytes of the host's key. */
+  readonly identitySeed: Uint8Array;
   /** The address to listen on; undefined for all, IPv4 and IPv6. */
   readonly host: string | undefined;
   /** 0 lets the kernel choose; see `port`. */
   readonly port: number;
+  /** A second port to listen on, such as 443. */
+  readonly tlsPort?: number | undefined;
   /** The port of targets without one. */
   readonly defaultPort: number;
-  /** The limit of accepted sockets, including closing ones. More are dropped and counted. */
+  /** The limit of accepted sockets at each port, including closing ones. More are dropped and counted. */
   readonly acceptedMax: number;
   readonly proxy?: HttpProxy | undefined;
   /** Whether the host's addresses may have changed since the last call; absent: always. */
@@ -54,7 +60,14 @@ const lookupBeforeProxyMs = 3_000;
 const checkAddressesEachMs = 250;
 
 interface Held {
-  readonly socket: Socket;
+  /** The TCP socket, and later the TLS socket on it. */
+  socket: Socket;
+  isSecured: boolean;
+  /** Why the socket closed. */
+  reason: string;
+  /** All bytes that the mesh wrote. */
+  written: number;
+  isMeasuringBacklog: boolean;
   backlogReported: number;
 }
 
@@ -64,7 +77,8 @@ export class TcpTransport {
   readonly #held = new Map<ConnectionId, Held>();
   readonly #openingTunnels = new Map<ConnectionId, AbortController>();
   readonly #lingering = new Set<Socket>();
-  #server: Server | undefined;
+  readonly #tls: HostTls;
+  readonly #servers: Server[] = [];
   #nextAccepted: ConnectionId = 2;
   #dropped = 0;
   #addresses: ReadonlySet<string> = new Set();
@@ -73,11 +87,12 @@ export class TcpTransport {
   constructor(options: TcpTransportOptions, onInput: (input: TransportInput) => void) {
     this.#options = options;
     this.#onInput = onInput;
+    this.#tls = new HostTls(options.identitySeed);
   }
 
   /** The port that we listen on. */
   get port(): number {
-    const address = this.#server?.address();
+    const address = this.#servers[0]?.address();
     return address && typeof address === "object" ? address.port : this.#options.port;
   }
 
@@ -88,21 +103,9 @@ export class TcpTransport {
 
   /** Throws `MESH_LISTEN_FAILED` if the port is in use or the address does not belong to this host. */
   async listen(): Promise<void> {
-    const { host, port } = this.#options;
-    try {
-      await this.#listenOn(host ?? "::");
-    } catch (cause) {
-      const code = (cause as NodeJS.ErrnoException).code;
-      const withoutIpv6 = host === undefined && (code === "EAFNOSUPPORT" || code === "EADDRNOTAVAIL");
-      if (!withoutIpv6)
-        throw new WeaveError(
-          "MESH_LISTEN_FAILED",
-          `cannot listen on TCP port ${port}: ${code}. Stop the other program or use --port`,
-          { port, host, code },
-          cause,
-        );
-      await this.#listenOn("0.0.0.0");
-    }
+    const { port, tlsPort } = this.#options;
+    await this.#listenAt(port, "--port");
+    if (tlsPort !== undefined && tlsPort !== port) await this.#listenAt(tlsPort, "another --tls-port");
     this.#watchAddresses();
   }
 
@@ -128,8 +131,7 @@ export class TcpTransport {
   async stop(): Promise<void> {
     for (const connection of [...this.#held.keys(), ...this.#openingTunnels.keys()]) this.#close(connection);
     clearInterval(this.#watch);
-    const server = this.#server;
-    if (server?.listening) await new Promise<void>((resolve) => server.close(() => resolve()));
+    await Promise.all(this.#servers.splice(0).map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
   #watchAddresses(): void {
@@ -146,15 +148,34 @@ export class TcpTransport {
     }, checkAddressesEachMs).unref();
   }
 
-  #listenOn(host: string): Promise<void> {
+  /** `remedy`: the option that chooses another port. */
+  async #listenAt(port: number, remedy: string): Promise<void> {
+    const { host } = this.#options;
+    try {
+      await this.#listenOn(host ?? "::", port);
+    } catch (cause) {
+      const code = (cause as NodeJS.ErrnoException).code;
+      const withoutIpv6 = host === undefined && (code === "EAFNOSUPPORT" || code === "EADDRNOTAVAIL");
+      if (!withoutIpv6)
+        throw new WeaveError(
+          "MESH_LISTEN_FAILED",
+          `cannot listen on TCP port ${port}: ${code}. Stop the other program or use ${remedy}`,
+          { port, host, code },
+          cause,
+        );
+      await this.#listenOn("0.0.0.0", port);
+    }
+  }
+
+  #listenOn(host: string, port: number): Promise<void> {
     const server = createServer({ noDelay: true });
     server.maxConnections = this.#options.acceptedMax;
     server.on("connection", (socket) => this.#accepted(socket));
     server.on("drop", () => this.#dropped++);
-    this.#server = server;
     return new Promise((resolve, reject) => {
       server.once("error", reject);
-      server.listen({ host, port: this.#options.port, backlog: 512 }, () => {
+      server.listen({ host, port, backlog: 512 }, () => {
+        this.#servers.push(server);
         server.off("error", reject);
         // A failed accept (no file descriptors left) concerns that connection only.
         server.on("error", () => this.#dropped++);
@@ -172,8 +193,25 @@ export class TcpTransport {
     }
     const connection = this.#nextAccepted;
     this.#nextAccepted += 2;
-    this.#hold(connection, socket);
+    const held = this.#hold(connection, socket);
+    socket.once("readable", () => void this.#firstBytes(connection, held));
     this.#onInput({ kind: "accepted", connection, remote, local });
+  }
+
+  /** A front may name its client before TLS begins. */
+  async #firstBytes(connection: ConnectionId, held: Held): Promise<void> {
+    const { socket } = held;
+    const first: Buffer | null = socket.read();
+    if (first === null || !this.#held.has(connection)) return;
+    const line = readProxyLine(first);
+    if (line) this.#onInput({ kind: "forwarded", connection, client: line.client });
+    socket.unshift(line?.rest ?? first);
+    // The mesh may have refused the connection, and its `close` may wait for the end of this turn.
+    await nextTurn();
+    if (!this.#held.has(connection)) return;
+    // TLS would not notice an end that the socket has read already.
+    if (socket.readableEnded || socket.destroyed) socket.destroy();
+    else this.#tls.accept(socket, (secured) => this.#secured(connection, this.#watchErrors(held, secured)));
   }
 
   #dial(connection: ConnectionId, endpoint: Endpoint): void {
@@ -183,11 +221,11 @@ export class TcpTransport {
       if (this.#held.delete(connection))
         this.#onInput({ kind: "dial-failed", connection, reason: error.code ?? error.message });
     };
-    this.#held.set(connection, { socket, backlogReported: 0 });
+    const held = this.#hold(connection, socket);
     socket.once("error", failed);
     socket.once("connect", () => {
       socket.off("error", failed);
-      if (this.#held.has(connection)) this.#dialed(connection, socket, endpoint);
+      if (this.#held.has(connection)) this.#dialed(connection, held, endpoint);
     });
     socket.connect({ host: endpoint.host, port: endpoint.port });
   }
@@ -198,7 +236,7 @@ export class TcpTransport {
     const { openTunnel, TunnelError } = await import("./tunnel.ts");
     await openTunnel(target, target.proxied && this.#options.proxy, opening.signal).then(
       (socket) => {
-        if (this.#openingTunnels.delete(connection)) this.#dialed(connection, socket, target);
+        if (this.#openingTunnels.delete(connection)) this.#dialed(connection, this.#hold(connection, socket), target);
       },
       (error: Error) => {
         opening.abort();
@@ -210,26 +248,54 @@ export class TcpTransport {
     );
   }
 
-  #dialed(connection: ConnectionId, socket: Socket, endpoint: Endpoint): void {
+  #dialed(connection: ConnectionId, held: Held, endpoint: Endpoint): void {
+    const { socket } = held;
     const local = endpointOf(socket.localAddress, socket.localPort) ?? endpoint;
     const remote = endpointOf(socket.remoteAddress, socket.remotePort) ?? endpoint;
-    this.#hold(connection, socket);
     this.#onInput({ kind: "dialed", connection, remote, local });
+    if (!this.#held.has(connection)) return;
+    const secured = this.#watchErrors(held, this.#tls.connect(socket, endpoint.host));
+    secured.once("secureConnect", () => this.#secured(connection, secured));
   }
 
-  #hold(connection: ConnectionId, socket: Socket): void {
-    this.#held.set(connection, { socket, backlogReported: 0 });
-    let reason = "closed by the other end";
+  #hold(connection: ConnectionId, socket: Socket): Held {
+    const reason = "closed by the other end";
+    const held = { socket, isSecured: false, reason, written: 0, isMeasuringBacklog: false, backlogReported: 0 };
+    this.#held.set(connection, held);
+    this.#watchErrors(held, socket);
+    // A TLS socket closes the socket below it. Its error may follow within the same turn.
+    socket.once("close", () =>
+      setImmediate(() => {
+        if (this.#held.delete(connection)) this.#onInput({ kind: "closed", connection, reason: held.reason });
+      }),
+    );
+    return held;
+  }
+
+  /** Node leaves a socket open after some errors of TLS, such as a record that was altered. */
+  #watchErrors<Watched extends Socket>(held: Held, socket: Watched): Watched {
+    return socket.on("error", (error: NodeJS.ErrnoException) => {
+      const code = error.code ?? error.message;
+      held.reason = !held.isSecured && code.startsWith("ERR_SSL_") ? notARouter(code) : code;
+      socket.destroy();
+    });
+  }
+
+  #secured(connection: ConnectionId, socket: TLSSocket): void {
+    const held = this.#held.get(connection);
+    const channel = channelOf(socket);
+    if (!held || !channel) {
+      if (held) held.reason = "the peer has no certificate with an Ed25519 key";
+      socket.destroy();
+      return;
+    }
+    held.socket = socket;
+    held.isSecured = true;
     socket.on("data", (chunk) => {
       if (this.#held.has(connection)) this.#onInput({ kind: "bytes", connection, bytes: viewOf(chunk) });
     });
-    socket.on("error", (error: NodeJS.ErrnoException) => {
-      reason = error.code ?? error.message;
-    });
-    socket.on("drain", () => this.#reportBacklog(connection));
-    socket.on("close", () => {
-      if (this.#held.delete(connection)) this.#onInput({ kind: "closed", connection, reason });
-    });
+    socket.on("drain", () => this.#reportBacklog(connection, 0));
+    this.#onInput({ kind: "secured", connection, channel });
   }
 
   async #resolve(target: string): Promise<void> {
@@ -253,24 +319,37 @@ export class TcpTransport {
 
   #write(connection: ConnectionId, bytes: Uint8Array): void {
     const held = this.#held.get(connection);
-    if (!held) return;
+    if (!held?.isSecured) return;
     held.socket.write(bytes);
-    if (held.socket.writableLength >= backlogReportedFrom) this.#reportBacklog(connection);
+    held.written += bytes.length;
+    if (held.socket.writableLength >= backlogReportedFrom) void this.#measureBacklog(connection, held);
   }
 
-  #reportBacklog(connection: ConnectionId): void {
+  /**
+   * A TLS socket counts bytes as unwritten for up to two turns of the event loop, even if the kernel takes them at once. So only
+   * bytes that are older count as a backlog. Otherwise each large write would make the TCP fallback drop packets.
+   */
+  async #measureBacklog(connection: ConnectionId, held: Held): Promise<void> {
+    if (held.isMeasuringBacklog) return;
+    held.isMeasuringBacklog = true;
+    const before = held.written;
+    for (let turn = 0; turn < 3; turn++) await nextTurn();
+    held.isMeasuringBacklog = false;
+    const [waiting, newer] = [held.socket.writableLength, held.written - before];
+    this.#reportBacklog(connection, waiting > newer ? waiting : 0);
+    if (newer > 0 && waiting >= backlogReportedFrom && this.#held.has(connection))
+      void this.#measureBacklog(connection, held);
+  }
+
+  #reportBacklog(connection: ConnectionId, bytes: number): void {
     const held = this.#held.get(connection);
     if (!held) return;
-    const bytes = held.socket.writableLength;
     const last = held.backlogReported;
     const rising = bytes >= backlogReportedFrom && (last === 0 || bytes >= 2 * last);
     const drained = bytes < backlogReportedFrom && last > 0;
     if (!rising && !drained) return;
     held.backlogReported = drained ? 0 : bytes;
-    // Not within the step that wrote, because the driver is still executing its outputs.
-    queueMicrotask(() => {
-      if (this.#held.has(connection)) this.#onInput({ kind: "backlog", connection, bytes: held.backlogReported });
-    });
+    this.#onInput({ kind: "backlog", connection, bytes: held.backlogReported });
   }
 
   #close(connection: ConnectionId): void {
@@ -280,8 +359,7 @@ export class TcpTransport {
     if (!held) return;
     this.#held.delete(connection);
     const { socket } = held;
-    socket.on("error", () => {});
-    if (socket.connecting || (socket.bytesWritten === 0 && socket.writableLength === 0)) {
+    if (held.written === 0 || socket.destroyed) {
       socket.destroy();
       return;
     }
@@ -299,6 +377,11 @@ export class TcpTransport {
     socket.end();
     socket.resume();
   }
+}
+
+/** `code`: OpenSSL's, for a handshake that failed. */
+function notARouter(code: string): string {
+  return `the answer is not from a router, but perhaps from a web server or a proxy that inspects TLS (${code})`;
 }
 
 function endpointOf(host: string | undefined, port: number | undefined): Endpoint | undefined {

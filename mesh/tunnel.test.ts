@@ -1,4 +1,4 @@
-/** Each failure of a proxy or a front has its own sentence. test/lab/https.test.ts has real squid and nginx. */
+/** Each failure of a proxy has its own sentence. test/lab/https.test.ts has real squid and nginx. */
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, type Server } from "node:net";
@@ -20,12 +20,12 @@ afterAll(() => {
   for (const folder of [trusted, unknown]) rmSync(folder, { recursive: true });
 });
 
-async function outcome(server: Server, role: "proxy" | "dead proxy" | "front"): Promise<string> {
+async function outcome(server: Server, role: "proxy" | "dead proxy" | "https proxy"): Promise<string> {
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;
   if (role === "dead proxy") server.close();
   const end = new AbortController();
-  const proxy = role === "front" ? undefined : parseProxy(`127.0.0.1:${port}`);
+  const proxy = parseProxy(role === "https proxy" ? `https://localhost:${port}` : `127.0.0.1:${port}`);
   const text = await openTunnel({ host: "localhost", port, tls: true }, proxy, end.signal).then(
     () => "open",
     ({ code, message }) => `${code}: ${message}`,
@@ -43,16 +43,16 @@ test.each([
   ["HTTP/1.1 403 No\r\n\r\n", /^tunnel-refused: the proxy .* forbids localhost:\d+ \(403 Forbidden\)/],
   ["HTTP/1.0 407 No\r\n\r\n", /^tunnel-refused: .* requires a password/],
   ["HTTP/1.1 503 No\r\n\r\n", /^tunnel-failed: the proxy .* cannot reach localhost/],
-  ["HTTP/1.1 200 OK\r\n\r\n", /^tunnel-failed: TLS with .* the connection was closed/],
+  ["HTTP/1.1 200 OK\r\n\r\n", /^open$/],
   ["SSH-2.0-OpenSSH\r\n", /^tunnel-failed: .* the answer is not HTTP/],
   ["", /^tunnel-failed: .* did not open a tunnel: the connection was closed/],
 ])("a proxy answers %j", async (answer, sentence) => {
   expect(await outcome(answering(answer), "proxy")).toMatch(sentence);
 });
 
-test("a proxy is down, or a front has no TLS", async () => {
+test("a proxy is down, or an https:// proxy has no TLS", async () => {
   expect(await outcome(createServer(), "dead proxy")).toMatch(/cannot reach the proxy .* was refused/);
-  expect(await outcome(answering("HTTP/1.1 400 No\r\n\r\n"), "front")).toContain("the answer is not TLS");
+  expect(await outcome(answering("HTTP/1.1 400 No\r\n\r\n"), "https proxy")).toContain("the answer is not TLS");
 });
 
 test.each([
@@ -60,9 +60,11 @@ test.each([
   ["is for another name (DNS:www.example.com)", trusted, "www.example.com", 1],
   ["has expired", trusted, "localhost", -1],
   ["is not trusted", unknown, "localhost", 1],
-])("a certificate: %s", async (sentence, folder, name, days) => {
+])("the certificate of an https:// proxy: %s", async (sentence, folder, name, days) => {
   issueCertificate(folder, name, days);
   const [cert, key] = ["fullchain", "privkey"].map((file) => readFileSync(`${folder}/${file}.pem`));
-  const server = createTlsServer({ cert, key }, (socket) => socket.on("error", () => {}));
-  expect(await outcome(server, "front")).toContain(sentence);
+  const server = createTlsServer({ cert, key }, (socket) =>
+    socket.on("error", () => {}).once("data", () => socket.end("HTTP/1.1 200 OK\r\n\r\n")),
+  );
+  expect(await outcome(server, "https proxy")).toContain(sentence);
 });

@@ -1,15 +1,19 @@
-/** Opens a socket through an HTTP proxy (CONNECT), with TLS to a front, or both. tcp.ts loads this file for the first such dial. */
+/**
+ * Opens the socket of a tunnel: to a `tls://` address, through an HTTP proxy (CONNECT), or both. The routers' TLS then runs on it.
+ * tcp.ts loads this file for the first such dial.
+ */
 import { once } from "node:events";
 import { type IncomingMessage, request, STATUS_CODES } from "node:http";
-import { connect, isIP, type Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { unescape as percentDecode } from "node:querystring";
 import { connect as connectTls, createSecureContext, getCACertificates, type SecureContext } from "node:tls";
 import { formatEndpoint } from "../base/address.ts";
 import type { DialTarget } from "../base/dial-target.ts";
 import type { HttpProxy } from "../base/proxy.ts";
 import type { TunnelCode } from "./mesh-types.ts";
+import { serverNameOf } from "./tls.ts";
 
-/** For each of TCP, CONNECT and TLS: two round trips of a very slow link, and a lost packet. */
+/** For each of TCP, TLS with the proxy, and CONNECT: two round trips of a very slow link, and a lost packet. */
 const stepMs = 15_000;
 const noProxy = "; if this network needs a proxy, set HTTPS_PROXY and run weave set proxy=env";
 const formerProxy = "; if this network needs no proxy, run weave set proxy=off";
@@ -32,14 +36,15 @@ export async function openTunnel(
 ): Promise<Socket> {
   if (proxy === undefined) return open(target, formatEndpoint(target), signal, noProxy);
   const label = `the proxy ${formatEndpoint(proxy.server)}`;
-  const socket = await open(proxy.server, label, signal, formerProxy);
+  const opened = await open(proxy.server, label, signal, formerProxy);
+  const socket = proxy.server.tls ? await secure(opened, proxy.server.host, label) : opened;
   const status = await requestConnect(socket, target, proxy, label);
   if (status < 200 || status > 299) throw refusalOf(status, target, proxy, label);
-  return target.tls ? secure(socket, target.host, formatEndpoint(target)) : socket;
+  return socket;
 }
 
 /** `label` names the server in errors. `advice` follows if it is unreachable. */
-async function open({ host, port, tls }: DialTarget, label: string, signal: AbortSignal, advice = ""): Promise<Socket> {
+async function open({ host, port }: DialTarget, label: string, signal: AbortSignal, advice: string): Promise<Socket> {
   // Node abandons an address of a name when it tries the next one, by default too soon for a slow link.
   const socket = connect({ host, port, signal, noDelay: true, autoSelectFamilyAttemptTimeout: 6_000 });
   // Each step reports its own errors.
@@ -47,7 +52,7 @@ async function open({ host, port, tls }: DialTarget, label: string, signal: Abor
   await once(socket, "connect", inTime()).catch((error) => {
     throw new TunnelError("tunnel-failed", `cannot reach ${label}: ${causeOf(error)}${advice}`);
   });
-  return tls ? secure(socket, host, label) : socket;
+  return socket;
 }
 
 /** Returns the HTTP status. */
@@ -88,13 +93,12 @@ function refusalOf(status: number, target: DialTarget, { credentials }: HttpProx
 
 let secureContext: SecureContext | undefined;
 
+/** TLS with an `https://` proxy, which needs a certificate of a trusted CA. */
 async function secure(socket: Socket, host: string, label: string): Promise<Socket> {
   secureContext ??= createSecureContext({
     ca: [...new Set([...getCACertificates("system"), ...getCACertificates("default")])],
   });
-  // RFC 6066 allows neither an address nor a final dot in SNI.
-  const sni = isIP(host) === 0 && { servername: host.replace(/\.$/, "") };
-  const secured = connectTls({ socket, host, ...sni, secureContext, rejectUnauthorized: true });
+  const secured = connectTls({ socket, host, ...serverNameOf(host), secureContext, rejectUnauthorized: true });
   secured.on("error", () => {});
   await once(secured, "secureConnect", inTime()).catch((error) => {
     if (!secured.authorizationError)

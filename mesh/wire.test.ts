@@ -7,13 +7,12 @@ import { FrameReader, frame } from "./connections/framing.ts";
 import {
   type Control,
   decodeControl,
-  decodeHello,
   decodeTargetList,
   decodeTopologyDelta,
   encodeControl,
-  encodeHello,
   encodeTargetList,
   encodeTopologyDelta,
+  type Hello,
 } from "./wire.ts";
 
 const hello = {
@@ -23,10 +22,21 @@ const hello = {
   connectionNonce: new Uint8Array(8).fill(2),
   range: "10.32.0.0/12",
   rangeExplicit: true,
-  mesh: undefined,
+  meshId: new Uint8Array(0),
+  summary: undefined,
 };
+const summary = { range: "10.40.0.0/16", hosts: 300, names: ["h1", "h2"] };
+const sent = (one: Hello) => decodeControl(encodeControl({ kind: "hello", hello: one }));
 
-const twin = { payload: Uint8Array.of(1), signed: Uint8Array.of(2), signature: Uint8Array.of(3) };
+const twin = { incarnation: 3, bootNonce: new Uint8Array(8).fill(1), signature: new Uint8Array(64).fill(2) };
+const twinHex = `08031208${"01".repeat(8)}1a40${"02".repeat(64)}`;
+const proof = {
+  kind: "proof",
+  versionMin: 1,
+  versionMax: 2,
+  secrets: [new Uint8Array(32)],
+  helloFollows: true,
+} as const;
 const controls: readonly Exclude<Control, { kind: "unknown" }>[] = [
   { kind: "gossip", bytes: Uint8Array.of(1, 2, 3) },
   { kind: "gossip", bytes: new Uint8Array() },
@@ -42,20 +52,29 @@ const controls: readonly Exclude<Control, { kind: "unknown" }>[] = [
   { kind: "receipt", clock: 1_234.5 },
   { kind: "close", code: "connection-limit", message: "", record: new Uint8Array(), alternatives: ["10.0.0.9:1"] },
   { kind: "ping", number: 7, cannotDial: true },
+  proof,
+  { kind: "ping", number: 7, cannotDial: false, wantsLaunch: true },
+  { kind: "pong", number: 7, launch: twin },
+  { kind: "hello", hello: { ...hello, name: "h" } },
 ];
 
 describe("the control wire", () => {
   it("reads what it wrote", () => {
     for (const control of controls) expect(decodeControl(encodeControl(control))).toEqual({ ok: true, value: control });
-    expect(decodeHello(encodeHello(hello))).toEqual({ ok: true, value: hello });
     const addresses = ["192.0.2.1", "2001:db8::1"];
     const said = encodeControl({ kind: "addresses", addresses: ["h2", ...addresses] });
     expect(decodeControl(said)).toEqual({ ok: true, value: { kind: "addresses", addresses } });
-    const founded = { ...hello, mesh: { range: "10.40.0.0/16", hosts: 300, names: ["h1", "h2"] } };
-    expect(decodeHello(encodeHello(founded))).toEqual({ ok: true, value: founded });
-    expect(toHex(encodeHello(founded)).slice(toHex(encodeHello(hello)).length)).toBe(
-      "3a0c31302e34302e302e302f3136" + "40ac02" + "4a026831" + "4a026832",
-    );
+    const founded = { ...hello, meshId: new Uint8Array(16).fill(1), summary };
+    expect(sent(founded)).toEqual({ ok: true, value: { kind: "hello", hello: founded } });
+    const close = {
+      kind: "close",
+      code: "other-mesh",
+      message: "",
+      record: new Uint8Array(),
+      alternatives: [],
+      summary,
+    } as const;
+    expect(decodeControl(encodeControl(close))).toEqual({ ok: true, value: close });
     const records = [Uint8Array.of(1), Uint8Array.of(2, 3)];
     for (const patches of [[], [Uint8Array.of(4)]])
       expect(decodeTopologyDelta(encodeTopologyDelta({ records, patches }))).toEqual({
@@ -66,9 +85,6 @@ describe("the control wire", () => {
   });
 
   it("stays as it was released: golden vectors", () => {
-    expect(toHex(encodeHello({ ...hello, name: "h" }))).toBe(
-      "0a0168120801010101010101" + "0118ff342208020202020202" + "02022a0c31302e33322e302e302f31323001",
-    );
     expect(controls.map((control) => toHex(encodeControl(control)))).toEqual([
       "0a03010203",
       "0a00",
@@ -77,13 +93,17 @@ describe("the control wire", () => {
       "1a0b" + "0807" + "190000108074d2da41",
       "2214" + "0a0a" + "6f746865722d6d657368" + "1203776879" + "1a0109",
       "2a00",
-      "3222" + "0a0a" + "31302e302e302e313a31" + "120b" + "5b666430303a3a315d3a32" + "1a01012201022a0103",
+      `32690a0a31302e302e302e313a31120b5b666430303a3a315d3a321a4e${twinHex}`,
       "3a00",
       "3a020802",
       "420408051001",
       "62090900000000004a9340",
       "221e" + "0a10" + "636f6e6e656374696f6e2d6c696d6974" + "220a" + "31302e302e302e393a31",
       "12040807" + "1001",
+      `5228080110021a20${"00".repeat(32)}2001`,
+      "12040807" + "3001",
+      `1a5208073a4e${twinHex}`,
+      "5a2a" + "0a0168120801010101010101" + "0118ff342208020202020202" + "02022a0c31302e33322e302e302f31323001",
     ]);
   });
 
@@ -95,7 +115,7 @@ describe("the control wire", () => {
   it("never throws on random bytes, and keeps to its limits", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (bytes) => {
-        for (const decode of [decodeControl, decodeHello, decodeTopologyDelta, decodeTargetList])
+        for (const decode of [decodeControl, decodeTopologyDelta, decodeTargetList])
           expect(typeof decode(bytes).ok).toBe("boolean");
       }),
       { numRuns: 2_000 },
@@ -123,16 +143,23 @@ describe("the control wire", () => {
 
   it("leaves out what a host should not say of its mesh, and takes the hello", () => {
     const names = ["a\nb", ...Array.from({ length: 20 }, (_, i) => `h${i}`)];
-    const decoded = decodeHello(encodeHello({ ...hello, mesh: { range: "\u001b[31m", hosts: 2, names } }));
-    const mesh = { range: "", hosts: 2, names: names.slice(1, 9) };
-    expect(decoded).toEqual({ ok: true, value: { ...hello, mesh } });
+    const decoded = sent({ ...hello, summary: { range: "\u001b[31m", hosts: 2, names } });
+    const shown = { range: "", hosts: 2, names: names.slice(1, 9) };
+    expect(decoded).toEqual({ ok: true, value: { kind: "hello", hello: { ...hello, summary: shown } } });
+  });
+
+  it("limits the secrets that a peer may try, and the credentials that it may show", () => {
+    const secrets = Array.from({ length: 3 }, () => new Uint8Array(32));
+    for (const wrong of [{ secrets }, { secrets: [new Uint8Array(0)] }, { versionMin: 3 }])
+      expect(decodeControl(encodeControl({ ...proof, ...wrong })).ok).toBe(false);
+    expect(sent({ ...hello, credentials: new Uint8Array(2_049) })).toEqual({ ok: false, error: "hello-credentials" });
   });
 
   it("refuses text that could forge a log line", () => {
     for (const name of ["a\nb", "a\u001b[31m", "x".repeat(64), "\u2028"])
-      expect(decodeHello(encodeHello({ ...hello, name }))).toEqual({ ok: false, error: "hello-name" });
-    expect(decodeHello(encodeHello({ ...hello, port: 65_536 })).ok).toBe(false);
-    expect(decodeHello(encodeHello({ ...hello, bootNonce: new Uint8Array(7) })).ok).toBe(false);
+      expect(sent({ ...hello, name })).toEqual({ ok: false, error: "hello-name" });
+    expect(sent({ ...hello, port: 65_536 }).ok).toBe(false);
+    expect(sent({ ...hello, bootNonce: new Uint8Array(7) }).ok).toBe(false);
   });
 
   it("cuts our own text to what it would accept", () => {

@@ -1,11 +1,9 @@
 /**
  * The wire format of control connections, decoded and bounded. Decoding never throws: it returns a Result.
  *
- *   frame on TCP    4 bytes length (big endian), then that many bytes: a handshake frame, later a sealed Control,
- *                   or the batch that a `records` announced
- *   Control         one of gossip | ping | pong | close | accept | fence | need | addresses | records | receipt; otherwise
- *                   it is of a newer version and ignored
- *   Hello           the payload that the handshake signs
+ *   frame in TLS    4 bytes length (big endian), then that many bytes: a Control, or the batch that a `records` announced
+ *   Control         one of proof | hello | gossip | ping | pong | close | accept | fence | need | addresses | records | receipt;
+ *                   otherwise it is of a newer version and ignored
  *   TopologyDelta   at most `recordsPerDeltaMax` signed records (peer-record.ts), and patches of them (record-patch.ts)
  *
  * Strings that are shown to users (name, reasons, addresses) have no control characters and a length limit, so that
@@ -17,13 +15,18 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { isIp } from "../base/ip.ts";
 import { isPrintable } from "../base/printable.ts";
-import type { SignedPayload } from "../crypto/handshake.ts";
 
 export const protocolVersion = 1;
 
-/** The longest sealed frame. */
+/** The longest frame of a peer that the mesh has not admitted yet. */
+export const handshakeFrameBytesMax = 8_192;
+/** Limits the signatures that a hello makes its receiver check. */
+export const credentialsBytesMax = 2_048;
+const secretsMax = 2;
+export const secretProofBytes = 32;
+/** The longest frame. */
 export const frameBytesMax = 524_288;
-/** The longest payload of gossip: a frame without its seal and field tags. */
+/** The longest payload of gossip: a frame without its field tags. */
 export const gossipBytesMax: number = frameBytesMax - 256;
 /** Records of the datapath in one frame: each follows its length in two bytes. */
 const recordsBytesMin = 3;
@@ -50,8 +53,10 @@ export interface Hello {
   readonly rangeExplicit: boolean;
   /** The mode of the sender's mesh. Before there is a mesh: the mode that its user chose, if any. */
   readonly mode?: string;
-  /** Describes the sender's mesh; undefined before there is one. */
-  readonly mesh: MeshSummary | undefined;
+  /** 16 bytes, or empty before there is a mesh. */
+  readonly meshId: Uint8Array;
+  /** Undefined before there is a mesh, and for a receiver that the sender's members do not accept. */
+  readonly summary: MeshSummary | undefined;
   /** In a closed mesh: the sender's proof of membership (mesh/members/credentials.ts). */
   readonly credentials?: Uint8Array;
   /** The sender dialled through a proxy or a front. */
@@ -73,15 +78,33 @@ export interface MeshSummary {
 export const needs = ["none", "wanted", "named"] as const;
 export type Need = (typeof needs)[number];
 
+/** The first message of each end. wire.proto explains the fields. */
+export interface Proof {
+  readonly kind: "proof";
+  readonly versionMin: number;
+  readonly versionMax: number;
+  readonly secrets: readonly Uint8Array[];
+  readonly helloFollows: boolean;
+}
+
+/** See connections/launch-proof.ts. */
+export interface LaunchProof {
+  readonly incarnation: number;
+  readonly bootNonce: Uint8Array;
+  readonly signature: Uint8Array;
+}
+
 /** Proves that two hosts have the receiver's identity: the other one signed `twin`. The addresses are for display. */
 export interface Fence {
   readonly kind: "fence";
   readonly firstAddress: string;
   readonly secondAddress: string;
-  readonly twin: SignedPayload;
+  readonly twin: LaunchProof;
 }
 
 export type Control =
+  | Proof
+  | { readonly kind: "hello"; readonly hello: Hello }
   | { readonly kind: "gossip"; readonly bytes: Uint8Array }
   /** `cannotDial`: the sender cannot dial the receiver. wire.proto explains the other fields. */
   | {
@@ -89,6 +112,7 @@ export type Control =
       readonly number: number;
       readonly cannotDial: boolean;
       readonly rollCallHops?: number;
+      readonly wantsLaunch?: boolean;
       readonly slowestMs?: number;
     }
   /** `unixTime`: the sender's wall clock in seconds, if it knows the time. */
@@ -96,6 +120,7 @@ export type Control =
       readonly kind: "pong";
       readonly number: number;
       readonly unixTime?: number | undefined;
+      readonly launch?: LaunchProof;
       readonly slowestMs?: number;
     }
   | {
@@ -104,26 +129,25 @@ export type Control =
       readonly message: string;
       readonly record: Uint8Array;
       readonly alternatives: readonly string[];
+      readonly summary?: MeshSummary;
     }
   | { readonly kind: "accept" }
   | Fence
   | { readonly kind: "need"; readonly need: Need }
   /** The addresses of the sender's interfaces, where it can be dialled after it or the receiver has moved. */
   | { readonly kind: "addresses"; readonly addresses: readonly string[] }
-  /** The next frame is a batch of the datapath's records, of `length` bytes. It is not sealed again. */
+  /** The next frame is a batch of the datapath's records, of `length` bytes. */
   | { readonly kind: "records"; readonly length: number; readonly wantsReceipt: boolean }
   /** `clock`: the sender's monotonic clock when the batch arrived, in milliseconds. */
   | { readonly kind: "receipt"; readonly clock: number }
   /** A message of a newer version. */
   | { readonly kind: "unknown" };
 
-export function encodeHello(hello: Hello): Uint8Array {
-  const { mesh: founded, ...facts } = hello;
-  const ofMesh = founded && { meshRange: founded.range, meshHosts: founded.hosts, meshNames: [...founded.names] };
-  return plain(mesh.Hello.encode({ ...facts, ...ofMesh }).finish());
+function encodeHello(hello: Hello): Uint8Array {
+  return mesh.Hello.encode({ ...hello, summary: summaryOut(hello.summary) }).finish();
 }
 
-export function decodeHello(bytes: Uint8Array): Result<Hello> {
+function decodeHello(bytes: Uint8Array): Result<Hello> {
   const decoded = decodeSafely(bytes, (input) => mesh.Hello.decode(input));
   if (!decoded.ok) return decoded;
   const { name, bootNonce, port, connectionNonce, range, rangeExplicit } = decoded.value;
@@ -131,7 +155,9 @@ export function decodeHello(bytes: Uint8Array): Result<Hello> {
   if (bootNonce.length !== 8 || connectionNonce.length !== 8) return failed("hello-nonce");
   if (!isPort(port)) return failed("hello-port");
   if (!isPrintable(range, 64)) return failed("hello-range");
-  const { mode, tunnelled, address } = decoded.value;
+  const { mode, tunnelled, address, meshId, summary, credentials } = decoded.value;
+  if (meshId.length !== 0 && meshId.length !== 16) return failed("hello-mesh-id");
+  if (credentials.length > credentialsBytesMax) return failed("hello-credentials");
   if (!isPrintable(mode, 16)) return failed("hello-mode");
   return ok({
     name,
@@ -143,21 +169,45 @@ export function decodeHello(bytes: Uint8Array): Result<Hello> {
     ...(mode !== "" && { mode }),
     ...(tunnelled && { tunnelled }),
     ...(isIp(address) && { address }),
-    mesh: decoded.value.meshHosts > 0 ? summaryIn(decoded.value) : undefined,
-    ...(decoded.value.credentials.length > 0 && { credentials: plain(decoded.value.credentials) }),
+    meshId: plain(meshId),
+    summary: summary ? summaryIn(summary) : undefined,
+    ...(credentials.length > 0 && { credentials: plain(credentials) }),
   });
 }
 
 /** For display only, so values out of bounds are left out and do not refuse the peer. */
-function summaryIn({ meshRange: range, meshHosts: hosts, meshNames: names }: mesh.Hello): MeshSummary {
+function summaryIn({ range, hosts, names }: mesh.MeshSummary.$Properties): MeshSummary {
   return {
-    range: isPrintable(range, 64) ? range : "",
-    hosts,
-    names: names.filter((name) => isPrintable(name, hostNameBytesMax)).slice(0, summaryNamesMax),
+    range: range && isPrintable(range, 64) ? range : "",
+    hosts: hosts ?? 0,
+    names: (names ?? []).filter((name) => isPrintable(name, hostNameBytesMax)).slice(0, summaryNamesMax),
   };
 }
 
-/** Not copied, because the result is sealed at once and every frame passes here. */
+function summaryOut(summary: MeshSummary | undefined): mesh.MeshSummary.$Properties | null {
+  return summary ? { ...summary, names: [...summary.names] } : null;
+}
+
+function launchProofIn(proof: mesh.LaunchProof.$Properties | null | undefined): Result<LaunchProof> {
+  if (proof?.bootNonce?.length !== 8 || proof.signature?.length !== 64) return failed("launch-proof");
+  const { incarnation, bootNonce, signature } = proof;
+  return ok({ incarnation: incarnation ?? 0, bootNonce: plain(bootNonce), signature: plain(signature) });
+}
+
+function proofIn({ versionMin, versionMax, secrets, helloFollows }: mesh.Proof.$Properties): Result<Proof> {
+  if (!versionMin || !versionMax || versionMin > versionMax) return failed("proof-versions");
+  const isValid = secrets && secrets.length <= secretsMax && secrets.every(({ length }) => length === secretProofBytes);
+  if (!isValid) return failed("proof-secrets");
+  return ok({
+    kind: "proof",
+    versionMin,
+    versionMax,
+    secrets: secrets.map(plain),
+    helloFollows: helloFollows ?? false,
+  });
+}
+
+/** Not copied, because the result is framed at once and every frame passes here. */
 export function encodeControl(control: Exclude<Control, { kind: "unknown" }>): Uint8Array {
   const { buffer, byteOffset, length } = mesh.Control.encode(controlBody(control)).finish();
   return new Uint8Array(buffer, byteOffset, length);
@@ -165,6 +215,10 @@ export function encodeControl(control: Exclude<Control, { kind: "unknown" }>): U
 
 function controlBody(control: Exclude<Control, { kind: "unknown" }>): mesh.Control.$Properties {
   switch (control.kind) {
+    case "proof":
+      return { proof: { ...control, secrets: [...control.secrets] } };
+    case "hello":
+      return { hello: encodeHello(control.hello) };
     case "gossip":
       return { gossip: control.bytes };
     case "ping":
@@ -178,12 +232,13 @@ function controlBody(control: Exclude<Control, { kind: "unknown" }>): mesh.Contr
           message: control.message,
           record: control.record,
           alternatives: [...control.alternatives],
+          summary: summaryOut(control.summary),
         },
       };
     case "accept":
       return { accept: {} };
     case "fence":
-      return { fence: { firstAddress: control.firstAddress, secondAddress: control.secondAddress, ...control.twin } };
+      return { fence: control };
     case "need":
       return { need: { level: needs.indexOf(control.need) } };
     case "addresses":
@@ -199,22 +254,34 @@ function controlBody(control: Exclude<Control, { kind: "unknown" }>): mesh.Contr
 export function decodeControl(bytes: Uint8Array): Result<Control> {
   const decoded = decodeSafely(bytes, (input) => mesh.Control.decode(input));
   if (!decoded.ok) return decoded;
-  const { gossip, ping, pong, close, accept, fence, need, addresses, records, receipt } = decoded.value;
+  const { proof, hello, gossip, ping, pong, close, accept, fence, need, addresses, records, receipt } = decoded.value;
   if (gossip) return ok({ kind: "gossip", bytes: gossip });
+  if (proof) return proofIn(proof);
+  if (hello) {
+    const read = decodeHello(hello);
+    return read.ok ? ok({ kind: "hello", hello: read.value }) : read;
+  }
   const slowestMs = (ping ?? pong)?.slowestMs;
   if (ping) {
-    const { rollCallHops } = ping;
-    const optional = { ...(rollCallHops && { rollCallHops }), ...(slowestMs && { slowestMs }) };
+    const { rollCallHops, wantsLaunch } = ping;
+    const optional = {
+      ...(rollCallHops && { rollCallHops }),
+      ...(wantsLaunch && { wantsLaunch }),
+      ...(slowestMs && { slowestMs }),
+    };
     return ok({ kind: "ping", number: ping.number ?? 0, cannotDial: ping.cannotDial ?? false, ...optional });
   }
   if (pong) {
     const unixTime = pong.unixTime ?? 0;
     // For display only, so an invalid time is ignored.
     const isValid = unixTime > 0 && unixTime < unixTimeMax;
+    const launch = pong.launch && launchProofIn(pong.launch);
+    if (launch && !launch.ok) return launch;
     return ok({
       kind: "pong",
       number: pong.number ?? 0,
       ...(isValid && { unixTime }),
+      ...(launch && { launch: launch.value }),
       ...(slowestMs && { slowestMs }),
     });
   }
@@ -227,17 +294,23 @@ export function decodeControl(bytes: Uint8Array): Result<Control> {
     const alternatives = close.alternatives ?? [];
     if (alternatives.length > alternativesMax) return failed("close-alternatives");
     if (!alternatives.every((endpoint) => isPrintable(endpoint, addressTextMax))) return failed("close-alternatives");
-    return ok({ kind: "close", code, message, record: plain(close.record ?? new Uint8Array()), alternatives });
+    const record = plain(close.record ?? new Uint8Array());
+    return ok({
+      kind: "close",
+      code,
+      message,
+      record,
+      alternatives,
+      ...(close.summary && { summary: summaryIn(close.summary) }),
+    });
   }
   if (fence) {
     const firstAddress = fence.firstAddress ?? "";
     const secondAddress = fence.secondAddress ?? "";
     const shown = isPrintable(firstAddress, addressTextMax) && isPrintable(secondAddress, addressTextMax);
     if (!shown) return failed("fence-address");
-    const [payload, signed, signature] = [fence.payload, fence.signed, fence.signature].map((part) =>
-      plain(part ?? new Uint8Array()),
-    ) as [Uint8Array, Uint8Array, Uint8Array];
-    return ok({ kind: "fence", firstAddress, secondAddress, twin: { payload, signed, signature } });
+    const twin = launchProofIn(fence.twin);
+    return twin.ok ? ok({ kind: "fence", firstAddress, secondAddress, twin: twin.value }) : twin;
   }
   // An unknown level is of a newer version.
   if (need) return ok({ kind: "need", need: needs[need.level ?? 0] ?? "wanted" });

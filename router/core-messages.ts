@@ -74,6 +74,8 @@ export function messagesOf(
     case "accepted":
     case "dialed":
     case "dial-failed":
+    case "forwarded":
+    case "secured":
     case "bytes":
     case "closed":
     case "backlog":

@@ -15,7 +15,7 @@ import type { MeshMode } from "../ipam-crdt/genesis.ts";
 import type { IpamInit, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
-import type { MeshDeps, MeshInput, MeshOutput } from "../mesh/mesh-types.ts";
+import type { MeshDeps, MeshInput, MeshOutput, TransportInput } from "../mesh/mesh-types.ts";
 
 export type { IpamInit } from "../ipam-crdt/ipam-types.ts";
 
@@ -68,10 +68,6 @@ export interface RouterOptions {
   readonly fastPath?: FastPathOptions;
 }
 
-type TransportInput = Extract<
-  MeshInput,
-  { readonly kind: "accepted" | "dialed" | "dial-failed" | "bytes" | "closed" | "backlog" | "resolved" }
->;
 type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "close" }>;
 
 export type RouterRequest =

@@ -147,7 +147,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const request = requestOf(driver, disk, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
 
   const addressesKnown = Promise.withResolvers<void>();
-  const transport = transportOf(driver, config, addressesKnown.promise);
+  const transport = transportOf(driver, config, state.identitySeed, addressesKnown.promise);
   const path = packetPathOf({
     ...parts,
     core,
@@ -317,12 +317,22 @@ const tellTimeEveryMs = 5_000;
 
 function transportOf(
   driver: Drive<unknown>,
-  { port, proxy }: RouterConfig,
+  { port, tlsPort, proxy }: RouterConfig,
+  identitySeed: Uint8Array,
   addressesKnown: Promise<void>,
 ): TcpTransport {
   const addresses = watchKernel();
   const mayHaveMoved = () => addresses.take().host;
-  const options = { host: undefined, port, defaultPort: port, acceptedMax: defaultAcceptedMax, mayHaveMoved, proxy };
+  const options = {
+    identitySeed,
+    host: undefined,
+    port,
+    tlsPort,
+    defaultPort: port,
+    acceptedMax: defaultAcceptedMax,
+    mayHaveMoved,
+    proxy,
+  };
   const transport = new TcpTransport(options, (input) => {
     const reason = input.kind === "dialed" ? dialRefusal(input.local.host) : undefined;
     if (input.kind === "dialed" && reason !== undefined) {

@@ -28,12 +28,11 @@ export const modules: Readonly<Record<string, Module>> = {
     },
   },
   crypto: {
-    job: "identity, handshake, session keys, record sealing",
+    job: "identity, session keys",
     imports: ["base"],
     shells: {
-      "primitives.ts": ["node:crypto", "tweetnacl", "@noble/curves/ed25519.js", "@noble/curves/abstract/modular.js"],
+      "primitives.ts": ["node:crypto", "tweetnacl"],
     },
-    packages: [protobuf],
   },
   gossip: {
     job: "signed records that all hosts share; broadcast, unicast, reconciliation",
@@ -51,7 +50,8 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "peers, topology, routes, connection maker, control wire",
     imports: ["base", "crypto", "gossip"],
     shells: {
-      "tcp.ts": ["node:net", "node:dns/promises", "node:os", "node:timers/promises"],
+      "tcp.ts": ["node:net", "node:dns/promises", "node:os", "node:timers/promises", "node:tls"],
+      "tls.ts": ["node:crypto", "node:net", "node:tls"],
       "tunnel.ts": ["node:events", "node:http", "node:net", "node:querystring", "node:tls"],
     },
     packages: [protobuf],

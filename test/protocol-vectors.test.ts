@@ -4,7 +4,6 @@
  */
 import { createHash, createPrivateKey, createPublicKey, decapsulate, hkdfSync, verify } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import nacl from "tweetnacl";
 import { describe, expect, test } from "vitest";
 import { protocolVectors, type Vectors } from "./protocol-vectors.ts";
@@ -43,47 +42,18 @@ describe("by the texts alone", () => {
     expect(keys.subarray(32)).toEqual(part("session", "key of what the responder sends"));
   });
 
-  test("a listener opens the dialer's proof, and its first record", () => {
-    const hellos = ["dialer's hello", "listener's hello"].map((name) => fields(field(part("handshake", name), 1)));
-    const [dialer, listener] = hellos.map((hello) => ({
-      offer: hello.of(1),
-      share: hello.of(2),
-      kem: hello.of(3),
-    })) as [Side, Side];
-    const scalar = BigInt(`0x${"02".repeat(64)}`) % ristretto255.Point.Fn.ORDER;
-    const secret = ristretto255.Point.fromBytes(Uint8Array.from(dialer.share)).multiply(scalar).toBytes();
-    const sides = [dialer, listener].flatMap(({ offer, share }) => [short(share), short(offer)]);
-    const isk = sha512(short(text("CPaceRistretto255_ISK")), short(text("")), short(secret), ...sides);
-    const transcript = sha512(...[dialer, listener].flatMap(({ offer, share, kem }) => [sha512(offer), share, kem]));
-    const secrets = Buffer.concat([isk, kemSecret(listener.kem)]);
-    const keys = Buffer.from(hkdfSync("sha512", secrets, transcript, "weave handshake 1, keys", 160));
-    const key = (at: number) => Uint8Array.from(keys.subarray(32 * at, 32 * at + 32));
-
-    const sealed = Uint8Array.from(field(part("handshake", "dialer's proof"), 2));
-    const proof = fields(Buffer.from(nacl.secretbox.open(sealed, new Uint8Array(24), key(0)) ?? []));
-    const said = [transcript, key(4), dialerKey, sha512(proof.of(3))];
-    expect(proof.of(1)).toEqual(dialerKey);
-    const signed = Buffer.concat([text("weave handshake 1, proof of the dialer\0"), ...said]);
-    expect(isSigned(dialerKey, signed, proof.of(2))).toBe(true);
-    const record = Uint8Array.from(part("handshake", "dialer's first record, accept"));
-    expect(nacl.secretbox.open(record, new Uint8Array(24), key(2))).toEqual(Uint8Array.of(0x2a, 0));
-
-    const fence = part("handshake", "fence, by the dialer to another host with the listener's identity");
-    const twin = fields(field(fence, 6));
-    const saidByListener = [transcript, key(4), listenerKey, sha512(twin.of(3))];
-    expect(twin.of(4)).toEqual(Buffer.concat([text("weave handshake 1, proof of the listener\0"), ...saidByListener]));
-    expect(isSigned(listenerKey, twin.of(4), twin.of(5))).toBe(true);
+  test.each(["dialer", "listener"])("the %s's proof follows from the secret and the exporter", (role) => {
+    const proof = fields(field(part("handshake", `${role}'s proof`), 10));
+    const info = `weave control 1, proof of the ${role}`;
+    const expected = hkdfSync("sha512", part("password", "stretched"), part("handshake", "exporter"), info, 32);
+    expect(proof.of(3)).toEqual(Buffer.from(expected));
   });
 
-  test("CPace's shares come from the password", () => {
-    const channel = short(text("weave control handshake 1"));
-    const parts = [short(text("CPaceRistretto255")), short(part("password", "stretched"))];
-    const zeros = short(new Uint8Array(128 - 1 - Buffer.concat(parts).length));
-    const uniform = Uint8Array.from(sha512(...parts, zeros, channel, short(text(""))));
-    const generator = ristretto255_hasher.deriveToCurve?.(uniform) as InstanceType<typeof ristretto255.Point>;
-    const scalar = BigInt(`0x${"01".repeat(64)}`) % ristretto255.Point.Fn.ORDER;
-    const hello = fields(field(part("handshake", "dialer's hello"), 1));
-    expect(hello.of(2)).toEqual(Buffer.from(generator.multiply(scalar).toBytes()));
+  test("a launch proof signs the incarnation and the boot nonce", () => {
+    const twin = fields(fields(field(part("handshake", "fence, to another host with the second identity"), 6)).of(3));
+    expect(isSigned(listenerKey, Buffer.concat([text("weave launch\0"), number(3), twin.of(2)]), twin.of(3))).toBe(
+      true,
+    );
   });
 
   test("a record's signature, a mesh id and a digest's hash", () => {
@@ -101,13 +71,7 @@ describe("by the texts alone", () => {
   });
 });
 
-interface Side {
-  readonly offer: Buffer;
-  readonly share: Buffer;
-  readonly kem: Buffer;
-}
-
-/** In a ciphertext for the dialer or initiator, whose seed is 64 bytes of 01. */
+/** In a ciphertext for the initiator, whose seed is 64 bytes of 01. */
 function kemSecret(ciphertext: Buffer): Buffer {
   const key = Buffer.alloc(64, 1);
   return decapsulate(createPrivateKey({ key, format: "raw-seed", asymmetricKeyType: "ml-kem-768" }), ciphertext);
@@ -172,11 +136,6 @@ function sha512(...parts: readonly Uint8Array[]): Buffer {
 /** Behind its length in 4 bytes. */
 function counted(bytes: Buffer): Buffer {
   return Buffer.concat([number(bytes.length), bytes]);
-}
-
-/** Prefixes the length in one byte, as CPace encodes values shorter than 128. */
-function short(bytes: Uint8Array): Buffer {
-  return Buffer.concat([Uint8Array.of(bytes.length), bytes]);
 }
 
 function number(value: number): Buffer {

@@ -7,10 +7,8 @@
 import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "../crypto/crypto.ts";
-import { Handshake, type HandshakeOutput } from "../crypto/handshake.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { realCrypto, stretchPassword } from "../crypto/primitives.ts";
-import { RecordSealer } from "../crypto/record.ts";
 import { answerSession, initiateSession } from "../crypto/session-keys.ts";
 import { encode as encodeSession } from "../datapath/wire.ts";
 import { digestHash } from "../gossip/digest-hash.ts";
@@ -19,8 +17,10 @@ import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
 import { signRecord } from "../gossip/signed-record.ts";
 import { proposeGenesis } from "../ipam-crdt/genesis.ts";
 import { encodeContent } from "../ipam-crdt/record.ts";
+import { OwnLaunch } from "../mesh/connections/launch-proof.ts";
+import { type Role, secretProofOf } from "../mesh/connections/secret-proof.ts";
 import { signRecord as signPeerRecord } from "../mesh/peer-record.ts";
-import { encodeControl, encodeHello } from "../mesh/wire.ts";
+import { encodeControl } from "../mesh/wire.ts";
 
 /** ML-KEM draws its own randomness. So the ciphertext is fixed here: 1088 bytes of 03, in which each key finds a secret. */
 const kemCiphertext = bytes(kemCiphertextBytes, 3);
@@ -62,43 +62,24 @@ function partsOf({ seed, publicKey, id }: Identity) {
   return { seed: toHex(seed), "public key": toHex(publicKey), id };
 }
 
-/** Its random bytes are all 01 at the dialer and all 02 at the listener, also the scalars of CPace. */
+/** The exporter of TLS is all 05. The second identity is in its third incarnation, and its boot nonce is all 02. */
 function handshake() {
-  const dialer = handshakeOf(one, "dialer", 1);
-  const listener = handshakeOf(two, "listener", 2);
-  const [helloOut] = sent(dialer.start());
-  const [helloBack] = sent(listener.received(helloOut));
-  const [proofOut] = sent(dialer.received(helloBack));
-  const [proofBack] = sent(listener.received(proofOut));
-  const established = dialer.received(proofBack).find((output) => output.kind === "established");
-  if (established?.kind !== "established") throw new Error("the two did not agree");
-  const accept = new RecordSealer(crypto, established.keys.send).seal(encodeControl({ kind: "accept" }));
-  const [firstAddress, secondAddress] = ["192.0.2.2:6783", "192.0.2.3:6783"] as const;
-  const fence = encodeControl({ kind: "fence", firstAddress, secondAddress, twin: established.remote });
-  return {
-    "dialer's hello": toHex(helloOut),
-    "listener's hello": toHex(helloBack),
-    "dialer's proof": toHex(proofOut),
-    "listener's proof": toHex(proofBack),
-    "dialer's record key": toHex(established.keys.send),
-    "dialer's first record, accept": toHex(accept),
-    "fence, by the dialer to another host with the listener's identity": toHex(fence),
+  const exporter = bytes(32, 5);
+  const proofOf = (role: Role) => {
+    const secrets = [secretProofOf(crypto, password, exporter, role)];
+    return toHex(encodeControl({ kind: "proof", versionMin: 1, versionMax: 1, secrets, helloFollows: false }));
   };
-}
-
-function handshakeOf(identity: Identity, role: "dialer" | "listener", draw: number): Handshake {
-  const nonces = { bootNonce: bytes(8, draw), connectionNonce: bytes(8, draw) };
-  const facts = { name: `h${draw}`, port: 6783, range: "10.32.0.0/12", rangeExplicit: false };
-  const payload = encodeHello({ ...facts, ...nonces, mesh: undefined });
-  const versions = { versionMin: 1, versionMax: 2, meshId: new Uint8Array(0) };
-  const secrets = [password];
-  return new Handshake({ crypto, random: drawn(draw) }, { role, identity, secrets, payload, ...versions });
-}
-
-function sent(outputs: readonly HandshakeOutput[]): [Uint8Array] {
-  const [first] = outputs.flatMap((output) => (output.kind === "send" ? [output.frame] : []));
-  if (first === undefined) throw new Error("nothing was sent");
-  return [first];
+  const own = { incarnation: 3, continueAbove: () => {} };
+  const twin = new OwnLaunch(crypto, own, { identity: two, bootNonce: bytes(8, 2) }).proof();
+  const [firstAddress, secondAddress] = ["192.0.2.2:6783", "192.0.2.3:6783"] as const;
+  return {
+    exporter: toHex(exporter),
+    "dialer's proof": proofOf("dialer"),
+    "listener's proof": proofOf("listener"),
+    "fence, to another host with the second identity": toHex(
+      encodeControl({ kind: "fence", firstAddress, secondAddress, twin }),
+    ),
+  };
 }
 
 /** The ephemeral secrets are all 01 and all 02. */

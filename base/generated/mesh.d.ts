@@ -4,6 +4,32 @@ import Long = require("long");
 
 export namespace mesh {
 
+    interface IProof extends mesh.Proof.$Properties {
+    }
+
+    class Proof {
+        constructor(properties?: mesh.Proof.$Properties);
+        $unknowns?: Uint8Array[];
+        versionMin: number;
+        versionMax: number;
+        secrets: Uint8Array[];
+        helloFollows: boolean;
+        static encode(message: mesh.Proof.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Proof & mesh.Proof.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Proof {
+        interface $Properties {
+            versionMin?: (number|null);
+            versionMax?: (number|null);
+            secrets?: (Uint8Array[]|null);
+            helloFollows?: (boolean|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = mesh.Proof.$Properties;
+    }
+
     interface IHello extends mesh.Hello.$Properties {
     }
 
@@ -16,9 +42,8 @@ export namespace mesh {
         connectionNonce: Uint8Array;
         range: string;
         rangeExplicit: boolean;
-        meshRange: string;
-        meshHosts: number;
-        meshNames: string[];
+        meshId: Uint8Array;
+        summary?: (mesh.MeshSummary.$Properties|null);
         mode: string;
         credentials: Uint8Array;
         tunnelled: boolean;
@@ -36,9 +61,8 @@ export namespace mesh {
             connectionNonce?: (Uint8Array|null);
             range?: (string|null);
             rangeExplicit?: (boolean|null);
-            meshRange?: (string|null);
-            meshHosts?: (number|null);
-            meshNames?: (string[]|null);
+            meshId?: (Uint8Array|null);
+            summary?: (mesh.MeshSummary.$Properties|null);
             mode?: (string|null);
             credentials?: (Uint8Array|null);
             tunnelled?: (boolean|null);
@@ -46,6 +70,30 @@ export namespace mesh {
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.Hello.$Properties;
+    }
+
+    interface IMeshSummary extends mesh.MeshSummary.$Properties {
+    }
+
+    class MeshSummary {
+        constructor(properties?: mesh.MeshSummary.$Properties);
+        $unknowns?: Uint8Array[];
+        range: string;
+        hosts: number;
+        names: string[];
+        static encode(message: mesh.MeshSummary.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.MeshSummary & mesh.MeshSummary.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace MeshSummary {
+        interface $Properties {
+            range?: (string|null);
+            hosts?: (number|null);
+            names?: (string[]|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = mesh.MeshSummary.$Properties;
     }
 
     interface IControl extends mesh.Control.$Properties {
@@ -63,8 +111,10 @@ export namespace mesh {
         need?: (mesh.Need.$Properties|null);
         records?: (mesh.Records.$Properties|null);
         addresses?: (mesh.Addresses.$Properties|null);
+        proof?: (mesh.Proof.$Properties|null);
+        hello?: (Uint8Array|null);
         receipt?: (mesh.Receipt.$Properties|null);
-        body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"records"|"addresses"|"receipt");
+        body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"records"|"addresses"|"proof"|"hello"|"receipt");
         static encode(message: mesh.Control.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Control & mesh.Control.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -81,8 +131,10 @@ export namespace mesh {
             need?: (mesh.Need.$Properties|null);
             records?: (mesh.Records.$Properties|null);
             addresses?: (mesh.Addresses.$Properties|null);
+            proof?: (mesh.Proof.$Properties|null);
+            hello?: (Uint8Array|null);
             receipt?: (mesh.Receipt.$Properties|null);
-            body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"records"|"addresses"|"receipt");
+            body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"records"|"addresses"|"proof"|"hello"|"receipt");
             $unknowns?: Uint8Array[];
         }
         type $Shape = {
@@ -95,10 +147,12 @@ export namespace mesh {
           need?: mesh.Need.$Shape|null;
           records?: mesh.Records.$Shape|null;
           addresses?: mesh.Addresses.$Shape|null;
+          proof?: mesh.Proof.$Shape|null;
+          hello?: Uint8Array|null;
           receipt?: mesh.Receipt.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "gossip"; gossip: Uint8Array; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "ping"; gossip?: null; ping: mesh.Heartbeat.$Shape; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "pong"; gossip?: null; ping?: null; pong: mesh.Heartbeat.$Shape; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "close"; gossip?: null; ping?: null; pong?: null; close: mesh.Close.$Shape; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "accept"; gossip?: null; ping?: null; pong?: null; close?: null; accept: mesh.Accept.$Shape; fence?: null; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "fence"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence: mesh.Fence.$Shape; need?: null; records?: null; addresses?: null; receipt?: null }|{ body?: "need"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need: mesh.Need.$Shape; records?: null; addresses?: null; receipt?: null }|{ body?: "records"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records: mesh.Records.$Shape; addresses?: null; receipt?: null }|{ body?: "addresses"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses: mesh.Addresses.$Shape; receipt?: null }|{ body?: "receipt"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; receipt: mesh.Receipt.$Shape })
+          ({ body?: undefined; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "gossip"; gossip: Uint8Array; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "ping"; gossip?: null; ping: mesh.Heartbeat.$Shape; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "pong"; gossip?: null; ping?: null; pong: mesh.Heartbeat.$Shape; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "close"; gossip?: null; ping?: null; pong?: null; close: mesh.Close.$Shape; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "accept"; gossip?: null; ping?: null; pong?: null; close?: null; accept: mesh.Accept.$Shape; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "fence"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence: mesh.Fence.$Shape; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "need"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need: mesh.Need.$Shape; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "records"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records: mesh.Records.$Shape; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "addresses"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses: mesh.Addresses.$Shape; proof?: null; hello?: null; receipt?: null }|{ body?: "proof"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof: mesh.Proof.$Shape; hello?: null; receipt?: null }|{ body?: "hello"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello: Uint8Array; receipt?: null }|{ body?: "receipt"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt: mesh.Receipt.$Shape })
         );
     }
 
@@ -113,6 +167,8 @@ export namespace mesh {
         unixTime: number;
         rollCallHops: number;
         slowestMs: number;
+        wantsLaunch: boolean;
+        launch?: (mesh.LaunchProof.$Properties|null);
         static encode(message: mesh.Heartbeat.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Heartbeat & mesh.Heartbeat.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -125,6 +181,8 @@ export namespace mesh {
             unixTime?: (number|null);
             rollCallHops?: (number|null);
             slowestMs?: (number|null);
+            wantsLaunch?: (boolean|null);
+            launch?: (mesh.LaunchProof.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.Heartbeat.$Properties;
@@ -182,6 +240,7 @@ export namespace mesh {
         message: string;
         record: Uint8Array;
         alternatives: string[];
+        summary?: (mesh.MeshSummary.$Properties|null);
         static encode(message: mesh.Close.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Close & mesh.Close.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -193,6 +252,7 @@ export namespace mesh {
             message?: (string|null);
             record?: (Uint8Array|null);
             alternatives?: (string[]|null);
+            summary?: (mesh.MeshSummary.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.Close.$Properties;
@@ -264,9 +324,7 @@ export namespace mesh {
         $unknowns?: Uint8Array[];
         firstAddress: string;
         secondAddress: string;
-        payload: Uint8Array;
-        signed: Uint8Array;
-        signature: Uint8Array;
+        twin?: (mesh.LaunchProof.$Properties|null);
         static encode(message: mesh.Fence.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Fence & mesh.Fence.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -276,12 +334,34 @@ export namespace mesh {
         interface $Properties {
             firstAddress?: (string|null);
             secondAddress?: (string|null);
-            payload?: (Uint8Array|null);
-            signed?: (Uint8Array|null);
-            signature?: (Uint8Array|null);
+            twin?: (mesh.LaunchProof.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.Fence.$Properties;
+    }
+
+    interface ILaunchProof extends mesh.LaunchProof.$Properties {
+    }
+
+    class LaunchProof {
+        constructor(properties?: mesh.LaunchProof.$Properties);
+        $unknowns?: Uint8Array[];
+        incarnation: number;
+        bootNonce: Uint8Array;
+        signature: Uint8Array;
+        static encode(message: mesh.LaunchProof.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.LaunchProof & mesh.LaunchProof.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace LaunchProof {
+        interface $Properties {
+            incarnation?: (number|null);
+            bootNonce?: (Uint8Array|null);
+            signature?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = mesh.LaunchProof.$Properties;
     }
 
     interface IPeerRecord extends mesh.PeerRecord.$Properties {

@@ -11,10 +11,134 @@ export const mesh = $root.mesh = (() => {
 
     const mesh = {};
 
+    mesh.Proof = (function() {
+
+        const Proof = function (properties) {
+            this.secrets = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Proof.prototype.versionMin = 0;
+        Proof.prototype.versionMax = 0;
+        Proof.prototype.secrets = $util.emptyArray;
+        Proof.prototype.helloFollows = false;
+
+        Proof.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.versionMin != null && $Object.hasOwnProperty.call(message, "versionMin") && message.versionMin !== 0)
+                writer.uint32(8).uint32(message.versionMin);
+            if (message.versionMax != null && $Object.hasOwnProperty.call(message, "versionMax") && message.versionMax !== 0)
+                writer.uint32(16).uint32(message.versionMax);
+            if (message.secrets != null && message.secrets.length)
+                for (let i = 0; i < message.secrets.length; ++i)
+                    writer.uint32(26).bytes(message.secrets[i]);
+            if (message.helloFollows != null && $Object.hasOwnProperty.call(message, "helloFollows") && message.helloFollows !== false)
+                writer.uint32(32).bool(message.helloFollows);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Proof.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.mesh.Proof();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.versionMin = value;
+                        else
+                            delete message.versionMin;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.versionMax = value;
+                        else
+                            delete message.versionMax;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.secrets && message.secrets.length))
+                            message.secrets = [];
+                        message.secrets.push(reader.bytes());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.helloFollows = value;
+                        else
+                            delete message.helloFollows;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Proof.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/mesh.Proof";
+        };
+
+        return Proof;
+    })();
+
     mesh.Hello = (function() {
 
         const Hello = function (properties) {
-            this.meshNames = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -27,9 +151,8 @@ export const mesh = $root.mesh = (() => {
         Hello.prototype.connectionNonce = $util.newBuffer([]);
         Hello.prototype.range = "";
         Hello.prototype.rangeExplicit = false;
-        Hello.prototype.meshRange = "";
-        Hello.prototype.meshHosts = 0;
-        Hello.prototype.meshNames = $util.emptyArray;
+        Hello.prototype.meshId = $util.newBuffer([]);
+        Hello.prototype.summary = null;
         Hello.prototype.mode = "";
         Hello.prototype.credentials = $util.newBuffer([]);
         Hello.prototype.tunnelled = false;
@@ -54,13 +177,10 @@ export const mesh = $root.mesh = (() => {
                 writer.uint32(42).string(message.range);
             if (message.rangeExplicit != null && $Object.hasOwnProperty.call(message, "rangeExplicit") && message.rangeExplicit !== false)
                 writer.uint32(48).bool(message.rangeExplicit);
-            if (message.meshRange != null && $Object.hasOwnProperty.call(message, "meshRange") && message.meshRange !== "")
-                writer.uint32(58).string(message.meshRange);
-            if (message.meshHosts != null && $Object.hasOwnProperty.call(message, "meshHosts") && message.meshHosts !== 0)
-                writer.uint32(64).uint32(message.meshHosts);
-            if (message.meshNames != null && message.meshNames.length)
-                for (let i = 0; i < message.meshNames.length; ++i)
-                    writer.uint32(74).string(message.meshNames[i]);
+            if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
+                writer.uint32(58).bytes(message.meshId);
+            if (message.summary != null && $Object.hasOwnProperty.call(message, "summary"))
+                $root.mesh.MeshSummary.encode(message.summary, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.mode != null && $Object.hasOwnProperty.call(message, "mode") && message.mode !== "")
                 writer.uint32(82).string(message.mode);
             if (message.credentials != null && $Object.hasOwnProperty.call(message, "credentials") && message.credentials.length)
@@ -159,27 +279,16 @@ export const mesh = $root.mesh = (() => {
                 case 7: {
                         if (wireType !== 2)
                             break;
-                        if ((value = reader.stringVerify()).length)
-                            message.meshRange = value;
+                        if ((value = reader.bytes()).length)
+                            message.meshId = value;
                         else
-                            delete message.meshRange;
+                            delete message.meshId;
                         continue;
                     }
                 case 8: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.meshHosts = value;
-                        else
-                            delete message.meshHosts;
-                        continue;
-                    }
-                case 9: {
                         if (wireType !== 2)
                             break;
-                        if (!(message.meshNames && message.meshNames.length))
-                            message.meshNames = [];
-                        message.meshNames.push(reader.stringVerify());
+                        message.summary = $root.mesh.MeshSummary.decode(reader, reader.size(), $undefined, _depth + 1, message.summary);
                         continue;
                     }
                 case 10: {
@@ -244,6 +353,119 @@ export const mesh = $root.mesh = (() => {
         return Hello;
     })();
 
+    mesh.MeshSummary = (function() {
+
+        const MeshSummary = function (properties) {
+            this.names = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        MeshSummary.prototype.range = "";
+        MeshSummary.prototype.hosts = 0;
+        MeshSummary.prototype.names = $util.emptyArray;
+
+        MeshSummary.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.range != null && $Object.hasOwnProperty.call(message, "range") && message.range !== "")
+                writer.uint32(10).string(message.range);
+            if (message.hosts != null && $Object.hasOwnProperty.call(message, "hosts") && message.hosts !== 0)
+                writer.uint32(16).uint32(message.hosts);
+            if (message.names != null && message.names.length)
+                for (let i = 0; i < message.names.length; ++i)
+                    writer.uint32(26).string(message.names[i]);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        MeshSummary.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.mesh.MeshSummary();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.range = value;
+                        else
+                            delete message.range;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.hosts = value;
+                        else
+                            delete message.hosts;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.names && message.names.length))
+                            message.names = [];
+                        message.names.push(reader.stringVerify());
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        MeshSummary.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/mesh.MeshSummary";
+        };
+
+        return MeshSummary;
+    })();
+
     mesh.Control = (function() {
 
         const Control = function (properties) {
@@ -262,12 +484,14 @@ export const mesh = $root.mesh = (() => {
         Control.prototype.need = null;
         Control.prototype.records = null;
         Control.prototype.addresses = null;
+        Control.prototype.proof = null;
+        Control.prototype.hello = null;
         Control.prototype.receipt = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(Control.prototype, "body", {
-            get: $util.oneOfGetter($oneOfFields = ["gossip", "ping", "pong", "close", "accept", "fence", "need", "records", "addresses", "receipt"]),
+            get: $util.oneOfGetter($oneOfFields = ["gossip", "ping", "pong", "close", "accept", "fence", "need", "records", "addresses", "proof", "hello", "receipt"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -296,6 +520,10 @@ export const mesh = $root.mesh = (() => {
                 $root.mesh.Records.encode(message.records, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.addresses != null && $Object.hasOwnProperty.call(message, "addresses"))
                 $root.mesh.Addresses.encode(message.addresses, writer.uint32(74).fork(), _depth + 1).ldelim();
+            if (message.proof != null && $Object.hasOwnProperty.call(message, "proof"))
+                $root.mesh.Proof.encode(message.proof, writer.uint32(82).fork(), _depth + 1).ldelim();
+            if (message.hello != null && $Object.hasOwnProperty.call(message, "hello"))
+                writer.uint32(90).bytes(message.hello);
             if (message.receipt != null && $Object.hasOwnProperty.call(message, "receipt"))
                 $root.mesh.Receipt.encode(message.receipt, writer.uint32(98).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -394,6 +622,20 @@ export const mesh = $root.mesh = (() => {
                         message.body = "addresses";
                         continue;
                     }
+                case 10: {
+                        if (wireType !== 2)
+                            break;
+                        message.proof = $root.mesh.Proof.decode(reader, reader.size(), $undefined, _depth + 1, message.proof);
+                        message.body = "proof";
+                        continue;
+                    }
+                case 11: {
+                        if (wireType !== 2)
+                            break;
+                        message.hello = reader.bytes();
+                        message.body = "hello";
+                        continue;
+                    }
                 case 12: {
                         if (wireType !== 2)
                             break;
@@ -441,6 +683,8 @@ export const mesh = $root.mesh = (() => {
         Heartbeat.prototype.unixTime = 0;
         Heartbeat.prototype.rollCallHops = 0;
         Heartbeat.prototype.slowestMs = 0;
+        Heartbeat.prototype.wantsLaunch = false;
+        Heartbeat.prototype.launch = null;
 
         Heartbeat.encode = function (message, writer, _depth) {
             if (!writer)
@@ -459,6 +703,10 @@ export const mesh = $root.mesh = (() => {
                 writer.uint32(32).uint32(message.rollCallHops);
             if (message.slowestMs != null && $Object.hasOwnProperty.call(message, "slowestMs") && message.slowestMs !== 0)
                 writer.uint32(40).uint32(message.slowestMs);
+            if (message.wantsLaunch != null && $Object.hasOwnProperty.call(message, "wantsLaunch") && message.wantsLaunch !== false)
+                writer.uint32(48).bool(message.wantsLaunch);
+            if (message.launch != null && $Object.hasOwnProperty.call(message, "launch"))
+                $root.mesh.LaunchProof.encode(message.launch, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -535,6 +783,21 @@ export const mesh = $root.mesh = (() => {
                             message.slowestMs = value;
                         else
                             delete message.slowestMs;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.wantsLaunch = value;
+                        else
+                            delete message.wantsLaunch;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        message.launch = $root.mesh.LaunchProof.decode(reader, reader.size(), $undefined, _depth + 1, message.launch);
                         continue;
                     }
                 }
@@ -765,6 +1028,7 @@ export const mesh = $root.mesh = (() => {
         Close.prototype.message = "";
         Close.prototype.record = $util.newBuffer([]);
         Close.prototype.alternatives = $util.emptyArray;
+        Close.prototype.summary = null;
 
         Close.encode = function (message, writer, _depth) {
             if (!writer)
@@ -782,6 +1046,8 @@ export const mesh = $root.mesh = (() => {
             if (message.alternatives != null && message.alternatives.length)
                 for (let i = 0; i < message.alternatives.length; ++i)
                     writer.uint32(34).string(message.alternatives[i]);
+            if (message.summary != null && $Object.hasOwnProperty.call(message, "summary"))
+                $root.mesh.MeshSummary.encode(message.summary, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -848,6 +1114,12 @@ export const mesh = $root.mesh = (() => {
                         if (!(message.alternatives && message.alternatives.length))
                             message.alternatives = [];
                         message.alternatives.push(reader.stringVerify());
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.summary = $root.mesh.MeshSummary.decode(reader, reader.size(), $undefined, _depth + 1, message.summary);
                         continue;
                     }
                 }
@@ -1136,9 +1408,7 @@ export const mesh = $root.mesh = (() => {
 
         Fence.prototype.firstAddress = "";
         Fence.prototype.secondAddress = "";
-        Fence.prototype.payload = $util.newBuffer([]);
-        Fence.prototype.signed = $util.newBuffer([]);
-        Fence.prototype.signature = $util.newBuffer([]);
+        Fence.prototype.twin = null;
 
         Fence.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1151,12 +1421,8 @@ export const mesh = $root.mesh = (() => {
                 writer.uint32(10).string(message.firstAddress);
             if (message.secondAddress != null && $Object.hasOwnProperty.call(message, "secondAddress") && message.secondAddress !== "")
                 writer.uint32(18).string(message.secondAddress);
-            if (message.payload != null && $Object.hasOwnProperty.call(message, "payload") && message.payload.length)
-                writer.uint32(26).bytes(message.payload);
-            if (message.signed != null && $Object.hasOwnProperty.call(message, "signed") && message.signed.length)
-                writer.uint32(34).bytes(message.signed);
-            if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
-                writer.uint32(42).bytes(message.signature);
+            if (message.twin != null && $Object.hasOwnProperty.call(message, "twin"))
+                $root.mesh.LaunchProof.encode(message.twin, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1211,28 +1477,7 @@ export const mesh = $root.mesh = (() => {
                 case 3: {
                         if (wireType !== 2)
                             break;
-                        if ((value = reader.bytes()).length)
-                            message.payload = value;
-                        else
-                            delete message.payload;
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.signed = value;
-                        else
-                            delete message.signed;
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.signature = value;
-                        else
-                            delete message.signature;
+                        message.twin = $root.mesh.LaunchProof.decode(reader, reader.size(), $undefined, _depth + 1, message.twin);
                         continue;
                     }
                 }
@@ -1259,6 +1504,118 @@ export const mesh = $root.mesh = (() => {
         };
 
         return Fence;
+    })();
+
+    mesh.LaunchProof = (function() {
+
+        const LaunchProof = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        LaunchProof.prototype.incarnation = 0;
+        LaunchProof.prototype.bootNonce = $util.newBuffer([]);
+        LaunchProof.prototype.signature = $util.newBuffer([]);
+
+        LaunchProof.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation") && message.incarnation !== 0)
+                writer.uint32(8).uint32(message.incarnation);
+            if (message.bootNonce != null && $Object.hasOwnProperty.call(message, "bootNonce") && message.bootNonce.length)
+                writer.uint32(18).bytes(message.bootNonce);
+            if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
+                writer.uint32(26).bytes(message.signature);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        LaunchProof.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.mesh.LaunchProof();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.incarnation = value;
+                        else
+                            delete message.incarnation;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.bootNonce = value;
+                        else
+                            delete message.bootNonce;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.signature = value;
+                        else
+                            delete message.signature;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        LaunchProof.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/mesh.LaunchProof";
+        };
+
+        return LaunchProof;
     })();
 
     mesh.PeerRecord = (function() {

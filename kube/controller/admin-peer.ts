@@ -46,7 +46,7 @@ export function startAdminPeer(
       targets: [],
       relayKbits: 0,
       overlayMtu: undefined,
-      // The same at each start. Otherwise a node could show a hello of an earlier start as proof of a clone, and fence its admin.
+      // The same at each start. Otherwise a node could show a launch proof of an earlier start as that of a clone, and fence its admin.
       bootNonce: new Uint8Array(8),
       // A seeded ring is the same each time, so a crash during first boot cannot leave two meshes.
       init: founds ? { kind: "seed", peers: [keys.admin.id] } : { kind: "observer" },
@@ -62,7 +62,7 @@ export function startAdminPeer(
     took: ignore,
   });
   const transport: TcpTransport = new TcpTransport(
-    { host: undefined, port: noPort, defaultPort: config.port, acceptedMax: 0 },
+    { identitySeed: keys.admin.seed, host: undefined, port: noPort, defaultPort: config.port, acceptedMax: 0 },
     (input) => driver.feed(input),
   );
   driver.on("event", report);

@@ -13,7 +13,7 @@ const refused: ConnectionEnd = { code: "unreachable", message: "refused", byRemo
 
 function makerOf(located: readonly Endpoint[] = [], reaches = () => false): ConnectionMaker {
   const known = { locate: () => located, wasLinked: () => false, reaches };
-  const deps = { random: seededRandom(1), known, secrets: () => [] };
+  const deps = { random: seededRandom(1), known };
   return new ConnectionMaker(deps, { self: keyOf(0), defaultPort: 6783, discovery: true });
 }
 

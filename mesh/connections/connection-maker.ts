@@ -55,7 +55,6 @@ export interface PeerLocator {
 
 export class ConnectionMaker {
   readonly #random: Random;
-  readonly #secrets: () => readonly unknown[];
   readonly #known: PeerLocator;
   readonly #self: PeerKey;
   readonly #defaultPort: number;
@@ -72,7 +71,7 @@ export class ConnectionMaker {
   readonly #unknownPeerDials: UnknownPeerDials;
 
   constructor(
-    deps: { readonly random: Random; readonly known: PeerLocator; readonly secrets: () => readonly unknown[] },
+    deps: { readonly random: Random; readonly known: PeerLocator },
     options: {
       readonly self: PeerKey;
       readonly defaultPort: number;
@@ -81,7 +80,6 @@ export class ConnectionMaker {
     },
   ) {
     this.#random = deps.random;
-    this.#secrets = deps.secrets;
     this.#unknownPeerDials = new UnknownPeerDials(deps.random);
     this.#known = deps.known;
     this.#referrals = new Referrals(options.defaultPort);
@@ -205,7 +203,7 @@ export class ConnectionMaker {
     this.#dials.set(connection, dialed);
   }
 
-  /** `peer` proved its identity on `connection`. */
+  /** `peer` proved its key and the mesh's secret on `connection`. */
   authenticated(connection: ConnectionId, peer: PeerKey): void {
     const dialed = this.#dials.get(connection);
     if (dialed?.target !== undefined) dialed.peer = peer;
@@ -246,16 +244,11 @@ export class ConnectionMaker {
     }
   }
 
-  /** A connection that we dialled ended, or could not be opened. True: not a failure yet, because we have another secret. */
-  ended(now: Millis, connection: ConnectionId, end: ConnectionEnd): boolean {
+  /** A connection that we dialled ended, or could not be opened. */
+  ended(now: Millis, connection: ConnectionId, end: ConnectionEnd): void {
     const dialed = this.#dials.get(connection);
-    if (!dialed) return false;
+    if (!dialed) return;
     this.#dials.delete(connection);
-    if (dialed.state === "dialing" && end.code === "wrong-password" && this.#hasNextSecret(dialed)) {
-      Object.assign(dialed, { state: "waiting", dueAt: now, dialing: undefined });
-      dialed.nextCandidate--;
-      return true;
-    }
     if (this.#isUnknown(dialed)) this.#unknownPeerDials.failed(now);
     if (end.alternatives && this.#connected.size === 0 && this.#discovery)
       this.#referrals.add(now, end.alternatives, (endpoint) => this.#history.isOurs(now, endpoint));
@@ -264,13 +257,6 @@ export class ConnectionMaker {
       dialed.state = "connected";
       dialed.dialing = undefined;
     } else if (dialed.state === "dialing") this.#tryNext(now, dialed, end);
-    return false;
-  }
-
-  /** Moves on to the next secret. False after the last one. */
-  #hasNextSecret(dialed: Destination): boolean {
-    dialed.secret++;
-    return dialed.secret % Math.max(1, this.#secrets().length) !== 0;
   }
 
   /** `room`: how many more connections there may be to peers that are not targets. */

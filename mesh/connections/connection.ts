@@ -1,69 +1,88 @@
 /**
- * One TCP connection to another router, from dial or accept to its end: framing, handshake, sealed frames, heartbeats,
- * deadlines, and a reason for the end that both sides can show.
+ * One connection to another router, from dial or accept to its end: framing, the proofs of the mesh's secret, heartbeats,
+ * deadlines, and a reason for the end that both sides can show. The shell does TLS.
  *
  *   connecting -> handshaking -> authenticated -> (both sides accept) -> active -> ended
  *
+ * The handshake is TLS, then both ends' proofs, then their hellos. introductions.ts decides when our hello is sent, and whether the
+ * peer's is good.
  * Between `authenticated` and `active` the mesh decides whether it wants the connection; gossip flows only when it is active.
  * Then heartbeat.ts decides when silence ends it. When our own wake-up is late the mesh extends the
  * deadlines by as much, so that a host without processor time does not blame its neighbours.
  */
 import type { Endpoint } from "../../base/address.ts";
+import { bytesEqual } from "../../base/bytes.ts";
 import { type DialTarget, formatTarget, isTunnel } from "../../base/dial-target.ts";
+import { type HostId, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isLoopback, parseIp, unmapped } from "../../base/ip.ts";
 import { printable } from "../../base/printable.ts";
 import type { Millis } from "../../base/time.ts";
 import { never } from "../../base/time.ts";
 import { tunnelLink } from "../../base/tunnel-link.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import {
-  type Handshake,
-  type HandshakeOutput,
-  handshakeFrameBytesMax,
-  type RemoteIdentity,
-} from "../../crypto/handshake.ts";
-import { RecordOpener, RecordSealer } from "../../crypto/record.ts";
+import { hostIdOf } from "../../crypto/identity.ts";
 import { type RefusalCode, refusalCodeOf, refusalMeanings } from "../../crypto/refusal.ts";
-import type { ConnectionId, TunnelCode } from "../mesh-types.ts";
+import type { ConnectionId, SecureChannel, TunnelCode } from "../mesh-types.ts";
 import {
   type Control,
   decodeControl,
-  decodeHello,
   encodeControl,
   type Fence,
   frameBytesMax,
   type Hello,
+  handshakeFrameBytesMax,
+  type LaunchProof,
+  type MeshSummary,
   type Need,
+  type Proof,
+  protocolVersion,
   reasonBytesMax,
 } from "../wire.ts";
 import { FrameReader, frame } from "./framing.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { RecordsInFlight } from "./records-in-flight.ts";
+import { secretProofOf } from "./secret-proof.ts";
 import type { WallClock } from "./wall-clock.ts";
 
 /** A refusal, or a failure that is not sent to the other side. */
 export type EndCode = RefusalCode | TunnelCode | "lost" | "unreachable" | "slow";
 
-export interface ConnectionEnd {
+/** The optional parts of a `close`, beside its code and text. */
+export interface CloseDetails {
+  /** The withdrawn record of a peer that leaves the mesh, or signed records that prove a refusal. */
+  readonly record?: Uint8Array | undefined;
+  /** Addresses of other peers, from a peer that has reached its connection limit. */
+  readonly alternatives?: readonly string[];
+  /** The mesh of a peer that refuses with `other-mesh`. */
+  readonly summary?: MeshSummary | undefined;
+}
+
+export interface ConnectionEnd extends CloseDetails {
   readonly code: EndCode;
   readonly message: string;
   /** The other end closed the connection, and gave this reason. */
   readonly byRemote: boolean;
-  /** The withdrawn record of a peer that leaves the mesh. */
-  readonly record?: Uint8Array;
-  /** Addresses of other peers, from a peer that has reached its connection limit. */
-  readonly alternatives?: readonly string[];
+}
+
+/** A peer that has proved its key and the mesh's secret. */
+export interface RemoteIdentity {
+  readonly key: PeerKey;
+  readonly id: HostId;
 }
 
 export type ConnectionEvent =
   | { readonly kind: "write"; readonly bytes: Uint8Array }
-  /** `remote` and `hello` are known. */
-  | { readonly kind: "authenticated"; readonly remote: RemoteIdentity; readonly hello: Hello }
+  /** `remote` is known. A listener must answer with `sendProof`. `helloFollows`: the peer does not wait for our hello. */
+  | { readonly kind: "proved"; readonly peer: PeerKey; readonly helloFollows: boolean }
+  /** `hello` is known. */
+  | { readonly kind: "hello" }
+  /** The time of `waitsUntil` has come. */
+  | { readonly kind: "waited" }
   | { readonly kind: "remote-accepted" }
   | { readonly kind: "gossip"; readonly bytes: Uint8Array }
   | { readonly kind: "records"; readonly bytes: Uint8Array }
   | Fence
-  | { readonly kind: "pong"; readonly number: number }
+  | { readonly kind: "pong"; readonly number: number; readonly launch: LaunchProof | undefined }
   /** The peer is late with its answer to a check. */
   | { readonly kind: "overdue" }
   | { readonly kind: "roll-call"; readonly hops: number }
@@ -76,7 +95,8 @@ export type ConnectionEvent =
   | { readonly kind: "ended"; readonly end: ConnectionEnd };
 
 export interface ConnectionLimits {
-  /** For each of its two stages. The measured round trip extends it, but never for a caller that is not authenticated. */
+  /** For each of its two stages: until the peer's proof, and from there until both ends accept.
+   * The measured round trip extends it, but never for a caller that is not authenticated. */
   readonly handshakeMs: number;
   readonly backlogBytesMax: number;
   /** How long bytes may wait for the kernel. */
@@ -94,11 +114,16 @@ const tunnelDialMs = 60_000;
 /** For a peer without a usable address (RFC 7600). It never answers, so the datapath takes the TCP fallback. */
 const dummyAddress = "192.0.0.8";
 
+/** The only reasons that a peer can give without the mesh's secret. Any host can answer at an address, so its text is not shown. */
+const codesOfStrangers: readonly RefusalCode[] = ["wrong-password", "no-common-version", "timeout", "stopping"];
+
 export type ConnectionState = "connecting" | "handshaking" | "authenticated" | "active" | "ended";
 
 interface ConnectionDeps {
   readonly crypto: Crypto;
-  readonly handshake: Handshake;
+  /** The secrets of this host's mesh. */
+  readonly secrets: () => readonly Uint8Array[];
+  readonly launchProof: () => LaunchProof;
   readonly clock: WallClock;
   /** The round trip of this host's slowest connection. */
   readonly slowestMs: () => Millis;
@@ -121,6 +146,9 @@ export class Connection {
   state: ConnectionState = "connecting";
   remote: RemoteIdentity | undefined;
   hello: Hello | undefined;
+  hasSentHello = false;
+  /** Until when the verdict on the peer's hello is put off. */
+  waitsUntil: Millis = never;
   bytesIn = 0;
   bytesOut = 0;
   activeSince: Millis = never;
@@ -136,17 +164,15 @@ export class Connection {
   /** The round trip of the peer's slowest connection, as the peer reports it. */
   theirSlowestMs: Millis = 0;
 
-  readonly #crypto: Crypto;
-  readonly #clock: WallClock;
+  readonly #deps: ConnectionDeps;
   /** The reading, not the difference: a correction of our own clock must count before the next ping. */
   #theirClock: { readonly unixTime: number | undefined; readonly at: Millis } | undefined;
-  readonly #slowestMs: () => Millis;
   readonly #limits: ConnectionLimits;
-  /** Dropped when it is finished: its transcript and keys take more memory than all other fields. */
-  #handshake: Handshake | undefined;
+  /** Set when TLS is finished. */
+  #channel: SecureChannel | undefined;
+  /** The secret that the peer proved. */
+  #secret: Uint8Array | undefined;
   readonly #reader = new FrameReader();
-  #sealer: RecordSealer | undefined;
-  #opener: RecordOpener | undefined;
   /** The start and the time limit of the current stage, until the connection is active. */
   #stageSince: Millis;
   #deadline: Millis;
@@ -166,11 +192,8 @@ export class Connection {
     limits: ConnectionLimits,
     now: Millis,
   ) {
-    this.#crypto = deps.crypto;
-    this.#handshake = deps.handshake;
-    this.#clock = deps.clock;
+    this.#deps = deps;
     this.#heartbeat = new Heartbeat(options.outbound);
-    this.#slowestMs = deps.slowestMs;
     this.#limits = limits;
     this.id = options.id;
     this.outbound = options.outbound;
@@ -183,7 +206,12 @@ export class Connection {
 
   /** How far the other end's wall clock is ahead of ours; undefined when either is unknown. */
   get clockAheadMs(): number | undefined {
-    return this.#theirClock && this.#clock.leadOf(this.#theirClock.unixTime, this.#theirClock.at);
+    return this.#theirClock && this.#deps.clock.leadOf(this.#theirClock.unixTime, this.#theirClock.at);
+  }
+
+  /** The mesh has found nothing against the peer, and the connection has not ended. */
+  get isAdmitted(): boolean {
+    return this.state === "authenticated" || this.state === "active";
   }
 
   get isTunnelled(): boolean {
@@ -216,12 +244,34 @@ export class Connection {
     return [this.peerHost, ...this.theirAddresses].map((host) => ({ host, port }));
   }
 
-  /** The socket is open. */
-  opened(now: Millis, local: Endpoint): readonly ConnectionEvent[] {
+  /** TCP is open. */
+  opened(now: Millis, local: Endpoint): void {
     this.localEndpoint = local;
     this.state = "handshaking";
     this.#nextStage(now);
-    return this.#outcomes(now, this.#handshake?.start() ?? []);
+  }
+
+  /** TLS is finished. The dialer proves its secrets first, so a stranger that dials gets nothing to test passwords against. */
+  secured(channel: SecureChannel): readonly ConnectionEvent[] {
+    this.#channel = channel;
+    return this.outbound ? [this.sendProof(false)] : [];
+  }
+
+  /** `helloFollows`: see `Proof`. */
+  sendProof(helloFollows: boolean): ConnectionEvent {
+    const secrets = (this.#secret ? [this.#secret] : this.#deps.secrets()).map((one) => this.#proofOf(one, "ours"));
+    return this.send({
+      kind: "proof",
+      versionMin: protocolVersion,
+      versionMax: protocolVersion,
+      secrets,
+      helloFollows,
+    });
+  }
+
+  sendHello(hello: Hello): ConnectionEvent {
+    this.hasSentHello = true;
+    return this.send({ kind: "hello", hello });
   }
 
   /** A generator, because the consumer may close the connection between two frames. */
@@ -229,32 +279,23 @@ export class Connection {
     this.bytesIn += bytes.length;
     this.#reader.push(bytes);
     while (this.state !== "ended") {
-      const next = this.#reader.next(this.#opener ? frameBytesMax : handshakeFrameBytesMax);
+      const next = this.#reader.next(this.state === "handshaking" ? handshakeFrameBytesMax : frameBytesMax);
       if (next.kind === "more") return;
-      if (next.kind === "oversized") yield* this.#oversized();
+      if (next.kind === "oversized") yield* this.close("malformed", "a frame is longer than allowed");
       else yield* this.#frame(now, next.bytes);
     }
   }
 
-  #oversized(): readonly ConnectionEvent[] {
-    if (!this.tunnel || this.#opener) return this.close("malformed", "a frame is longer than allowed");
-    return this.close(
-      "tunnel-failed",
-      "the answer is not from a router, but perhaps from a web server or a proxy that inspects TLS",
-    );
-  }
-
   /** The socket is gone. */
   socketClosed(reason: string, tunnelCode?: TunnelCode): readonly ConnectionEvent[] {
-    if (this.tunnel?.tls && this.state === "handshaking" && this.bytesIn === 0)
-      return this.close("tunnel-failed", "TLS works, but no router answers behind the front");
+    if (this.tunnel && this.state === "handshaking" && !this.#channel)
+      return this.close("tunnel-failed", `no router answers at ${this.address}: ${reason}`);
     const code = tunnelCode ?? (this.state === "connecting" ? "unreachable" : "lost");
     return this.#end({ code, message: printable(reason, reasonBytesMax), byRemote: false });
   }
 
   send(control: Sendable): ConnectionEvent {
-    const sealed = this.#sealer?.seal(encodeControl(control)) ?? new Uint8Array();
-    return this.#write(sealed);
+    return this.#write(encodeControl(control));
   }
 
   /** The connection becomes active once both ends have accepted it. */
@@ -264,19 +305,13 @@ export class Connection {
   }
 
   /** Sends the reason to the other end, and ends. */
-  close(
-    code: EndCode,
-    message: string = meaningOf(code),
-    record: Uint8Array = new Uint8Array(),
-    alternatives: readonly string[] = [],
-  ): readonly ConnectionEvent[] {
+  close(code: EndCode, text: string = meaningOf(code), details: CloseDetails = {}): readonly ConnectionEvent[] {
     if (this.state === "ended") return [];
-    const shown = printable(message, reasonBytesMax);
-    const end = this.#end({ code, message: shown, byRemote: false });
-    if (this.#sealer) return [this.send({ kind: "close", code, message: shown, record, alternatives }), ...end];
-    if (this.localEndpoint === undefined || !isRefusal(code)) return end;
-    const told = this.#handshake?.refuse(code, shown) ?? [];
-    return [...told.flatMap((output) => (output.kind === "send" ? [this.#write(output.frame)] : [])), ...end];
+    const message = printable(text, reasonBytesMax);
+    const end = this.#end({ code, message, byRemote: false });
+    if (!this.#channel) return end;
+    const { record = new Uint8Array(), alternatives = [], summary } = details;
+    return [this.send({ kind: "close", code, message, record, alternatives, ...(summary && { summary }) }), ...end];
   }
 
   sendNeed(need: Need): ConnectionEvent {
@@ -290,6 +325,7 @@ export class Connection {
   }
 
   wake(now: Millis): readonly ConnectionEvent[] {
+    if (now >= this.waitsUntil) return [{ kind: "waited" }];
     if (this.state !== "active") return now >= this.#deadline ? this.#deadlinePassed() : [];
     const { bytes, since } = this.#backlog;
     if (bytes > this.#limits.backlogBytesMax || now >= since + this.#limits.backlogMs)
@@ -303,7 +339,7 @@ export class Connection {
 
   wakeAt(): Millis {
     if (this.state === "ended") return never;
-    if (this.state !== "active") return this.#deadline;
+    if (this.state !== "active") return Math.min(this.#deadline, this.waitsUntil);
     return this.#backlog.bytes > this.#limits.backlogBytesMax
       ? 0
       : Math.min(this.#heartbeat.wakeAt(), this.#backlog.since + this.#limits.backlogMs);
@@ -322,17 +358,17 @@ export class Connection {
   /** Checks at once, and passes a roll call on. */
   callRoll(now: Millis, hops: number): ConnectionEvent {
     this.#heartbeat.beginCheck(now);
-    return this.ping(now, hops);
+    return this.ping(now, { rollCallHops: hops });
   }
 
   /** The answer repeats the number, which is `lastPing` from now on. */
-  ping(now: Millis, rollCallHops = 0): ConnectionEvent {
+  ping(now: Millis, asks: { readonly rollCallHops?: number; readonly wantsLaunch?: boolean } = {}): ConnectionEvent {
     return this.send({
       kind: "ping",
       number: this.#heartbeat.ping(now),
       cannotDial: this.weCannotDial,
-      rollCallHops,
-      slowestMs: this.#slowestMs(),
+      ...asks,
+      slowestMs: this.#deps.slowestMs(),
     });
   }
 
@@ -365,12 +401,11 @@ export class Connection {
 
   /** Drops the records and returns nothing while the connection is busy: gossip must not wait behind them. */
   sendRecords(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
-    if (!this.#sealer) return [];
     this.#records ??= new RecordsInFlight();
     const admitted = this.#records.admit(now, bytes.length, this.#backlog.bytes > 0);
     if (!admitted) return [];
     const announcement = encodeControl({ kind: "records", length: bytes.length, ...admitted });
-    return [this.#write(this.#sealer.seal(announcement), bytes)];
+    return [this.#write(announcement, bytes)];
   }
 
   /** Our own wake-up was late by this much. */
@@ -380,7 +415,7 @@ export class Connection {
     this.#heartbeat.extend(byMs);
   }
 
-  /** The dial takes one round trip, and the handshake one or two. An accepted socket has no dial. */
+  /** The dial takes one round trip, and TLS with the proofs one or two. An accepted socket has no dial. */
   #nextStage(now: Millis): void {
     if (now > this.#stageSince) this.#heartbeat.roundTrip.sample(now - this.#stageSince);
     this.#stageSince = now;
@@ -393,7 +428,7 @@ export class Connection {
         return this.#end({ code: "unreachable", message: "no answer to the dial", byRemote: false });
       case "handshaking":
       case "authenticated":
-        return this.close("timeout", "the handshake was not finished in time");
+        return this.close("timeout");
       case "active":
       case "ended":
         return [];
@@ -401,16 +436,61 @@ export class Connection {
   }
 
   #frame(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
-    if (!this.#opener) return this.#outcomes(now, this.#handshake?.received(bytes) ?? []);
-    if (this.#announced) return this.#batch(now, bytes);
-    const opened = this.#opener.open(bytes);
-    if (!opened) return this.close("malformed", "a frame does not open");
     this.#heartbeat.heard(now);
-    const decoded = decodeControl(opened);
-    return decoded.ok ? this.#control(now, decoded.value) : this.close("malformed", decoded.error);
+    if (this.#announced) return this.#batch(now, bytes);
+    const decoded = decodeControl(bytes);
+    if (!decoded.ok) return this.close("malformed", decoded.error);
+    const { kind } = decoded.value;
+    return this.#expects(kind) ? this.#control(now, decoded.value) : this.close("malformed", `an unexpected ${kind}`);
   }
 
-  /** Only the datapath can authenticate these bytes, so they are no sign of life. */
+  /** The order of the handshake: proof, hello, then all other messages. */
+  #expects(kind: Control["kind"]): boolean {
+    if (kind === "close") return true;
+    if (!this.remote) return kind === "proof";
+    if (!this.hello) return kind === "hello";
+    return this.hasSentHello && kind !== "proof" && kind !== "hello";
+  }
+
+  #proofReceived(now: Millis, proof: Proof): readonly ConnectionEvent[] {
+    if (protocolVersion < proof.versionMin || protocolVersion > proof.versionMax)
+      return this.close("no-common-version");
+    // The comparison may take any time: the peer has one attempt with this exporter.
+    this.#secret = this.#deps.secrets().find((secret) => {
+      const expected = this.#proofOf(secret, "theirs");
+      return proof.secrets.some((shown) => bytesEqual(shown, expected));
+    });
+    if (!this.#secret) return this.close("wrong-password");
+    const { publicKey } = this.#channel as SecureChannel;
+    this.remote = { key: peerKeyOf(publicKey), id: hostIdOf(this.#deps.crypto, publicKey) };
+    this.#nextStage(now);
+    return [{ kind: "proved", peer: this.remote.key, helloFollows: proof.helloFollows }];
+  }
+
+  #proofOf(secret: Uint8Array, whose: "ours" | "theirs"): Uint8Array {
+    const role = this.outbound === (whose === "ours") ? "dialer" : "listener";
+    return secretProofOf(this.#deps.crypto, secret, (this.#channel as SecureChannel).exporter, role);
+  }
+
+  #closeReceived(close: Extract<Control, { kind: "close" }>): readonly ConnectionEvent[] {
+    const code = refusalCodeOf(close.code);
+    // This end finds out itself that an address leads back to it. Otherwise any host there could make it avoid the address.
+    const isBelieved = this.remote ? code !== "self" : codesOfStrangers.includes(code);
+    if (!this.remote || !isBelieved) {
+      const shown = isBelieved ? code : "malformed";
+      return this.#end({ code: shown, message: refusalMeanings[shown], byRemote: true });
+    }
+    const { message, record, alternatives, summary } = close;
+    return this.#end({
+      code,
+      message,
+      byRemote: true,
+      ...(record.length > 0 && { record }),
+      ...(alternatives.length > 0 && { alternatives }),
+      ...(summary && { summary }),
+    });
+  }
+
   #batch(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
     const announced = this.#announced;
     this.#announced = undefined;
@@ -421,6 +501,11 @@ export class Connection {
 
   #control(now: Millis, control: Control): readonly ConnectionEvent[] {
     switch (control.kind) {
+      case "proof":
+        return this.#proofReceived(now, control);
+      case "hello":
+        this.hello = control.hello;
+        return [{ kind: "hello" }];
       case "gossip":
         this.#heartbeat.gossipReceived(now);
         return [{ kind: "gossip", bytes: control.bytes }];
@@ -437,8 +522,9 @@ export class Connection {
           this.send({
             kind: "pong",
             number: control.number,
-            unixTime: this.#clock.unixTime(now),
-            slowestMs: this.#slowestMs(),
+            unixTime: this.#deps.clock.unixTime(now),
+            ...(control.wantsLaunch && { launch: this.#deps.launchProof() }),
+            slowestMs: this.#deps.slowestMs(),
           }),
           ...(control.rollCallHops ? [{ kind: "roll-call", hops: control.rollCallHops - 1 } as const] : []),
         ];
@@ -447,15 +533,9 @@ export class Connection {
         if (this.#heartbeat.ponged(now, control.number)) {
           this.#theirClock = { unixTime: control.unixTime, at: now - (this.rttMs ?? 0) / 2 };
         }
-        return [{ kind: "pong", number: control.number }];
+        return [{ kind: "pong", number: control.number, launch: control.launch }];
       case "close":
-        return this.#end({
-          code: refusalCodeOf(control.code),
-          message: control.message,
-          byRemote: true,
-          ...(control.record.length > 0 && { record: control.record }),
-          ...(control.alternatives.length > 0 && { alternatives: control.alternatives }),
-        });
+        return this.#closeReceived(control);
       case "accept":
         this.remoteAccepted = true;
         return [{ kind: "remote-accepted" }];
@@ -479,38 +559,6 @@ export class Connection {
     this.#heartbeat.heard(now);
   }
 
-  /** Frames of the handshake go first: the mesh may answer the other events with sealed frames. */
-  #outcomes(now: Millis, outputs: readonly HandshakeOutput[]): readonly ConnectionEvent[] {
-    const events = outputs.flatMap((output) => this.#outcome(now, output));
-    const isWrite = (event: ConnectionEvent) => event.kind === "write";
-    return [...events.filter(isWrite), ...events.filter((event) => !isWrite(event))];
-  }
-
-  #outcome(now: Millis, output: HandshakeOutput): readonly ConnectionEvent[] {
-    switch (output.kind) {
-      case "send":
-        return [this.#write(output.frame)];
-      case "refused":
-        return this.#end({
-          code: output.code,
-          message: printable(output.message, reasonBytesMax),
-          byRemote: output.byRemote,
-        });
-      case "established": {
-        this.#sealer = new RecordSealer(this.#crypto, output.keys.send);
-        this.#opener = new RecordOpener(this.#crypto, output.keys.receive);
-        this.#handshake = undefined;
-        const hello = decodeHello(output.remote.payload);
-        if (!hello.ok) return this.close("malformed", hello.error);
-        this.state = "authenticated";
-        this.#nextStage(now);
-        this.remote = output.remote;
-        this.hello = hello.value;
-        return [{ kind: "authenticated", remote: output.remote, hello: hello.value }];
-      }
-    }
-  }
-
   #write(...frames: readonly Uint8Array[]): ConnectionEvent {
     const framed = frame(...frames);
     this.bytesOut += framed.length;
@@ -520,14 +568,11 @@ export class Connection {
   #end(end: ConnectionEnd): readonly ConnectionEvent[] {
     if (this.state === "ended") return [];
     this.state = "ended";
+    this.waitsUntil = never;
     return [{ kind: "ended", end }];
   }
 }
 
-function isRefusal(code: EndCode): code is RefusalCode {
-  return Object.hasOwn(refusalMeanings, code);
-}
-
 function meaningOf(code: EndCode): string {
-  return isRefusal(code) ? refusalMeanings[code] : code;
+  return Object.hasOwn(refusalMeanings, code) ? refusalMeanings[code as RefusalCode] : code;
 }

@@ -58,7 +58,7 @@ it("receipts open the window", () => {
   expect([carried(), carried(), carried()]).toEqual([66, expect.any(Number), 300]);
 });
 
-describe("an attacker on the path", () => {
+describe("a neighbour that breaks the format", () => {
   /** `alter` gets the frames of an announcement and of its batch, and returns the frames that arrive. */
   function attack(alter: (announcement: Uint8Array, batch: Uint8Array) => Uint8Array[]) {
     const { world, b, send, toB } = neighbours();
@@ -71,14 +71,13 @@ describe("an attacker on the path", () => {
     return { arrived: toB.map(([first]) => first), isEnded: JSON.stringify(b.events).includes("malformed") };
   }
 
-  it("can change records, which the datapath then refuses", () => {
-    expect(attack((sealed, batch) => [sealed, batch.fill(8)])).toEqual({ arrived: [8, 7], isEnded: false });
+  it("can send any records, which the datapath checks", () => {
+    expect(attack((announcement, batch) => [announcement, batch.fill(8)])).toEqual({ arrived: [8, 7], isEnded: false });
   });
 
-  it("ends the connection by adding, repeating, removing or shortening a batch", () => {
-    expect(attack((sealed, batch) => [batch, sealed, batch])).toEqual({ arrived: [], isEnded: true });
-    expect(attack((sealed, batch) => [sealed, batch, sealed, batch])).toEqual({ arrived: [7], isEnded: true });
-    expect(attack((sealed) => [sealed])).toEqual({ arrived: [], isEnded: true });
-    expect(attack((sealed, batch) => [sealed, batch.slice(1)])).toEqual({ arrived: [], isEnded: true });
+  it("ends the connection by adding, removing or shortening a batch", () => {
+    expect(attack((announcement, batch) => [batch, announcement, batch])).toEqual({ arrived: [], isEnded: true });
+    expect(attack((announcement) => [announcement])).toEqual({ arrived: [], isEnded: true });
+    expect(attack((announcement, batch) => [announcement, batch.slice(1)])).toEqual({ arrived: [], isEnded: true });
   });
 });

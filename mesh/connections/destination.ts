@@ -19,8 +19,6 @@ export interface Destination {
   candidates: readonly DialTarget[];
   nextCandidate: number;
   dialing: Endpoint | undefined;
-  /** The index of the secret for the next dial, modulo their number. */
-  secret: number;
   /** Where the peer was last connected, and the addresses that it announced then. */
   metAt: readonly Endpoint[];
   failures: number;
@@ -50,7 +48,6 @@ export function destination(
     candidates: [],
     nextCandidate: 0,
     dialing: undefined,
-    secret: 0,
     metAt: [],
     failures: 0,
     refusals: 0,
@@ -72,7 +69,6 @@ export function isLiteral(host: string): boolean {
 const userActionCodes: ReadonlySet<string> = new Set([
   "self",
   "wrong-password",
-  "password-on-one-side",
   "no-common-version",
   "other-mesh",
   "other-range",

@@ -7,13 +7,14 @@
  * certain, so then no answer is awaited.
  *
  * Two connections to different launches mean that the peer restarted, or that two living hosts have one identity
- * (twins). Both connections are pinged. If both answer within `answerMs` they are twins, and each is sent the payload
- * that the other one signed. If only the new one answers the peer restarted, and the old connection ends.
+ * (twins). Both connections are pinged. If both answer within `answerMs` they are twins, and each is sent the other's
+ * launch proof (launch-proof.ts). If only the new one answers the peer restarted, and the old connection ends.
  */
 import { formatEndpoint } from "../../base/address.ts";
 import { bytesEqual, compareBytes, concatBytes } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
+import type { LaunchProof } from "../wire.ts";
 import type { Connection, ConnectionEvent } from "./connection.ts";
 
 const answerMs = 2_000;
@@ -26,7 +27,10 @@ interface Probe {
   readonly fresh: Connection;
   readonly pingNumber: number;
   until: Millis;
-  readonly answered: Set<Connection>;
+  /** With the launch proof in the answer, if the ping asked for one. */
+  readonly answered: Map<Connection, LaunchProof | undefined>;
+  /** The twins have each other's first proofs. */
+  readonly isRepeated: boolean;
 }
 
 export interface DuplicateDeps {
@@ -95,20 +99,20 @@ export class DuplicateConnections {
     else if (probe?.old === connection) this.#replace(now, probe);
   }
 
-  ponged(now: Millis, connection: Connection, number: number): void {
+  ponged(now: Millis, connection: Connection, number: number, launch: LaunchProof | undefined): void {
     const peer = connection.remote?.key;
     const probe = peer === undefined ? undefined : this.#probes.get(peer);
     const isAwaited = probe?.fresh === connection || (probe?.old === connection && number === probe.pingNumber);
     if (peer === undefined || !probe || !isAwaited) return;
     const { old, fresh, answered } = probe;
-    answered.add(connection);
+    answered.set(connection, launch);
     if (!answered.has(old)) return;
     if (sameLaunch(old, fresh)) {
       this.#probes.delete(peer);
       this.#deps.run(now, fresh, fresh.close("duplicate-connection"));
     } else if (answered.has(fresh)) {
       this.#probes.delete(peer);
-      this.#foundTwins(now, peer, old, fresh);
+      this.#foundTwins(now, peer, probe);
     }
   }
 
@@ -116,22 +120,24 @@ export class DuplicateConnections {
    * Pings the old connection; the fresh one waits for the answer. One to another launch is pinged as well, because the last
    * connection of a router that ended may arrive after the first one of its successor.
    */
-  #probe(now: Millis, old: Connection, fresh: Connection): void {
+  #probe(now: Millis, old: Connection, fresh: Connection, isRepeated = false): void {
     const peer = (fresh.remote as { key: PeerKey }).key;
     if (this.#probes.has(peer)) {
       const why = "another connection of the same identity is being examined";
       this.#deps.run(now, fresh, fresh.close("rate-limited", why));
       return;
     }
-    this.#deps.run(now, old, [old.ping(now)]);
+    const wantsLaunch = !sameLaunch(old, fresh);
+    this.#deps.run(now, old, [old.ping(now, { wantsLaunch })]);
     this.#probes.set(peer, {
       old,
       fresh,
       pingNumber: old.lastPing,
       until: now + answerMs + Math.max(old.marginMs, fresh.marginMs),
-      answered: new Set(),
+      answered: new Map(),
+      isRepeated,
     });
-    if (!sameLaunch(old, fresh)) this.#deps.run(now, fresh, [fresh.ping(now)]);
+    if (wantsLaunch) this.#deps.run(now, fresh, [fresh.ping(now, { wantsLaunch })]);
   }
 
   #timedOut(now: Millis, probe: Probe): void {
@@ -159,14 +165,19 @@ export class DuplicateConnections {
     }
   }
 
-  #foundTwins(now: Millis, peer: PeerKey, old: Connection, fresh: Connection): void {
+  #foundTwins(now: Millis, peer: PeerKey, { old, fresh, answered, isRepeated }: Probe): void {
     const firstAddress = formatEndpoint(old.remoteEndpoint);
     const secondAddress = formatEndpoint(fresh.remoteEndpoint);
     for (const [to, twin] of [
-      [old, fresh.remote],
-      [fresh, old.remote],
+      [old, answered.get(fresh)],
+      [fresh, answered.get(old)],
     ] as const)
       if (twin) this.#deps.run(now, to, [to.send({ kind: "fence", firstAddress, secondAddress, twin })]);
+    // The twin with the higher incarnation ignores the first proof. The other twin is above it now, so its second proof counts.
+    if (!isRepeated) {
+      this.#probe(now, old, fresh, true);
+      return;
+    }
     this.#deps.twinsFound(peer, [firstAddress, secondAddress]);
     this.#deps.run(now, fresh, fresh.close("cloned-identity"));
   }

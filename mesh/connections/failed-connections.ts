@@ -65,9 +65,9 @@ export class FailedConnections {
         connection.forwardedFor ?? remoteEndpoint.host,
         refusalRow(now, connection, address, end),
       );
-    if (end.code === "other-mesh" && remote && hello && remote.meshId.length > 0) {
-      const { key: peer, id, meshId } = remote;
-      const { name, mesh: summary } = hello;
+    if (end.code === "other-mesh" && remote && hello && hello.meshId.length > 0) {
+      const { key: peer, id } = remote;
+      const { name, meshId, summary = end.summary } = hello;
       this.#foreignMeshes.set(now, toHex(meshId), { meshId, summary, peer, id, name, address, metAt: now });
     }
     const isHarmless = isUneventful(end) || end.code === "duplicate-connection" || isPeerFull(end);

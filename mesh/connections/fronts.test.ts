@@ -1,6 +1,5 @@
 /** The limits of handshakes behind a front. */
 import { expect, test } from "vitest";
-import { utf8Encode } from "../../base/bytes.ts";
 import { ToyWorld } from "../testing/toy-world.ts";
 import { defaultHandshakeLimits } from "./handshake-limit.ts";
 
@@ -12,10 +11,9 @@ function listener() {
   return (count: number, host: string, client?: (index: number) => string) =>
     Array.from({ length: count }, (_, index) => {
       connection += 2;
-      const bytes = utf8Encode(client ? `PROXY TCP4 ${client(index)} 10.0.0.1 40000 443\r\n` : "");
       return [
         ...mesh.step(0, { kind: "accepted", connection, remote: { host, port: 40_000 }, local }),
-        ...mesh.step(0, { kind: "bytes", connection, bytes }),
+        ...(client ? mesh.step(0, { kind: "forwarded", connection, client: client(index) }) : []),
       ];
     }).filter((outputs) => outputs.every(({ kind }) => kind !== "close")).length;
 }

@@ -8,7 +8,7 @@ const lineBytesMax = 107;
 const provenMax = 64;
 const privateNetworks = ["10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"] as Prefix[];
 
-/** `bytes`: the first of a connection. Fronts send the line in one piece. No frame begins like it. */
+/** `bytes`: the first of a connection. Fronts send the line in one piece. No TLS record begins like it. */
 export function readProxyLine(
   bytes: Uint8Array,
 ): { readonly client: Ip | undefined; readonly rest: Uint8Array } | undefined {

@@ -3,6 +3,8 @@
  * open TCP connections. So there is a rate limit (GCRA, the leaky bucket as a meter) and a limit for unfinished handshakes,
  * both for each source and in all. A connection beyond them is closed at once, unread. An IPv6 source is its /64. Memory:
  * `sourcesMax` numbers.
+ *
+ * A few addresses can use up the total. So sources from which members have connected have a total of their own (`HandshakeSlots`).
  */
 import { familyOf, masked, parseIp, prefixOf } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
@@ -93,6 +95,27 @@ export class HandshakeLimit {
       if (oldest === source) return;
       this.#sources.delete(oldest);
     }
+  }
+}
+
+/** One limit for the sources of members, and one for all others. */
+export class HandshakeSlots {
+  readonly #ofMembers = new HandshakeLimit(defaultHandshakeLimits);
+  readonly #ofStrangers = new HandshakeLimit(defaultHandshakeLimits);
+  /** The latest last. */
+  readonly #memberSources = new Set<string>();
+
+  limitFor(host: string): HandshakeLimit {
+    return this.#memberSources.has(sourceOf(host)) ? this.#ofMembers : this.#ofStrangers;
+  }
+
+  /** A member was connected at this address. */
+  addMember(host: string): void {
+    const source = sourceOf(host);
+    this.#memberSources.delete(source);
+    this.#memberSources.add(source);
+    const [oldest] = this.#memberSources;
+    if (this.#memberSources.size > sourcesMax) this.#memberSources.delete(oldest as string);
   }
 }
 

@@ -75,7 +75,6 @@ describe("dials to peers that never answered", () => {
     const maker = new ConnectionMaker(
       {
         random: seededRandom(1),
-        secrets: () => [],
         known: {
           locate: (peer) => [{ host: `10.9.${peers.indexOf(peer) >> 8}.${peers.indexOf(peer) & 255}`, port: 6783 }],
           wasLinked: (peer) => answers.has(peer),

@@ -1,17 +1,16 @@
 /**
  * The table of control connections. A peer is a neighbour while one of its connections is active, which takes three steps:
- * it is authenticated, the mesh does not refuse the peer, and it is not a duplicate (duplicate-connections.ts).
+ * it is authenticated, the mesh does not refuse the peer (introductions.ts), and it is not a duplicate (duplicate-connections.ts).
  *
  * Bounds: handshake-limit.ts limits unauthenticated connections, the connection limit neighbours, and the shell sockets.
  */
 import type { Endpoint } from "../../base/address.ts";
-import { type DialTarget, isTunnel } from "../../base/dial-target.ts";
+import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import type { RefusalCode } from "../../crypto/refusal.ts";
-import type { ConnectionId, MeshOutput, TunnelCode } from "../mesh-types.ts";
+import type { ConnectionId, MeshOutput, SecureChannel, TunnelCode } from "../mesh-types.ts";
 import type { Need } from "../wire.ts";
 import {
   Connection,
@@ -21,9 +20,11 @@ import {
   type EndCode,
 } from "./connection.ts";
 import { compareNonces, DuplicateConnections, sameLaunch } from "./duplicate-connections.ts";
-import { Fronts, readProxyLine } from "./fronts.ts";
-import type { HandshakeLimit } from "./handshake-limit.ts";
-import type { PeerAdmission } from "./peer-admission.ts";
+import { Fronts } from "./fronts.ts";
+import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
+import { type IntroductionDeps, Introductions } from "./introductions.ts";
+import type { OwnLaunch } from "./launch-proof.ts";
+import type { Refusal } from "./peer-admission.ts";
 import { RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
 import { WallClock } from "./wall-clock.ts";
 
@@ -33,10 +34,10 @@ const roundTripMsMax: Millis = 15_000;
 export interface NeighbourDeps {
   readonly crypto: Crypto;
   readonly random: Random;
-  readonly handshakeLimit: HandshakeLimit;
-  /** For the clients of fronts. It is separate, so that invented clients cannot lock out hosts that connect directly. */
-  readonly forwardedLimit: HandshakeLimit;
-  readonly admission: Pick<PeerAdmission, "handshake" | "bootNonces">;
+  /** At least one. */
+  readonly secrets: () => readonly Uint8Array[];
+  readonly admission: IntroductionDeps["admission"];
+  readonly launch: Pick<OwnLaunch, "proof" | "acceptTwin">;
   readonly listener: NeighbourListener;
 }
 
@@ -44,9 +45,12 @@ export interface NeighbourListener {
   /** For the shell, gossip or the datapath; nothing in the mesh depends on it. */
   output(output: MeshOutput): void;
   count(what: string): void;
-  /** Why an authenticated peer may not become a neighbour. */
+  /** The peer's hello has arrived. */
+  introduced(connection: Connection): void;
+  /** Why a peer whose hello has arrived may not become a neighbour. */
   whyRefuse(connection: Connection): Refusal | undefined;
-  authenticated(connection: Connection, peer: PeerKey): void;
+  /** The peer has proved its key and the mesh's secret. */
+  proved(connection: Connection, peer: PeerKey): void;
   /** `restarted`: the peer was a neighbour until now, in its earlier launch. */
   up(connection: Connection, peer: PeerKey, restarted: boolean): void;
   down(peer: PeerKey, end: ConnectionEnd): void;
@@ -62,16 +66,6 @@ export interface NeighbourListener {
   fenced(addresses: readonly string[]): void;
 }
 
-export interface Refusal {
-  readonly code: RefusalCode;
-  /** In place of the usual text of the code. */
-  readonly message?: string | undefined;
-  /** Where the peer may try instead. */
-  readonly alternatives?: readonly string[];
-  /** Signed records that prove the reason. */
-  readonly proof?: Uint8Array;
-}
-
 export class Neighbours {
   readonly #deps: NeighbourDeps;
   readonly #listener: NeighbourListener;
@@ -79,6 +73,10 @@ export class Neighbours {
   readonly #connections = new Map<ConnectionId, Connection>();
   readonly #active = new Map<PeerKey, Connection>();
   readonly #duplicates: DuplicateConnections;
+  readonly #introductions: Introductions;
+  readonly #directSlots = new HandshakeSlots();
+  /** For the clients of fronts. They are separate, so that invented clients cannot lock out hosts that connect directly. */
+  readonly #forwardedSlots = new HandshakeSlots();
   readonly #rollCall = new RollCall();
   /** Accepted, and not yet authenticated; with the limit and the source that count it. */
   readonly #halfOpen = new Map<ConnectionId, { readonly limit: HandshakeLimit; readonly host: string }>();
@@ -93,6 +91,13 @@ export class Neighbours {
     this.#deps = deps;
     this.#listener = deps.listener;
     this.#limits = limits;
+    this.#introductions = new Introductions({
+      admission: deps.admission,
+      run: (now, connection, events) => this.#run(now, connection, events),
+      ownAddress: () => this.#ownAddresses[0],
+      whyRefuse: (connection) => this.#listener.whyRefuse(connection),
+      admitted: (now, connection) => this.#admitted(now, connection),
+    });
     this.#duplicates = new DuplicateConnections({
       run: (now, connection, events) => this.#run(now, connection, events),
       accept: (now, connection) => this.#accept(now, connection),
@@ -139,21 +144,25 @@ export class Neighbours {
     return peers.size;
   }
 
+  /** A member was connected at this address, so its handshakes do not compete with those of strangers. */
+  expectMemberAt(host: string): void {
+    this.#directSlots.addMember(host);
+  }
+
   accepted(now: Millis, id: ConnectionId, remote: Endpoint, local: Endpoint): void {
-    if (!this.#admit(now, id, this.#deps.handshakeLimit, remote.host)) {
+    if (!this.#admit(now, id, this.#directSlots, remote.host)) {
       this.#listener.output({ kind: "close", connection: id });
       return;
     }
     const connection = this.#add(now, id, false, remote);
-    this.#run(now, connection, connection.opened(now, local));
+    connection.opened(now, local);
     this.#mind(connection.wakeAt());
   }
 
-  /** `secret`: see `Destination`. */
-  dial(now: Millis, endpoint: DialTarget, secret: number, dialMs: Millis): ConnectionId {
+  dial(now: Millis, endpoint: DialTarget, dialMs: Millis): ConnectionId {
     const id = this.#nextDial;
     this.#nextDial += 2;
-    this.#mind(this.#add(now, id, true, endpoint, secret, dialMs).wakeAt());
+    this.#mind(this.#add(now, id, true, endpoint, dialMs).wakeAt());
     this.#listener.output({ kind: "dial", connection: id, endpoint });
     return id;
   }
@@ -162,16 +171,32 @@ export class Neighbours {
     const connection = this.#connections.get(id);
     if (connection?.state !== "connecting") return;
     connection.remoteEndpoint = remote;
-    this.#run(now, connection, connection.opened(now, local));
+    connection.opened(now, local);
+  }
+
+  /** A front named its client. The handshake counts against that client from now on, and no longer against the front. */
+  forwarded(now: Millis, id: ConnectionId, client: string | undefined): void {
+    const connection = this.#connections.get(id);
+    const counted = this.#halfOpen.get(id);
+    if (!connection || !counted) return;
+    const front = connection.remoteEndpoint.host;
+    const isBelieved = client !== undefined && this.#fronts.has(front, connection.localEndpoint?.host);
+    connection.forwardedFor = isBelieved ? client : front;
+    if (!isBelieved) return;
+    this.#finishHalfOpen(connection);
+    counted.limit.refund(front);
+    if (!this.#admit(now, id, this.#forwardedSlots, client)) this.drop(now, connection, "lost");
+  }
+
+  secured(now: Millis, id: ConnectionId, channel: SecureChannel): void {
+    const connection = this.#connections.get(id);
+    if (connection) this.#run(now, connection, connection.secured(channel));
   }
 
   received(now: Millis, id: ConnectionId, bytes: Uint8Array): void {
     const connection = this.#connections.get(id);
     if (!connection) return;
-    const isFirst = !connection.outbound && connection.bytesIn === 0 && connection.forwardedFor === undefined;
-    const line = isFirst ? readProxyLine(bytes) : undefined;
-    if (line) this.#forwarded(now, connection, line.client);
-    this.#run(now, connection, connection.received(now, line?.rest ?? bytes));
+    this.#run(now, connection, connection.received(now, bytes));
     this.#mind(connection.wakeAt());
   }
 
@@ -230,7 +255,13 @@ export class Neighbours {
   }
 
   drop(now: Millis, connection: Connection, code: EndCode, proof?: Uint8Array): void {
-    this.#run(now, connection, connection.close(code, undefined, proof));
+    this.#run(now, connection, connection.close(code, undefined, { record: proof }));
+  }
+
+  /** Members changed, so a peer that waits for its admission may have it now. */
+  judgeWaiting(now: Millis): void {
+    for (const connection of Array.from(this.#connections.values()))
+      if (connection.waitsUntil !== never) this.#introductions.judge(now, connection);
   }
 
   /** Sends our addresses to all neighbours if they changed. */
@@ -244,9 +275,10 @@ export class Neighbours {
     this.#run(now, connection, [connection.sendNeed(need)]);
   }
 
+  /** `record` goes only to members. */
   closeAll(now: Millis, code: EndCode, message?: string, record?: Uint8Array): void {
     for (const connection of Array.from(this.#connections.values()))
-      this.#run(now, connection, connection.close(code, message, record));
+      this.#run(now, connection, connection.close(code, message, connection.isAdmitted ? { record } : {}));
   }
 
   wake(now: Millis): void {
@@ -274,34 +306,18 @@ export class Neighbours {
     this.#duplicates.extendDeadlines(byMs);
   }
 
-  #admit(now: Millis, id: ConnectionId, limit: HandshakeLimit, host: string): boolean {
+  #admit(now: Millis, id: ConnectionId, slots: HandshakeSlots, host: string): boolean {
+    const limit = slots.limitFor(host);
     const admitted = limit.admit(now, host);
     if (admitted === "admitted") this.#halfOpen.set(id, { limit, host });
     else this.#listener.count(`admission ${admitted}`);
     return admitted === "admitted";
   }
 
-  /** Counts the handshake against the front's client, and no longer against the front. */
-  #forwarded(now: Millis, connection: Connection, client: string | undefined): void {
-    const front = connection.remoteEndpoint.host;
-    const isBelieved = client !== undefined && this.#fronts.has(front, connection.localEndpoint?.host);
-    connection.forwardedFor = isBelieved ? client : front;
-    if (!isBelieved) return;
-    this.#finishHalfOpen(connection);
-    this.#deps.handshakeLimit.refund(front);
-    if (!this.#admit(now, connection.id, this.#deps.forwardedLimit, client)) this.drop(now, connection, "lost");
-  }
-
-  #add(now: Millis, id: ConnectionId, outbound: boolean, remote: DialTarget, secret = 0, dialMs = 0): Connection {
+  #add(now: Millis, id: ConnectionId, outbound: boolean, remote: DialTarget, dialMs = 0): Connection {
     const ownNonce = this.#deps.random.bytes(8);
-    const [address] = this.#ownAddresses;
-    const facts = {
-      connectionNonce: ownNonce,
-      ...(isTunnel(remote) && { tunnelled: true }),
-      ...(address && { address }),
-    };
-    const handshake = this.#deps.admission.handshake(outbound, facts, secret);
-    const deps = { crypto: this.#deps.crypto, handshake, clock: this.clock, slowestMs: this.#slowestMs };
+    const { crypto, secrets, launch } = this.#deps;
+    const deps = { crypto, secrets, launchProof: () => launch.proof(), clock: this.clock, slowestMs: this.#slowestMs };
     const connection = new Connection(deps, { id, outbound, remote, ownNonce, dialMs }, this.#limits, now);
     this.#connections.set(id, connection);
     return connection;
@@ -317,8 +333,16 @@ export class Neighbours {
       case "write":
         this.#listener.output({ kind: "write", connection: connection.id, bytes: event.bytes });
         return;
-      case "authenticated":
-        this.#authenticated(now, connection, event.remote.key);
+      case "proved":
+        this.#listener.proved(connection, event.peer);
+        this.#introductions.proved(now, connection, event.peer, event.helloFollows);
+        return;
+      case "hello":
+        this.#listener.introduced(connection);
+        this.#introductions.judge(now, connection);
+        return;
+      case "waited":
+        this.#introductions.judge(now, connection);
         return;
       case "remote-accepted":
         if (connection.weAccepted) this.#activate(now, connection);
@@ -333,7 +357,7 @@ export class Neighbours {
           this.#listener.output({ kind: "tcp-fallback", peer, records: event.bytes });
         return;
       case "fence":
-        if (this.#deps.admission.bootNonces.provesTwin(event.twin))
+        if (connection.isAdmitted && this.#deps.launch.acceptTwin(event.twin))
           this.#listener.fenced([event.firstAddress, event.secondAddress]);
         else this.#listener.count("fence-without-proof");
         return;
@@ -344,7 +368,7 @@ export class Neighbours {
         if (peer !== undefined) this.#listener.endpointsChanged(peer, connection.endpoints);
         return;
       case "pong":
-        this.#duplicates.ponged(now, connection, event.number);
+        this.#duplicates.ponged(now, connection, event.number, event.launch);
         return;
       case "overdue":
         if (peer !== undefined) this.#listener.output({ kind: "neighbour-overdue", peer });
@@ -361,14 +385,8 @@ export class Neighbours {
     }
   }
 
-  #authenticated(now: Millis, connection: Connection, peer: PeerKey): void {
+  #admitted(now: Millis, connection: Connection): void {
     this.#finishHalfOpen(connection);
-    this.#listener.authenticated(connection, peer);
-    const refusal = this.#listener.whyRefuse(connection);
-    if (refusal) {
-      this.#run(now, connection, connection.close(refusal.code, refusal.message, refusal.proof, refusal.alternatives));
-      return;
-    }
     this.#duplicates.authenticated(now, connection, this.#othersOf(connection));
     this.#mind(this.#duplicates.wakeAt());
   }
@@ -382,7 +400,11 @@ export class Neighbours {
     const peer = connection.remote?.key;
     if (peer === undefined || connection.state !== "authenticated") return;
     connection.becomeActive(now);
-    if (connection.forwardedFor !== undefined) this.#fronts.add(connection.remoteEndpoint.host);
+    this.expectMemberAt(connection.remoteEndpoint.host);
+    if (connection.forwardedFor !== undefined) {
+      this.#fronts.add(connection.remoteEndpoint.host);
+      this.#forwardedSlots.addMember(connection.forwardedFor);
+    }
     const before = this.#active.get(peer);
     this.#active.set(peer, connection);
     this.#duplicates.activated(peer);
@@ -416,10 +438,10 @@ export class Neighbours {
     this.#halfOpen.delete(connection.id);
   }
 
-  /** Further open connections that proved the same key. */
+  /** Further admitted connections of the same key. */
   #othersOf(connection: Connection): readonly Connection[] {
     return [...this.#connections.values()].filter(
-      (other) => other !== connection && other.remote?.key === connection.remote?.key && other.state !== "ended",
+      (other) => other !== connection && other.remote?.key === connection.remote?.key && other.isAdmitted,
     );
   }
 }

@@ -1,31 +1,31 @@
 /**
- * Decides whether an authenticated peer may become a neighbour, by the facts that both ends send in their hellos. Both ends
+ * Writes our hello, and decides whether a peer may become a neighbour, by the facts that both ends send in their hellos. Both ends
  * compare the same facts in the same way, so they come to the same result. Duplicate connections are another matter
  * (duplicate-connections.ts).
  */
 import { bytesEqual } from "../../base/bytes.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { printable } from "../../base/printable.ts";
-import { Handshake, type RemoteIdentity } from "../../crypto/handshake.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { MeshDeps, MeshOptions } from "../mesh-types.ts";
 import type { PeerRecord } from "../peer-record.ts";
-import {
-  encodeHello,
-  type Hello,
-  hostNameBytesMax,
-  type MeshSummary,
-  protocolVersion,
-  summaryNamesMax,
-} from "../wire.ts";
-import { OwnBootNonces } from "./own-boot-nonces.ts";
+import { type Hello, hostNameBytesMax, type MeshSummary, summaryNamesMax } from "../wire.ts";
+import type { CloseDetails, Connection, RemoteIdentity } from "./connection.ts";
 
-type AdmissionDeps = Pick<MeshDeps, "crypto" | "random" | "durable" | "secrets" | "members">;
+type AdmissionDeps = Pick<MeshDeps, "members">;
+
+const none = new Uint8Array(0);
+
+export interface Refusal extends CloseDetails {
+  readonly code: RefusalCode;
+  /** In place of the usual text of the code. */
+  readonly message?: string | undefined;
+}
 
 export class PeerAdmission {
   readonly #deps: AdmissionDeps;
   readonly #options: MeshOptions;
   readonly #reachable: () => readonly PeerRecord[];
-  readonly bootNonces: OwnBootNonces;
   /** 16 bytes, or empty while there is none. */
   meshId = new Uint8Array();
   #meshRange = "";
@@ -37,7 +37,6 @@ export class PeerAdmission {
     this.#deps = deps;
     this.#options = options;
     this.#reachable = reachable;
-    this.bootNonces = new OwnBootNonces(deps, options);
     this.#mode = options.mode;
   }
 
@@ -48,34 +47,50 @@ export class PeerAdmission {
     this.#meshRange = range;
   }
 
-  /** `secret`: which of our secrets a dialer uses, counted round. */
-  handshake(
-    outbound: boolean,
-    facts: Pick<Hello, "connectionNonce" | "tunnelled" | "address">,
-    secret: number,
-  ): Handshake {
-    const secrets = this.#deps.secrets();
-    const first = secret % Math.max(1, secrets.length);
-    const { identity, name, bootNonce, port, rangeText, rangeExplicit } = this.#options;
-    return new Handshake(this.#deps, {
-      role: outbound ? "dialer" : "listener",
-      identity,
-      secrets: outbound ? secrets.slice(first, first + 1) : secrets,
-      versionMin: protocolVersion,
-      versionMax: protocolVersion,
+  /** `address`: one of this host's. */
+  hello(connection: Connection, address: string | undefined): Hello {
+    const { name, bootNonce, port, rangeText, rangeExplicit } = this.#options;
+    return {
+      name: printable(name, hostNameBytesMax),
+      bootNonce,
+      port,
+      connectionNonce: connection.ownNonce,
+      ...(connection.tunnel && { tunnelled: true }),
+      ...(address && { address }),
+      range: rangeText,
+      rangeExplicit,
+      ...(this.#mode !== undefined && { mode: this.#mode }),
       meshId: this.meshId,
-      payload: encodeHello({
-        name: printable(name, hostNameBytesMax),
-        bootNonce,
-        port,
-        ...facts,
-        range: rangeText,
-        rangeExplicit,
-        ...(this.#mode !== undefined && { mode: this.#mode }),
-        mesh: this.#summary(),
-        ...(this.#deps.members && { credentials: this.#deps.members.credentials() }),
-      }),
-    });
+      summary: this.isWelcome(connection) ? this.#summary() : undefined,
+      ...(this.#deps.members && { credentials: this.#deps.members.credentials() }),
+    };
+  }
+
+  /** Whether our members accept the peer: by its key, and by its credentials once its hello has arrived. */
+  isWelcome({ remote, hello }: Connection): boolean {
+    if (!remote) return false;
+    if (remote.key === this.#options.identity.key) return true;
+    return this.#deps.members?.whyRefuse(remote.key, hello?.credentials ?? none) === undefined;
+  }
+
+  /** Two meshes can have the same recovery key, so the credentials of such a peer must not reach our members. */
+  isOfOtherMesh({ meshId }: Hello): boolean {
+    return this.meshId.length > 0 && meshId.length > 0 && !bytesEqual(this.meshId, meshId);
+  }
+
+  /** Why our members refuse the peer, with the records that prove it. */
+  refusalOfMembers(peer: PeerKey, credentials: Uint8Array = none): Refusal | undefined {
+    const { members } = this.#deps;
+    if (!members || members.isMember(peer)) return undefined;
+    // Credentials that are accepted must still enter our records, before the peer becomes a neighbour.
+    const code = members.whyRefuse(peer, credentials) ?? "admission-pending";
+    const message = code === "invitation-expired" ? members.expiryText(credentials) : undefined;
+    return { code, message, record: members.refusalProof(peer, credentials) };
+  }
+
+  refusalOfEjected(peer: PeerKey): Refusal | undefined {
+    const refusal = peer === this.#options.identity.key ? undefined : this.refusalOfMembers(peer);
+    return refusal?.code === "ejected" ? refusal : undefined;
   }
 
   /** Describes our mesh to hosts of others. */
@@ -88,14 +103,24 @@ export class PeerAdmission {
     return { range: this.#meshRange, hosts: others.length + 1, names: [own, ...named] };
   }
 
-  whyRefuse(remote: RemoteIdentity, hello: Hello): RefusalCode | undefined {
-    const { identity, bootNonce, rangeExplicit, rangeText } = this.#options;
-    if (remote.key === identity.key) return bytesEqual(hello.bootNonce, bootNonce) ? "self" : "cloned-identity";
-    const isNoMember = this.#deps.members?.whyRefuse(remote.key, hello.credentials ?? new Uint8Array(0));
-    if (isNoMember) return isNoMember;
+  whyRefuse(connection: Connection, remote: RemoteIdentity, hello: Hello): Refusal | undefined {
+    const { identity, bootNonce } = this.#options;
+    if (remote.key === identity.key)
+      return { code: bytesEqual(hello.bootNonce, bootNonce) ? "self" : "cloned-identity" };
+    if (this.isOfOtherMesh(hello))
+      return { code: "other-mesh", summary: this.isWelcome(connection) ? this.#summary() : undefined };
+    const refusal = this.refusalOfMembers(remote.key, hello.credentials);
+    if (refusal) return refusal;
+    const code = this.#conflictWith(remote, hello);
+    return code && { code };
+  }
+
+  /** Why a member cannot be in one mesh with this host. */
+  #conflictWith(remote: RemoteIdentity, hello: Hello): RefusalCode | undefined {
+    const { identity, rangeExplicit, rangeText } = this.#options;
     if (remote.id === identity.id || isIdTaken(this.#reachable(), remote)) return "duplicate-id";
-    const [isFounded, isTheirsFounded] = [this.meshId.length > 0, remote.meshId.length > 0];
-    if (isFounded && isTheirsFounded) return bytesEqual(this.meshId, remote.meshId) ? undefined : "other-mesh";
+    const [isFounded, isTheirsFounded] = [this.meshId.length > 0, hello.meshId.length > 0];
+    if (isFounded && isTheirsFounded) return undefined;
     const routes = this.#mode === "routed";
     // A host that was not configured to route must never join a routed mesh. A bridged mesh accepts both.
     const isBridgedFounded = routes ? isTheirsFounded : isFounded;

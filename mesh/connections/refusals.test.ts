@@ -28,14 +28,14 @@ describe("refusals", () => {
     const open = world.launch({ host: "10.0.0.8", targets: ["10.0.0.1"] });
     world.run(30_000);
     expectRefusedAtBothEnds(a, stranger, "wrong-password");
-    expectRefusedAtBothEnds(a, open, "password-on-one-side");
+    expectRefusedAtBothEnds(a, open, "wrong-password");
     expect(stranger.mesh.status().connections).toMatchObject([
       { state: "failed", target: "10.0.0.1", reason: { code: "wrong-password" } },
     ]);
     // The end that was dialled shows them as well, once each however often they try.
     const failed = a.mesh.status().connections.filter(({ state }) => state === "failed");
     expect(failed.map(({ address, reason }) => `${address.split(":")[0]} ${reason?.code}`).toSorted()).toEqual([
-      "10.0.0.8 password-on-one-side",
+      "10.0.0.8 wrong-password",
       "10.0.0.9 wrong-password",
     ]);
     expect([...a.connected]).toEqual([b.key]);
@@ -44,7 +44,7 @@ describe("refusals", () => {
     expect(a.events.filter(({ name }) => name === "connection-down")).toEqual([]);
   });
 
-  it("connects hosts that have one of several passwords in common, and says nothing at the end that tries them", () => {
+  it("connects hosts that have one of several passwords in common, at the first attempt", () => {
     const [newOnly, both, oldOnly] = [secrets(2), secrets(2, 1), secrets(1)];
     const meets = (dialers: readonly Uint8Array[], listeners: readonly Uint8Array[]) => {
       const world = new ToyWorld(1);
@@ -68,7 +68,7 @@ describe("refusals", () => {
     const b = world.launch({ host: "10.0.0.2", secrets: secrets(2, 3), targets: ["10.0.0.1"] });
     world.run(900);
     expect(reasonsAt(b)).toEqual(["wrong-password"]);
-    expect(reasonsAt(a)).toEqual(["wrong-password", "wrong-password"]);
+    expect(reasonsAt(a)).toEqual(["wrong-password"]);
   });
 
   it("refuses to connect to itself, and tries it seldom", () => {
@@ -375,6 +375,8 @@ describe("nonsense", () => {
       };
       const remote = { host: "192.0.2.1", port: 5_000 };
       collect(a.mesh.step(world.now, { kind: "accepted", connection: 2, remote, local: { host: a.host, port: 6783 } }));
+      const channel = { publicKey: random.bytes(32), exporter: random.bytes(32) };
+      collect(a.mesh.step(world.now, { kind: "secured", connection: 2, channel }));
       collect(
         a.mesh.step(world.now, { kind: "bytes", connection: 2, bytes: random.bytes(1 + (random.uint32() % 6_000)) }),
       );

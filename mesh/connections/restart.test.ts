@@ -52,7 +52,7 @@ describe("restart", () => {
       const hosts = [1, 2].map((i) => world.launch({ host: `10.0.0.${i}`, targets: [`10.0.0.${3 - i}`] }));
       world.run(10_000);
       for (const host of hosts) world.kill(host);
-      const latenciesMs = [1, 1, 50, 1];
+      const latenciesMs = [1, 1, 1, 50];
       world.drawLatencyMs = () => latenciesMs.shift() ?? 1;
       const [a, b] = hosts.map(({ options, durable }) => world.launch({ ...options, durable })) as [ToyHost, ToyHost];
       world.run(10_000);

@@ -540,8 +540,8 @@ test("a member judges an invitation by its issuer's clock, and names both clocks
   const joiner = new Host(3, { join: invite(admin, 1, new Uint8Array(16).fill(8)) });
   member.exchange(admin);
   expect(joiner.meet(member)[1]).toBe("invitation-expired");
-  expect(member.members.expiryText(joiner.members.credentials())).toMatch(
-    /2030-01-01 01:00:00 .* h1; .* h2 shows 2030-01-04 00:00:00/,
+  expect(member.members.expiryText(joiner.members.credentials())).toBe(
+    "the invitation expired at 2030-01-01 01:00:00 UTC by the clock of the admin that made it; the clock of the refusing host shows 2030-01-04 00:00:00 UTC",
   );
   member.clocksAheadMs.set(admin.key, -3 * dayMs);
   expect(joiner.meet(member)[1]).toBe("admission-pending");

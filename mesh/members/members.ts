@@ -163,7 +163,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** The text for the refusal `invitation-expired`. */
   expiryText(credentials: Uint8Array): string | undefined {
-    return this.#mesh && expiryText(this.#mesh, credentials, this.nameOf(this.#self), this.#seconds());
+    return this.#mesh && expiryText(this.#mesh, credentials, this.#seconds());
   }
 
   refusalProof(peer: PeerKey, credentials: Uint8Array = none): Uint8Array {

@@ -26,18 +26,13 @@ export function whyRefuse(
   return mesh.lacks(withoutDismissed(mesh, records)) ? "admission-pending" : "not-a-member";
 }
 
-/** Names the clock that dated an invitation and that of this host, which is called `name` and shows `seconds`. */
-export function expiryText(
-  { membership }: ClosedMesh,
-  credentials: Uint8Array,
-  name: string,
-  seconds: number,
-): string | undefined {
+/** Gives the time by the issuer's clock, and the `seconds` that this host's shows. The peer is no member, so it names no host. */
+export function expiryText({ membership }: ClosedMesh, credentials: Uint8Array, seconds: number): string | undefined {
   const shown = decodeCredentials(credentials).invitation;
   const open = shown && membership.invitation(shown.invitation);
   if (!open) return undefined;
   const time = (unixTime: number) => `${new Date(1_000 * unixTime).toISOString().slice(0, 19).replace("T", " ")} UTC`;
-  return `the invitation expired at ${time(open.expires)} by the clock of ${membership.nameOf(open.issuer)}; the clock of ${name} shows ${time(seconds)}`;
+  return `the invitation expired at ${time(open.expires)} by the clock of the admin that made it; the clock of the refusing host shows ${time(seconds)}`;
 }
 
 /** Credentials with the host's ejection, and with dismissals of itself or of the admin that admitted it; empty: there is none. */

@@ -23,7 +23,7 @@ export interface Terms {
 
 export const noTerms: Terms = { networks: undefined, ephemeralSeconds: undefined };
 
-/** A host shows its record in each handshake, whose payload is limited (crypto/wire.ts). */
+/** A host shows its record in each handshake, whose credentials are limited (mesh/wire.ts). */
 const termsBytesMax = 512;
 const nameBytesMax = 128;
 

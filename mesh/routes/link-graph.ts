@@ -166,5 +166,5 @@ function claimsOf(record: PeerRecord | undefined): readonly PeerKey[] {
 }
 
 function isBefore(a: PeerRecord, b: PeerRecord): boolean {
-  return a.id < b.id || (a.id === b.id && a.key < b.key);
+  return a.hostId < b.hostId || (a.hostId === b.hostId && a.key < b.key);
 }

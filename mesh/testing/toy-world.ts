@@ -5,7 +5,7 @@
  */
 import type { Endpoint } from "../../base/address.ts";
 import { concatBytes, toHex } from "../../base/bytes.ts";
-import type { PeerKey } from "../../base/host-id.ts";
+import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { DurableState, EventOutput } from "../../base/machine.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
@@ -14,7 +14,8 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { Mesh } from "../mesh.ts";
-import type { ConnectionId, MeshInput, MeshOptions, MeshOutput } from "../mesh-types.ts";
+import type { ConnectionId, MeshInput, MeshMembers, MeshOptions, MeshOutput } from "../mesh-types.ts";
+import { ToyTls, tlsFlight, toyExporter } from "./toy-tls.ts";
 
 export const latencyMs = 1;
 const exchangeEveryMs = 2_000;
@@ -25,6 +26,9 @@ export interface HostOptions extends Partial<MeshOptions> {
   readonly identitySeed?: number;
   readonly durable?: Map<string, Uint8Array>;
   readonly secrets?: readonly Uint8Array[];
+  readonly members?: MeshMembers;
+  /** Gets each output of the mesh. */
+  readonly onOutput?: (output: MeshOutput) => void;
   /** The first that it draws. */
   readonly shortId?: number;
 }
@@ -33,6 +37,7 @@ interface Socket {
   readonly latencyMs: Millis;
   readonly owner: ToyHost;
   readonly id: ConnectionId;
+  readonly tls: ToyTls;
   peer: Socket | undefined;
 }
 
@@ -43,6 +48,8 @@ export class ToyHost {
   readonly key: PeerKey;
   readonly durable: Map<string, Uint8Array>;
   readonly sockets = new Map<ConnectionId, Socket>();
+  /** Connections that it dialled and has not closed. */
+  readonly dials = new Set<ConnectionId>();
   readonly neighbours = new Set<PeerKey>();
   readonly events: EventOutput[] = [];
   readonly publishedAt: Millis[] = [];
@@ -74,6 +81,7 @@ export class ToyHost {
         random: drawingFirst(random, options.shortId),
         durable: durableOf(this.durable),
         secrets: () => options.secrets ?? [],
+        members: options.members,
       },
       {
         name: options.host,
@@ -107,8 +115,10 @@ export class ToyHost {
   }
 
   #carryOut(output: MeshOutput): void {
+    this.options.onOutput?.(output);
     switch (output.kind) {
       case "dial":
+        this.dials.add(output.connection);
         this.world.dial(this, output.connection, output.endpoint);
         return;
       case "write":
@@ -116,6 +126,7 @@ export class ToyHost {
         this.world.deliver(this.sockets.get(output.connection), output.bytes);
         return;
       case "close":
+        this.dials.delete(output.connection);
         this.world.close(this.sockets.get(output.connection));
         return;
       case "resolve":
@@ -212,6 +223,7 @@ export class ToyWorld {
   readonly hosts = new Map<string, ToyHost>();
   readonly names = new Map<string, string>();
   nextPublication = 0;
+  #connections = 0;
   readonly #random: Random;
   readonly #cuts = new Set<string>();
   readonly #queue = new EventQueue();
@@ -295,16 +307,36 @@ export class ToyWorld {
     this.#queue.after(delayMs, run);
   }
 
-  dial(from: ToyHost, id: ConnectionId, endpoint: Endpoint): void {
+  /** During a cut the SYN is sent again, after `retryMs` and then twice as long each time. */
+  dial(from: ToyHost, id: ConnectionId, endpoint: Endpoint, retryMs = 1_000): void {
+    if (!from.alive || !from.dials.has(id)) return;
     const to = this.hosts.get(endpoint.host);
-    if (to && this.#cuts.has(linkName(from, to))) return;
+    if (to && this.#cuts.has(linkName(from, to))) {
+      this.after(retryMs, () => this.dial(from, id, endpoint, 2 * retryMs));
+      return;
+    }
     this.after(latencyMs, () => {
       if (!to?.alive || to.isBehindNat) {
         from.step({ kind: "dial-failed", connection: id, reason: "connection refused" });
         return;
       }
-      const near: Socket = { owner: from, id, peer: undefined, latencyMs: this.drawLatencyMs() };
-      const far: Socket = { owner: to, id: to.nextAccept, peer: near, latencyMs: this.drawLatencyMs() };
+      const exporter = toyExporter(this.#connections++);
+      const tlsWith = (other: ToyHost, isDialer: boolean) =>
+        new ToyTls(isDialer, { publicKey: keyBytes(other.key), exporter });
+      const near: Socket = {
+        owner: from,
+        id,
+        tls: tlsWith(to, true),
+        peer: undefined,
+        latencyMs: this.drawLatencyMs(),
+      };
+      const far: Socket = {
+        owner: to,
+        id: to.nextAccept,
+        tls: tlsWith(from, false),
+        peer: near,
+        latencyMs: this.drawLatencyMs(),
+      };
       to.nextAccept += 2;
       near.peer = far;
       from.sockets.set(near.id, near);
@@ -312,6 +344,7 @@ export class ToyWorld {
       const local = { host: from.host, port: 40_000 + id };
       to.step({ kind: "accepted", connection: far.id, remote: local, local: endpoint });
       from.step({ kind: "dialed", connection: id, remote: endpoint, local });
+      this.deliver(from.sockets.get(id), tlsFlight);
     });
   }
 
@@ -319,7 +352,14 @@ export class ToyWorld {
     const far = socket?.peer;
     if (!socket || !far || this.#cuts.has(linkName(socket.owner, far.owner))) return;
     this.after(socket.latencyMs, () => {
-      if (far.owner.sockets.has(far.id)) far.owner.step({ kind: "bytes", connection: far.id, bytes });
+      const { owner, id: connection, tls } = far;
+      if (!owner.alive || !owner.sockets.has(connection)) return;
+      const rest = tls.receive(
+        bytes,
+        (flight) => this.deliver(far, flight),
+        (channel) => owner.step({ kind: "secured", connection, channel }),
+      );
+      if (rest.length > 0) owner.step({ kind: "bytes", connection, bytes: rest });
     });
   }
 

@@ -66,6 +66,8 @@ export interface RouterConfig extends ServerOptions {
   readonly name: string;
   readonly restartWindowMs: number;
   readonly port: number;
+  /** A second TCP port for control connections. */
+  readonly tlsPort: number | undefined;
   /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
   readonly mtu: number | "auto";
   readonly fastPath: FastPathChoice;
@@ -149,6 +151,7 @@ function parseArguments(args: readonly string[]): ConfigFile {
 function checked(settings: Settings, targets: readonly string[], sources: ConfigSources): RouterConfig {
   const range = checkRange(settings.get("ipalloc-range"));
   const role = settings.given("kubernetes");
+  const tlsPort = settings.given("tls-port");
   const [mode, identity, logFile] = [settings.given("mode"), settings.given("identity"), settings.get("log-file")];
   const open = flag(settings.get("open"));
   const join = checkToken(settings.given("join"));
@@ -175,6 +178,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
     restartWindowMs,
     port: integer(settings.get("port"), 1, 65_535),
+    tlsPort: tlsPort && integer(tlsPort, 1, 65_535),
     mtu: mtuOf(settings.get("mtu")),
     fastPath: checkFastPath(settings.get("fast-path")),
     relayKbits: checkRelay(settings.get("relay")),

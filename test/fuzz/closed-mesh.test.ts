@@ -4,7 +4,6 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { payloadBytesMax } from "../../crypto/handshake.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { encodeRecords, signRecord } from "../../gossip/signed-record.ts";
@@ -21,6 +20,7 @@ import {
 } from "../../mesh/members/statement.ts";
 import { signRecord as signPeerRecord } from "../../mesh/peer-record.ts";
 import { deltasOf } from "../../mesh/topology.ts";
+import { credentialsBytesMax } from "../../mesh/wire.ts";
 import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore, type RouterCore } from "../../router/core.ts";
@@ -84,7 +84,9 @@ class Victim {
       remote: { host: "192.0.2.1", port: 1 },
       local: { host: "192.0.2.2", port: 6_783 },
     });
-    for (const bytes of member.start()) send(bytes);
+    const exporter = random.bytes(32);
+    this.#feed({ kind: "secured", connection, channel: { publicKey: identity.publicKey, exporter } });
+    for (const bytes of member.start({ publicKey: admin.publicKey, exporter })) send(bytes);
     if (member.isActive) {
       send(member.presence());
       this.pass(2_000);
@@ -254,7 +256,7 @@ describe("an ejected host", () => {
       statementBy({ ...admin, seed: hostile.seed }, statementAbout(newIdentity())),
     );
     const credentials = encodeCredentials({ records: encodeRecords(forged), invitation: undefined });
-    expect(credentials.length).toBeGreaterThan(0.9 * payloadBytesMax);
+    expect(credentials.length).toBeGreaterThan(0.9 * credentialsBytesMax);
     victim.signatureChecks = victim.writes = 0;
     const ends = Array.from({ length: 40 }, () => victim.connect(hostile, credentials).member.ended);
     expect(ends.filter((end) => end?.startsWith("ejected"))).toHaveLength(32);

@@ -47,7 +47,9 @@ it(`a router survives ${runs} messages of a hostile member from seed ${seed}, an
   feed({ kind: "request", request: 1, body: { kind: "allocate", owner, subnet: undefined } });
   expect(router.status().ipam.state).toBe("ready");
   feed({ kind: "accepted", connection, remote: remote!, local: local! });
-  toRouter(member.start());
+  const exporter = random.bytes(32);
+  feed({ kind: "secured", connection, channel: { publicKey: member.identity.publicKey, exporter } });
+  toRouter(member.start({ publicKey: crypto.signingPublicKey(options.identitySeed), exporter }));
   expect([member.isActive, member.ended]).toEqual([true, undefined]);
 
   for (let sent = 0; sent < runs; sent++) {

@@ -6,10 +6,8 @@
 import { utf8Encode } from "../../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import { Handshake, type HandshakeOutput } from "../../crypto/handshake.ts";
 import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
-import { RecordOpener, RecordSealer } from "../../crypto/record.ts";
 import { contentOf, valuesDomain } from "../../gossip/shared-values.ts";
 import { encodeRecords, signRecord as signSharedRecord } from "../../gossip/signed-record.ts";
 import { encodeMessage } from "../../gossip/survey/wire.ts";
@@ -23,14 +21,16 @@ import {
 } from "../../gossip/wire.ts";
 import { encodeMessage as encodeIpamMessage } from "../../ipam-crdt/wire.ts";
 import { FrameReader, frame } from "../../mesh/connections/framing.ts";
+import { secretProofOf } from "../../mesh/connections/secret-proof.ts";
+import type { SecureChannel } from "../../mesh/mesh-types.ts";
 import { signRecord } from "../../mesh/peer-record.ts";
 import {
   type Control,
   decodeControl,
   encodeControl,
-  encodeHello,
   encodeTopologyDelta,
   frameBytesMax,
+  type Hello,
 } from "../../mesh/wire.ts";
 import { mutant } from "./mutate.ts";
 
@@ -49,10 +49,10 @@ export class Member {
   isActive = false;
   readonly #random: Random;
   readonly #identity: Identity;
-  readonly #handshake: Handshake;
+  readonly #secret: Uint8Array;
+  readonly #hello: Hello;
   readonly #reader = new FrameReader();
   readonly #heard = new Map<string, Uint8Array[]>(channels.map((channel) => [channel, []]));
-  #keys: { readonly sealer: RecordSealer; readonly opener: RecordOpener } | undefined;
   #router: PeerKey | undefined;
   #told = 0;
 
@@ -65,18 +65,22 @@ export class Member {
   ) {
     this.#random = random;
     this.#identity = identity;
-    const bootNonce = random.bytes(8);
-    const facts = { name: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, mesh: undefined };
-    const payload = encodeHello({ ...facts, credentials, bootNonce, connectionNonce: random.bytes(8) });
-    const versions = { versionMin: 1, versionMax: 2, meshId: new Uint8Array(0) };
-    const secrets = password ? [password] : [];
-    const options = { role: "dialer", identity: this.#identity, secrets, payload, ...versions } as const;
-    this.#handshake = new Handshake({ crypto, random }, options);
+    this.#secret = password ?? new Uint8Array(0);
+    const facts = { name: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, credentials };
+    const nonces = { bootNonce: random.bytes(8), connectionNonce: random.bytes(8) };
+    this.#hello = { ...facts, ...nonces, meshId: new Uint8Array(0), summary: undefined };
   }
 
-  /** All of these return bytes for the socket. */
-  start(): readonly Uint8Array[] {
-    return this.#shake(this.#handshake.start());
+  get identity(): Identity {
+    return this.#identity;
+  }
+
+  /** All of these return bytes for the socket. `channel`: what TLS told this end. */
+  start({ publicKey, exporter }: SecureChannel): readonly Uint8Array[] {
+    this.#router = peerKeyOf(publicKey);
+    const secrets = [secretProofOf(crypto, this.#secret, exporter, "dialer")];
+    const proof = encodeControl({ kind: "proof", versionMin: 1, versionMax: 2, secrets, helloFollows: false });
+    return [frame(proof, encodeControl({ kind: "hello", hello: this.#hello }))];
   }
 
   received(bytes: Uint8Array): readonly Uint8Array[] {
@@ -88,8 +92,7 @@ export class Member {
   }
 
   send(control: Sendable): Uint8Array {
-    if (this.#keys === undefined) throw new Error("the handshake is not over");
-    return frame(this.#keys.sealer.seal(encodeControl(control)));
+    return frame(encodeControl(control));
   }
 
   broadcast(channel: string, payload: Uint8Array): Uint8Array {
@@ -175,36 +178,21 @@ export class Member {
     return this.send({ kind: "gossip", bytes });
   }
 
-  #shake(outputs: readonly HandshakeOutput[]): readonly Uint8Array[] {
-    return outputs.flatMap((output) => {
-      if (output.kind === "send") return [frame(output.frame)];
-      if (output.kind === "refused") {
-        this.ended = output.code;
-        return [];
-      }
-      const { send, receive } = output.keys;
-      this.#keys = { sealer: new RecordSealer(crypto, send), opener: new RecordOpener(crypto, receive) };
-      this.#router = output.remote.key;
-      this.#learn(
-        "ipam",
-        encodeIpamMessage(output.remote.meshId, { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) }),
-      );
-      this.#learn(
-        "ipam",
-        encodeIpamMessage(output.remote.meshId, { kind: "hand-over", number: 2, records: Uint8Array.of(1) }),
-      );
-      const range = { address: 0x0a200000, prefixLength: 12 };
-      this.#learn("ipam", encodeIpamMessage(output.remote.meshId, { kind: "space-request", number: 3, ...range }));
-      this.#learn("survey", encodeMessage({ kind: "question", nonce: this.#random.bytes(16), waitMs: 5 }));
-      return [this.send({ kind: "accept" })];
-    });
+  /** Learns messages that a router would not send by itself. */
+  #greeted({ meshId }: Hello): Uint8Array {
+    this.#learn("ipam", encodeIpamMessage(meshId, { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) }));
+    this.#learn("ipam", encodeIpamMessage(meshId, { kind: "hand-over", number: 2, records: Uint8Array.of(1) }));
+    const range = { address: 0x0a200000, prefixLength: 12 };
+    this.#learn("ipam", encodeIpamMessage(meshId, { kind: "space-request", number: 3, ...range }));
+    this.#learn("survey", encodeMessage({ kind: "question", nonce: this.#random.bytes(16), waitMs: 5 }));
+    return this.send({ kind: "accept" });
   }
 
   #frame(bytes: Uint8Array): readonly Uint8Array[] {
-    if (this.#keys === undefined) return this.#shake(this.#handshake.received(bytes));
-    const control = decodeControl(this.#keys.opener.open(bytes) ?? new Uint8Array(0));
+    const control = decodeControl(bytes);
     if (!control.ok) throw new Error(control.error);
     const said = control.value;
+    if (said.kind === "hello") return [this.#greeted(said.hello)];
     if (said.kind === "accept") this.isActive = true;
     if (said.kind === "close") this.ended = `${said.code}: ${said.message}`;
     if (said.kind === "gossip") this.#hear(said.bytes);

@@ -29,7 +29,7 @@ function writeConfigurations(): void {
     daemon off; pid ${folder}/nginx.pid; events { worker_connections 768; }
     http { access_log off; server { ${site}
       ssl_certificate fullchain.pem; ssl_certificate_key privkey.pem; return 200 "site for $remote_addr"; } }
-    ${stream?.replaceAll("/etc/letsencrypt/live/mesh.example.com", folder)}`,
+    ${stream}`,
   );
   writeFileSync(`${folder}/hosts`, "10.99.0.1 mesh.example.com\n");
   mkdirSync(`${folder}/empty`);
@@ -87,7 +87,7 @@ async function connection(host: string, peer: string) {
 beforeAll(async () => {
   // squid runs as another user.
   chmodSync(folder, 0o755);
-  issueCertificate(folder, "mesh.example.com");
+  issueCertificate(folder, "www.example.com");
   writeConfigurations();
   await Promise.all(["h2", "h3", "h5"].map((host) => sh(host, "weave reset --force")));
   await sh("h1", "weave host rm h2 h3 h5");
@@ -114,9 +114,7 @@ beforeAll(async () => {
       `ip route add unreachable 10.99.0.1
       ip route add unreachable 10.99.0.4
       nft 'table inet site { chain in { type filter hook input priority 0;
-        iifname eth0 ip saddr != 10.99.0.5 drop; iifname eth0 meta nfproto ipv6 drop; }; }'
-      mount --make-private "$(findmnt -no TARGET -T /etc/ssl/certs | tail -n 1)"
-      mount -t tmpfs tmpfs /etc/ssl/certs`,
+        iifname eth0 ip saddr != 10.99.0.5 drop; iifname eth0 meta nfproto ipv6 drop; }; }'`,
     );
   ({ token } = await lab.json<{ token: string }>("h1", "invite", "--uses=2", "--address", front));
 });
@@ -140,8 +138,7 @@ test("join, status and doctor name a wrong password", async () => {
     expect((await lab.exec("h2", "weave", command)).stdout.split(sentence)).toHaveLength(2);
 });
 
-test("with the right password and the company's CA, containers reach each other by name", async () => {
-  for (const host of ["h2", "h3"]) await sh(host, `cp ${folder}/ca.pem /etc/ssl/certs`);
+test("with the right password containers reach each other by name", async () => {
   await Promise.all([
     sh("h2", `HTTPS_PROXY=${proxy} weave set proxy=env; weave status --wait 60`),
     sh("h3", `https_proxy=${proxy} no_proxy='.corp, 192.168.0.0/16' weave join ${token}`),
@@ -163,6 +160,14 @@ test("status and doctor accept such hosts", async () => {
   }
 });
 
+test("a name that the front gives to the web server fails with a reason", async () => {
+  await sh("h2", "weave connect tls://10.99.0.1:443");
+  await eventually("h2", "status targets").toContain(
+    "no router answers at tls://10.99.0.1:443: the answer is not from a router",
+  );
+  await sh("h2", "weave forget tls://10.99.0.1:443");
+});
+
 test("the password is only in a file for root", async () => {
   const places = "/etc/weave /var/log/weave /var/lib/weave /run/weave";
   expect(await sh("h3", `grep -rl s3cret ${places} | xargs stat -c '%a %n'`)).toBe("600 /etc/weave/proxy\n");
@@ -176,9 +181,11 @@ test("hosts return after a restart of nginx, and after a launch without flags wh
   await sh("h3", "weave stop");
   await nginx.stop();
   await startNginx();
-  const script = `const open = () => require("tls").connect({ host: "10.99.0.1", port: 443, servername: "mesh.example.com", rejectUnauthorized: false })
-    .on("error", () => {}).on("close", () => { console.log("closed"); setTimeout(open, 500); }).resume();
-    for (let i = 0; i < 48; i++) open();`;
+  // It asks for the router's name, gets a slot, and says no more.
+  const script = `const hello = new (require("stream").Duplex)({ read() {}, write: (bytes) => { for (let i = 0; i < 48; i++) open(bytes); } });
+    const open = (bytes) => require("net").connect(443, "10.99.0.1").on("error", () => {})
+      .on("close", () => { console.log("closed"); setTimeout(open, 500, bytes); }).resume().write(bytes);
+    require("tls").connect({ socket: hello, servername: "mesh.example.com" });`;
   const stranger = lab.start("h4", process.execPath, "-e", script);
   await stranger.printed("closed");
   await sh("h3", "weave launch");
@@ -194,7 +201,7 @@ test("after a restart a host dials the front that another member shared, and rep
   await sh("h2", "weave stop; weave launch");
   await eventually("h2", "status").toContain("the proxy 10.99.0.5:3128 cannot reach mesh.example.com:443");
   await eventually("h2", "status targets").toContain("the direct connection failed; the proxy 10.99.0.5:3128 forbids");
-  await sh("h1", `sed -i '/127.0.0.1:6783/{n;d}' ${folder}/nginx.conf`);
+  await sh("h1", `sed -i '/proxy_protocol on/d' ${folder}/nginx.conf`);
   await startNginx();
   expect(await until(() => connection("h2", "h1"), { what: "h2 to connect" })).toMatchObject({ remote: front });
 });
@@ -202,6 +209,15 @@ test("after a restart a host dials the front that another member shared, and rep
 test("the front now sends no PROXY line: hosts connect, and the public host warns", async () => {
   await reaches("h2c1", "h3c1");
   await eventually("h1", "status").toContain("send-proxy");
+});
+
+test("without a front, the router answers at port 443 itself", async () => {
+  await nginx.stop();
+  await sh("h1", "weave set tls-port=443");
+  for (const host of ["h2", "h3"])
+    expect(await until(() => connection(host, "h1"), { what: `${host} to connect` })).toMatchObject({ remote: front });
+  await reaches("h2c1", "h3c1");
+  await reaches("h3c1", "h4c1");
 });
 
 test("a plain address works through a proxy that permits its port", async () => {

@@ -57,7 +57,7 @@ test("another password, or none, is refused with the reason at both ends", async
   ]);
   for (const [stranger, code] of [
     ["h4", "wrong-password"],
-    ["h5", "password-on-one-side"],
+    ["h5", "wrong-password"],
   ] as const) {
     expect(await showsRefusal(stranger, "h1", code)).toMatchObject({ outbound: true });
     expect((await showsRefusal("h1", stranger, code)).outbound).toBe(false);

@@ -1,8 +1,8 @@
 /**
  * Runs in a host: attacks another host's ports without the password. Prints a line of JSON at its end.
  *
- *   tcp ADDRESS      10,000 connection attempts, and beside them garbage, frames longer than any may be, and connections
- *                    that send nothing, or only the beginning of a length, and stay for as long as they may
+ *   tcp ADDRESS      10,000 connection attempts, and beside them garbage, TLS with frames longer than any may be, and connections
+ *                    that send nothing, or only the beginning of a TLS record, and stay for as long as they may
  *   udp ADDRESS PCAP random datagrams, some with a header that looks right; those of the capture (Ethernet) again, whole,
  *                    with a byte changed, and cut short
  */
@@ -12,6 +12,7 @@ import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { argv, stdout } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { HostTls } from "../../mesh/tls.ts";
 
 const port = 6_783;
 const attemptsMax = 10_000;
@@ -38,7 +39,7 @@ function connection(keptMs: number, connected: (socket: Socket) => void): Promis
     const timer = setTimeout(() => socket.destroy(), keptMs);
     socket.on("error", () => {});
     socket.on("end", () => count("closed by the other end"));
-    socket.on("data", () => count("answered"));
+    socket.resume();
     socket.on("close", () => {
       clearTimeout(timer);
       resolve();
@@ -57,15 +58,19 @@ async function many(total: number, width: number, one: () => Promise<void>): Pro
 async function tcp(): Promise<void> {
   // First the attacks that must be read to be refused, because afterwards this address is blocked for a while.
   await many(garbageMax, 5, () => connection(500, (socket) => socket.write(randomBytes(randomInt(100, 20_000)))));
+  const tls = new HostTls(randomBytes(32));
   await many(oversizedMax, 5, () =>
-    connection(1_000, (socket) => {
-      socket.write(Buffer.from([0xff, 0xff, 0xff, 0xff]));
-      socket.write(randomBytes(oversizedBytes));
+    connection(5_000, (socket) => {
+      const secured = tls
+        .connect(socket, address)
+        .on("error", () => {})
+        .resume();
+      secured.write(Buffer.concat([Buffer.from([0xff, 0xff, 0xff, 0xff]), randomBytes(oversizedBytes)]));
     }),
   );
   await sleep(2_000);
   const halfOpen = Array.from({ length: halfOpenMax }, (_, i) =>
-    connection(8_000, (socket) => socket.write(Buffer.alloc(i % 4))),
+    connection(8_000, (socket) => socket.write(Buffer.of(0x16, 3, 1).subarray(0, i % 4))),
   );
   await sleep(500);
   await many(attemptsMax, atOnce, () => connection(100, (socket) => socket.end()));

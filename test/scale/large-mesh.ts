@@ -18,7 +18,7 @@ import { Trace } from "../simulation/trace.ts";
 import { LightDatapath } from "./light-datapath.ts";
 import { found } from "./members.ts";
 import { sharedRecords, sharedWrites } from "./shared-records.ts";
-import { CountingNetwork, FrameCounter, type Tally, tallyOf } from "./traffic.ts";
+import { CountingNetwork, type Tally, tallyOf } from "./traffic.ts";
 
 export interface LargeMeshOptions {
   /** All that may ever run; the first founds the mesh at once, the others are started by `start`. */
@@ -56,7 +56,6 @@ export class LargeMesh {
   readonly events = new Map<string, number>();
   /** This process's CPU time while virtual time ran. */
   cpuMicros = 0;
-  readonly #frames = new FrameCounter(standInCrypto);
   readonly #records: RecordReader;
   /** The host at which the last check failed. */
   #lookFirst = 0;
@@ -71,7 +70,7 @@ export class LargeMesh {
     this.network.bytesOf = new Float64Array(hosts);
     const trace = new NoTrace();
     const { time, network } = this;
-    const { crypto } = this.#frames;
+    const crypto = standInCrypto;
     const createRouter: typeof createRouterCore = (deps, launch) =>
       createRouterCore({ ...deps, records: this.#records }, launch);
     this.hosts = Array.from({ length: hosts }, (_, index) => {
@@ -183,7 +182,7 @@ export class LargeMesh {
   }
 
   tally(): Tally {
-    return tallyOf(this.network, this.#frames);
+    return tallyOf(this.network);
   }
 }
 

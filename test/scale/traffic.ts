@@ -1,14 +1,13 @@
 /**
  * Counts outgoing traffic: bytes and writes of each host at its sockets (as TCP would carry them, without TCP's own
- * headers), and the share of each channel, found by inspecting frames before they are sealed. The remaining bytes are
- * handshakes.
+ * headers), and the share of each channel, found by inspecting the frames. TLS handshakes are not counted.
  */
-import type { Crypto } from "../../crypto/crypto.ts";
 import type { ConnectionId } from "../../mesh/mesh-types.ts";
 import { Network } from "../simulation/network.ts";
 
-/** A sealed frame's length field and tag. */
-const frameOverhead = 20;
+const lengthBytes = 4;
+/** TLS 1.3 adds a header, a type and a tag to each record of up to 16 KiB. */
+const tlsRecord = { overhead: 22, bytesMax: 16_384 };
 
 /** Sums since the beginning, of all hosts. */
 export interface Tally {
@@ -24,46 +23,21 @@ export interface Tally {
 export class CountingNetwork extends Network {
   bytesOf: Float64Array = new Float64Array(0);
   writes = 0;
+  readonly kinds = new Map<string, number>();
 
   override write(host: number, connection: ConnectionId, bytes: Uint8Array): void {
-    this.bytesOf[host] = (this.bytesOf[host] as number) + bytes.length;
+    const sent = bytes.length + tlsRecord.overhead * Math.ceil(bytes.length / tlsRecord.bytesMax);
+    const kind = kindOf(bytes.subarray(lengthBytes));
+    this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + sent);
+    this.bytesOf[host] = (this.bytesOf[host] as number) + sent;
     this.writes++;
     super.write(host, connection, bytes);
   }
 }
 
-/** Only this much of a frame is sealed: these tests change no bytes, and gigabytes pass. */
-const sealedHead = 64;
-const sealLength = 16;
-
-/** Cryptography that counts each sealed frame. */
-export class FrameCounter {
-  readonly kinds = new Map<string, number>();
-  readonly crypto: Crypto;
-
-  constructor(crypto: Crypto) {
-    this.crypto = {
-      ...crypto,
-      seal: (key, nonce, plaintext) => {
-        const kind = kindOf(plaintext);
-        this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + plaintext.length + frameOverhead);
-        const sealed = new Uint8Array(sealLength + plaintext.length);
-        sealed.set(plaintext, sealLength);
-        sealed.set(crypto.seal(key, nonce, plaintext.subarray(0, sealedHead)));
-        return sealed;
-      },
-      // A copy, or a part of it that is kept would keep all that came with it.
-      open: (key, nonce, sealed) =>
-        crypto.open(key, nonce, sealed.subarray(0, sealLength + sealedHead)) && sealed.slice(sealLength),
-    };
-  }
-}
-
-export function tallyOf(network: CountingNetwork, frames: FrameCounter): Tally {
-  const kinds = new Map(frames.kinds);
-  const sealed = [...kinds.values()].reduce((sum, bytes) => sum + bytes, 0);
-  kinds.set("handshake", network.bytesWritten - sealed);
-  return { bytes: network.bytesWritten, writes: network.writes, kinds, bytesOf: network.bytesOf.slice() };
+export function tallyOf({ kinds, writes, bytesOf }: CountingNetwork): Tally {
+  const bytes = bytesOf.reduce((sum, ofHost) => sum + ofHost, 0);
+  return { bytes, writes, kinds: new Map(kinds), bytesOf: bytesOf.slice() };
 }
 
 /** Field numbers of `mesh.Control` and `gossip.Envelope`; decoding every frame would cost as much as the routers do. */

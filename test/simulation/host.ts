@@ -149,7 +149,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
       },
     );
     this.observer?.launched(router);
-    network.start(this.index, (input) => this.#inlet.take(input));
+    network.start(this.index, this.identity.publicKey, (input) => this.#inlet.take(input));
     const containersLive = this.twin.running;
     if (!containersLive) this.twin.start();
     this.twin.attach((message) => this.#inlet.take({ kind: "process", message }));

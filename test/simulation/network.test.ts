@@ -4,16 +4,17 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { DurableWrite } from "../../base/machine.ts";
 import { seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
+import type { TransportInput } from "../../mesh/mesh-types.ts";
 import { AddressLedger } from "./address-ledger.ts";
 import { Disk, OutputGate } from "./durable.ts";
-import { addressOf, Network, routerPort, type TransportInput } from "./network.ts";
+import { addressOf, Network, routerPort } from "./network.ts";
 
 function twoHosts() {
   const time = new EventQueue();
   const network = new Network(time, seededRandom(1), 2);
   const inputs: TransportInput[][] = [[], []];
-  network.start(0, (input) => inputs[0]!.push(input));
-  network.start(1, (input) => inputs[1]!.push(input));
+  network.start(0, new Uint8Array(32).fill(0), (input) => inputs[0]!.push(input));
+  network.start(1, new Uint8Array(32).fill(1), (input) => inputs[1]!.push(input));
   const dial = () => network.dial(0, 1, { host: addressOf(1), port: routerPort });
   const textAt = (host: number) =>
     inputs[host]!.flatMap((input) => (input.kind === "bytes" ? [...input.bytes] : []))
@@ -28,8 +29,8 @@ describe("a simulated connection", () => {
     const { time, network, dial, textAt, kindsAt } = twoHosts();
     dial();
     time.runUntil(100);
-    expect(kindsAt(0)).toEqual(["dialed"]);
-    expect(kindsAt(1)).toEqual(["accepted"]);
+    expect(kindsAt(0)).toEqual(["dialed", "secured"]);
+    expect(kindsAt(1)).toEqual(["accepted", "secured"]);
     for (let i = 0; i < 50; i++) {
       network.write(0, 1, utf8Encode(`${i} `));
       time.runUntil(time.now + (i % 3));
@@ -76,11 +77,11 @@ describe("a simulated connection", () => {
     network.end(1, "off");
     network.write(0, 1, utf8Encode("hello?"));
     time.runUntil(30_000);
-    expect(kindsAt(0)).toEqual(["dialed"]);
-    network.start(1, () => undefined);
+    expect(kindsAt(0)).toEqual(["dialed", "secured"]);
+    network.start(1, new Uint8Array(32).fill(1), () => undefined);
     network.write(0, 1, utf8Encode("hello?"));
     time.runUntil(31_000);
-    expect(kindsAt(0)).toEqual(["dialed", "closed"]);
+    expect(kindsAt(0)).toEqual(["dialed", "secured", "closed"]);
   });
 
   it("is refused by a stopped host and times out at one that is off or cut", () => {

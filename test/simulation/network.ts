@@ -9,14 +9,10 @@ import { assert } from "../../base/assert.ts";
 import { type Random, randomBelow, randomFraction } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
-import type { ConnectionId, MeshInput } from "../../mesh/mesh-types.ts";
+import type { ConnectionId, SecureChannel, TransportInput } from "../../mesh/mesh-types.ts";
+import { ToyTls, tlsFlight, toyExporter } from "../../mesh/testing/toy-tls.ts";
 import { Link } from "./link.ts";
 import { type Burst, Pipe } from "./pipe.ts";
-
-export type TransportInput = Extract<
-  MeshInput,
-  { readonly kind: "accepted" | "dialed" | "dial-failed" | "bytes" | "closed" | "backlog" | "resolved" }
->;
 
 /** The process on a host: gets transport inputs while it runs. */
 export type Receiver = (input: TransportInput) => void;
@@ -29,6 +25,7 @@ export interface Socket {
   readonly host: number;
   readonly connection: ConnectionId;
   readonly outgoing: Pipe;
+  readonly tls: ToyTls;
   /** The process still holds it. */
   open: boolean;
   /** Its end of stream or reset is on the way; the kernel sends it even after the process is gone. */
@@ -54,6 +51,8 @@ interface Machine {
   /** Suspended: silent, and nothing is lost. */
   asleep: boolean;
   receiver: Receiver | undefined;
+  /** The key that its router proves in TLS. */
+  publicKey: Uint8Array;
   readonly sockets: Map<ConnectionId, Socket>;
   nextAccepted: ConnectionId;
   nextPort: number;
@@ -61,6 +60,7 @@ interface Machine {
 
 export class Network {
   bytesWritten = 0;
+  #connections = 0;
   readonly #time: EventQueue;
   readonly #random: Random;
   readonly #hosts: Machine[] = [];
@@ -78,7 +78,15 @@ export class Network {
     for (let host = 0; host < hosts; host++) {
       const asleep = false;
       const sockets = new Map();
-      this.#hosts.push({ power: "off", asleep, receiver: undefined, sockets, nextAccepted: 2, nextPort: 32_768 });
+      this.#hosts.push({
+        power: "off",
+        asleep,
+        receiver: undefined,
+        publicKey: new Uint8Array(0),
+        sockets,
+        nextAccepted: 2,
+        nextPort: 32_768,
+      });
       this.#byAddress.set(addressOf(host), host);
       for (let to = 0; to < hosts; to++) this.#delays[host * hosts + to] = 1 + randomBelow(random, 20);
     }
@@ -109,12 +117,13 @@ export class Network {
     return host === undefined || host >= this.#hosts.length ? [] : [{ host: addressOf(host), port: Number(port) }];
   }
 
-  start(host: number, receiver: Receiver): void {
+  start(host: number, publicKey: Uint8Array, receiver: Receiver): void {
     const machine = this.#machine(host);
     assert(machine.power !== "running", "a host runs one router");
     machine.power = "running";
     machine.asleep = false;
     machine.receiver = receiver;
+    machine.publicKey = publicKey;
   }
 
   /** A suspended host accepts no new connection; data on existing ones waits in its kernel. */
@@ -219,8 +228,26 @@ export class Network {
     const dialler = this.#machine(from);
     const acceptor = this.#machine(to);
     const local = { host: addressOf(from), port: dialler.nextPort++ };
-    const near: Socket = { host: from, connection, outgoing: new Pipe(), open: true, finished: false, peer: undefined };
-    const far: Socket = { ...near, host: to, connection: acceptor.nextAccepted, outgoing: new Pipe(), peer: near };
+    const exporter = toyExporter(this.#connections++);
+    const tls = new ToyTls(true, { publicKey: acceptor.publicKey, exporter });
+    const farTls = new ToyTls(false, { publicKey: dialler.publicKey, exporter });
+    const near: Socket = {
+      host: from,
+      connection,
+      outgoing: new Pipe(),
+      tls,
+      open: true,
+      finished: false,
+      peer: undefined,
+    };
+    const far: Socket = {
+      ...near,
+      host: to,
+      connection: acceptor.nextAccepted,
+      outgoing: new Pipe(),
+      tls: farTls,
+      peer: near,
+    };
     acceptor.nextAccepted += 2;
     near.peer = far;
     dialler.sockets.set(connection, near);
@@ -229,6 +256,9 @@ export class Network {
     far.outgoing.notBefore = this.#time.now + this.link(to, from).delayMs;
     near.outgoing.notBefore = far.outgoing.notBefore;
     this.#tell(from, this.link(to, from).delayMs, { kind: "dialed", connection, remote, local });
+    this.#time.after(this.link(to, from).delayMs, () => {
+      if (near.open) this.#send(near, tlsFlight, false);
+    });
   }
 
   #send(socket: Socket, bytes: Uint8Array | undefined, final: boolean): void {
@@ -287,8 +317,10 @@ export class Network {
       return;
     }
     const { connection } = receiving;
-    if (burst.bytes > 0) {
-      const bytes = burst.joined();
+    const answer = (flight: Uint8Array) => this.#send(receiving, flight, false);
+    const secured = (channel: SecureChannel) => machine.receiver?.({ kind: "secured", connection, channel });
+    const bytes = burst.bytes > 0 ? receiving.tls.receive(burst.joined(), answer, secured) : undefined;
+    if (bytes?.length && receiving.open) {
       const cut = randomBelow(this.#random, cutOneBurstIn) === 0 ? randomBelow(this.#random, bytes.length) : 0;
       if (cut > 0) machine.receiver?.({ kind: "bytes", connection, bytes: bytes.subarray(0, cut) });
       if (receiving.open) machine.receiver?.({ kind: "bytes", connection, bytes: bytes.subarray(cut) });

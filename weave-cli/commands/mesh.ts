@@ -127,7 +127,7 @@ export function addCommands(program: Command): void {
       "The router keeps trying, also after a restart, until you use --remove. The other members learn each address at which a host answers, and dial it when they lose that host.",
     examples: [
       ["connect host3", ""],
-      ["connect tls://mesh.example.com:443", "through nginx or HAProxy there"],
+      ["connect tls://mesh.example.com:443", "from a network that permits only HTTPS"],
       ["connect --replace host1 host2", "only these"],
       ["connect --remove host3", "by its name, or by the address that you gave"],
     ],

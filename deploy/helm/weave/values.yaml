@@ -17,7 +17,7 @@ secondary: false
 https:
   # A Secret in the release's namespace with the keys HTTPS_PROXY and NO_PROXY.
   proxySecret: ""
-  # A file on each node with further trusted CAs.
+  # A file on each node with further trusted CAs, for an https:// proxy.
   caFile: ""
 
 # The mesh's admin, which admits and ejects the nodes' routers.

@@ -1,8 +1,7 @@
-/** A proxy, a TLS front and port mapping with the installed package: under its unit's sandbox, with Docker and ufw, and after a power cut. */
+/** A proxy, a front that passes TLS on and port mapping with the installed package: under its unit's sandbox, with Docker and ufw, and after a power cut. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { issueCertificate } from "../../../mesh/testing/certificates.ts";
 import { miniupnpdRules, miniupnpdSettings } from "../../lab/two-homes.ts";
 import { unpacked } from "../../lab/unpacked.ts";
 import { blocksOf } from "../../markdown.ts";
@@ -22,15 +21,9 @@ const mappings = async () =>
 const fetchWeb = "docker run --rm --network weave busybox timeout 10 wget -qO- web";
 
 async function startFront(): Promise<void> {
-  issueCertificate(folder, "mesh.example.com");
-  const read = (file: string) => readFileSync(`${folder}/${file}`, "utf8");
-  for (const file of ["fullchain.pem", "privkey.pem"])
-    await append("vps", `/etc/letsencrypt/live/mesh.example.com/${file}`, read(file));
   const guide = blocksOf(readFileSync(new URL("../../../docs/https.md", import.meta.url), "utf8"));
   await append("vps", "/etc/nginx/nginx.conf", guide.find(({ language }) => language === "nginx")?.text ?? "");
   await on("vps", "systemctl enable --now nginx; ufw allow 443");
-  await append("office", "/usr/local/share/ca-certificates/company.crt", read("ca.pem"));
-  await on("office", "update-ca-certificates");
 }
 
 /** Debian's configuration of squid permits CONNECT only to port 443. */
