@@ -26,8 +26,14 @@ describe.each([
     identity,
     remotePublicKey: remote.publicKey,
   });
-  const offer = { index: 0xfedcba98, suites: ["nacl", "none"], meshId: bytes(7, 16), extensions: bytes(3, 5) };
-  const choice = { index: 7, suite: "nacl", extensions: bytes(4, 2) };
+  const offer = {
+    index: 0xfedcba98,
+    suites: ["nacl", "none"],
+    meshId: bytes(7, 16),
+    settings: bytes(3, 5),
+    sequence: 1,
+  };
+  const choice = { index: 7, suite: "nacl", settings: bytes(4, 2), sequence: 1 };
 
   it("agree on both sides, and differ by direction and each time", () => {
     const started = initiateSession(deps, offer);
@@ -50,14 +56,16 @@ describe.each([
       { suites: ["none", "nacl"] },
       { meshId: bytes(0, 0) },
       { meshId: flipped(init.meshId) },
-      { extensions: bytes(3, 4) },
+      { settings: bytes(3, 4) },
+      { sequence: 2 ** 32 + 1 },
     ];
     const changedReplies = (reply: SessionReply): Partial<SessionReply>[] => [
       { index: 8 },
       { ephemeral: flipped(reply.ephemeral) },
       { kem: flipped(reply.kem) },
       { suite: "none" },
-      { extensions: bytes(4, 3) },
+      { settings: bytes(4, 3) },
+      { sequence: 2 },
     ];
     const { reply, keys } = answerSession(deps, parties(b, a), init, choice)!;
     const initiators = [

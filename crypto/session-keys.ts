@@ -37,8 +37,10 @@ export interface SessionInit {
   readonly suites: readonly string[];
   /** 16 bytes, or none. */
   readonly meshId: Uint8Array;
-  /** Further facts about the sender, not interpreted here. */
-  readonly extensions: Uint8Array;
+  /** The sender's settings, not interpreted here. */
+  readonly settings: Uint8Array;
+  /** Rises with each init and reply of the sender, so that the receiver recognizes a replay. */
+  readonly sequence: number;
 }
 
 export interface SessionReply {
@@ -48,8 +50,9 @@ export interface SessionReply {
   readonly kem: Uint8Array;
   /** One of the suites that the init offered. */
   readonly suite: string;
-  /** As in the init. */
-  readonly extensions: Uint8Array;
+  /** Both as in the init. */
+  readonly settings: Uint8Array;
+  readonly sequence: number;
 }
 
 /** An init of ours that waits for its reply. */
@@ -117,16 +120,18 @@ function transcriptOf(
     initiator,
     responder,
     uint32(init.index),
+    uint64(init.sequence),
     init.ephemeral,
     init.kem,
     ...withLength(init.meshId),
-    ...withLength(init.extensions),
+    ...withLength(init.settings),
     uint32(init.suites.length),
     ...init.suites.flatMap((suite) => withLength(utf8Encode(suite))),
     uint32(reply.index),
+    uint64(reply.sequence),
     reply.ephemeral,
     reply.kem,
-    ...withLength(reply.extensions),
+    ...withLength(reply.settings),
     ...withLength(utf8Encode(reply.suite)),
   );
 }
@@ -138,6 +143,10 @@ function keysOf(crypto: Crypto, shared: Uint8Array, encapsulated: Uint8Array, tr
 
 function withLength(bytes: Uint8Array): readonly Uint8Array[] {
   return [uint32(bytes.length), bytes];
+}
+
+function uint64(value: number): Uint8Array {
+  return concatBytes(uint32(Math.floor(value / 2 ** 32)), uint32(value));
 }
 
 function uint32(value: number): Uint8Array {

@@ -4,16 +4,13 @@
  * created on first use.
  */
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
-import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Crypto } from "../crypto/crypto.ts";
 import type { DatapathOptions, OverlayPeer } from "./datapath-types.ts";
 import { Liveness } from "./liveness.ts";
 import type { PendingHandshake } from "./pending-handshakes.ts";
 import type { PeerCounters, SessionEntry } from "./process-messages.ts";
 import { PeerSessions, rekeyAfterBytes, rekeyAt } from "./session.ts";
-import { encodeExtensions } from "./session-extensions.ts";
-import { SessionHandshake } from "./session-handshake.ts";
+import { type AgreedSession, type HandshakeDeps, SessionHandshake } from "./session-handshake.ts";
 import type { SessionRefusal } from "./session-refusal.ts";
 
 /** Sessions without traffic for this time are closed, unless the peer needs a permanent session. */
@@ -35,9 +32,9 @@ const abandonedAfterMs = 30_000;
 /** The most idle paths that are probed for a status request. A host's description lists as many. */
 const watchedMax = 32;
 
-export interface ControlPeerDeps {
-  readonly crypto: Crypto;
-  readonly random: Random;
+/** A session that we answered, and that the peer has not used yet. */
+interface Unconfirmed extends Pick<AgreedSession, "theirSettings" | "ourSettings"> {
+  readonly entry: SessionEntry;
 }
 
 export class ControlPeer {
@@ -48,16 +45,13 @@ export class ControlPeer {
   refusal: SessionRefusal | undefined;
   /** After a refused handshake, waiting frames start no new one until this time. */
   refusedUntil: Millis = 0;
-  /** Whether the peer relays unicast for others, according to its last handshake. */
+  /** Whether the peer relays unicast for others, according to its newest session in use. */
   relays = true;
   /** When a handshake of ours shall begin, for another reason than age. */
   handshakeAt: Millis = never;
   counters: PeerCounters | undefined;
-  /** Our `extensions` in the last handshake; undefined: there was none. */
-  said: Uint8Array | undefined;
-  /** The extensions of our last init or reply, and of our last init. */
-  saying: Uint8Array | undefined;
-  sayingFirst: Uint8Array | undefined;
+  /** Our settings as the peer has them, encoded; undefined: there was no handshake. */
+  announced: Uint8Array | undefined;
   /** The peer's last init, if it arrived before our process was up or before the overlay showed the peer. */
   early: PendingHandshake | undefined;
   /** When a frame was last sent or received. */
@@ -66,14 +60,14 @@ export class ControlPeer {
   #silentSince: Millis = never;
   #silentAfterMs = silentAfterMs;
   #wasDeaf = false;
-  readonly #deps: ControlPeerDeps;
+  readonly #deps: HandshakeDeps;
   readonly #options: DatapathOptions;
   #sessions: PeerSessions | undefined;
   #liveness: Liveness | undefined;
-  #waiting: Map<number, SessionEntry> | undefined;
+  #waiting: Map<number, Unconfirmed> | undefined;
   #handshake: SessionHandshake | undefined;
 
-  constructor(deps: ControlPeerDeps, options: DatapathOptions, peer: OverlayPeer, now: Millis) {
+  constructor(deps: HandshakeDeps, options: DatapathOptions, peer: OverlayPeer, now: Millis) {
     this.#deps = deps;
     this.#options = options;
     this.peer = peer;
@@ -91,18 +85,14 @@ export class ControlPeer {
   }
 
   /** Entries that the process shall send on only later; their keys are forgotten then. */
-  get waiting(): Map<number, SessionEntry> {
+  get waiting(): Map<number, Unconfirmed> {
     this.#waiting ??= new Map();
     return this.#waiting;
   }
 
   get handshake(): SessionHandshake {
-    const { identity, overlayMtu, relayKbits } = this.#options;
-    this.#handshake ??= new SessionHandshake(
-      this.#deps,
-      { identity, remotePublicKey: keyBytes(this.peer.key) },
-      encodeExtensions({ overlayMtu, relays: relayKbits !== 0 }),
-    );
+    const { identity } = this.#options;
+    this.#handshake ??= new SessionHandshake(this.#deps, { identity, remotePublicKey: keyBytes(this.peer.key) });
     return this.#handshake;
   }
 

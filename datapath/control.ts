@@ -33,7 +33,8 @@ import { ownershipMessage } from "./ownership-table.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import type { FromProcess, ToProcess } from "./process-messages.ts";
 import { ProcessTables } from "./process-tables.ts";
-import { SessionControl } from "./session-control.ts";
+import { type FastPathOffers, SessionControl } from "./session-control.ts";
+import type { HandshakeDeps } from "./session-handshake.ts";
 import { type Overlay, tablesOf, withOwnShortIds } from "./tables.ts";
 
 /** If our wake-up is this late, silence is blamed on us and not on the peers. */
@@ -42,7 +43,7 @@ const lateMs: Millis = 200;
 type Message<Kind extends FromProcess["kind"]> = Extract<FromProcess, { readonly kind: Kind }>;
 
 export class DatapathControl implements Machine<DatapathInput, DatapathOutput, DatapathStatus> {
-  readonly #deps: DatapathDeps;
+  readonly #deps: DatapathDeps & HandshakeDeps;
   readonly #options: DatapathOptions;
   readonly #tables: ProcessTables;
   readonly #sessions: SessionControl;
@@ -61,21 +62,23 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   #countersAt: Millis = 0;
   readonly #pendingHandshakes = new PendingHandshakes();
   #now: Millis = 0;
+  /** Unix time minus monotonic time. */
+  #unixOffsetMs = 0;
   /** No later than the first deadline of any peer. */
   #peersWakeAt: Millis = never;
   #outputs: DatapathOutput[] = [];
 
   constructor(deps: DatapathDeps, options: DatapathOptions) {
-    this.#deps = deps;
+    this.#deps = { ...deps, unixMs: (now) => now + this.#unixOffsetMs };
     this.#options = options;
     this.#tables = new ProcessTables(options.encrypted);
     this.#fastPath = new FastPath(options.fastPath);
     this.#natKeepalive = new NatKeepalive(deps.random);
-    const words = {
-      saidTo: (peer: PeerKey) => this.#fastPath.offerTo(peer),
-      heardFrom: (peer: PeerKey, extensions: Uint8Array) => this.#fast({ kind: "offered", peer, extensions }),
+    const offers: FastPathOffers = {
+      to: (peer) => this.#fastPath.offerTo(peer),
+      received: (peer, offer) => this.#fast({ kind: "offered", peer, offer }),
     };
-    this.#sessions = new SessionControl(deps, options, this.#tables, words, (output) => this.#emit(output));
+    this.#sessions = new SessionControl(deps, options, this.#tables, offers, (output) => this.#emit(output));
   }
 
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {
@@ -134,6 +137,9 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       case "mesh-id":
         this.#sessions.setMeshId(input.meshId);
+        break;
+      case "unix-time":
+        this.#unixOffsetMs = input.unixMs - this.#now;
         break;
       case "process-up":
         this.#event("info", "datapath-process-up");

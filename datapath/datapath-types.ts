@@ -41,6 +41,8 @@ export type DatapathInput =
     }
   | Extract<FastPathInput, { readonly kind: "ejected" }>
   | ({ readonly kind: "ownership" } & AddressOwnership)
+  /** The wall clock, from which handshakes take their sequence. */
+  | { readonly kind: "unix-time"; readonly unixMs: number }
   | { readonly kind: "process-up" }
   | { readonly kind: "process-down" }
   | { readonly kind: "process"; readonly message: FromProcess }

@@ -39,6 +39,18 @@ export type Carrier = "route" | "ipip" | "vxlan";
 /** A host's own addresses in the range, one for each tunnel that it has. Probes of the tunnel go there. */
 export type TunnelAddresses = { readonly [Tunnel in "ipip" | "vxlan"]?: Ipv4 | undefined };
 
+/** A host's offer of a fast path, in the settings of a session. */
+export interface FastPathOffer {
+  /** The sender agrees to use the fast path with the receiver. */
+  readonly consents: boolean;
+  readonly vni: number;
+  readonly port: number;
+  /** The sender's own address in a mesh that routes: probes of the direct route go there. */
+  readonly hostAddress?: Ipv4 | undefined;
+  /** Sent only with `hostAddress`. */
+  readonly tunnelAddresses?: TunnelAddresses | undefined;
+}
+
 /** The state of the direct route to a peer, in a mesh that routes. */
 export interface RouteState {
   readonly state: "in-use" | "down" | "unavailable";
@@ -98,8 +110,8 @@ export type FastPathInput =
     }
   /** In a mesh that routes: the state of the route to each peer that agrees. */
   | { readonly kind: "routes"; readonly routes: ReadonlyMap<HostId, RouteState> }
-  /** A peer's `extensions` in the handshake of a session. */
-  | { readonly kind: "offered"; readonly peer: PeerKey; readonly extensions: Uint8Array }
+  /** A peer's offer in the handshake of a session; undefined: it has no fast path. */
+  | { readonly kind: "offered"; readonly peer: PeerKey; readonly offer: FastPathOffer | undefined }
   | { readonly kind: "macs"; readonly macs: readonly (readonly [mac: string, shortId: number])[] }
   | { readonly kind: "counters"; readonly peers: readonly PeerCounters[] }
   /** The process started or stopped to use the fast path to a peer, given by its short id. */

@@ -6,8 +6,13 @@ import type { Prefix } from "../base/ip.ts";
 import type { OverlayPeer } from "./datapath-types.ts";
 import { FastPath } from "./fast-path.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
-import { decodeFastPathOffer, encodeFastPathOffer } from "./fast-path-offer.ts";
-import type { FastPathInput, FastPathKernel, FastPathOptions, FastPathOutput } from "./fast-path-types.ts";
+import type {
+  FastPathInput,
+  FastPathKernel,
+  FastPathOffer,
+  FastPathOptions,
+  FastPathOutput,
+} from "./fast-path-types.ts";
 import type { FastPathEntry, PeerCounters } from "./process-messages.ts";
 import { settleMs } from "./tables.ts";
 import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
@@ -22,7 +27,7 @@ const trusting: FastPathOptions = {
   },
 };
 const devices = { vxlan: 7, vxlan6: 8, tap: 6, mtu: 1376, mac: "02:00:00:00:00:01" };
-const yes = encodeFastPathOffer({ consents: true, port: 6784, vni: 6783 });
+const yes = { consents: true, port: 6784, vni: 6783 };
 const counters = (shortId: number, fast: PeerCounters["fast"]) => ({ peer: shortId, fast }) as unknown as PeerCounters;
 const live = {
   state: "alive",
@@ -93,8 +98,8 @@ class Testbed {
     return this;
   }
 
-  offered(shortId: number, extensions = yes): void {
-    this.step({ kind: "offered", peer: keyOf(shortId), extensions });
+  offered(shortId: number, offer: FastPathOffer | null = yes): void {
+    this.step({ kind: "offered", peer: keyOf(shortId), offer: offer ?? undefined });
   }
 
   why(shortId: number): string {
@@ -106,7 +111,7 @@ class Testbed {
 describe("a fast path", () => {
   it("is agreed by the words of both ends, then probed, then in use", () => {
     const testbed = new Testbed().begin();
-    expect(decodeFastPathOffer(testbed.machine.offerTo(keyOf(2)))).toEqual({ consents: true, port: 6784, vni: 6783 });
+    expect(testbed.machine.offerTo(keyOf(2))).toEqual({ consents: true, port: 6784, vni: 6783 });
     expect(testbed.why(2)).toMatch(/idle: no session/);
     expect(testbed.told.size).toBe(0);
     testbed.offered(2);
@@ -124,15 +129,15 @@ describe("a fast path", () => {
   });
 
   it.each([
-    ["a peer without an offer", {}, new Uint8Array(0), /unavailable: the peer offers no fast path/],
-    ["a peer that does not", {}, encodeFastPathOffer({ consents: false, port: 6784, vni: 6783 }), /does not agree/],
-    ["another port", {}, encodeFastPathOffer({ consents: true, port: 7000, vni: 6783 }), /different VXLAN ports/],
+    ["a peer without an offer", {}, null, /unavailable: the peer offers no fast path/],
+    ["a peer that does not", {}, { consents: false, port: 6784, vni: 6783 }, /does not agree/],
+    ["another port", {}, { consents: true, port: 7000, vni: 6783 }, /different VXLAN ports/],
     ["an address of one link", { underlay: { host: "fe80::2%eth0", port: 6783 } }, yes, /of this link only/],
     ["a peer whose underlay address is unknown", { hops: [keyOf(3)] }, yes, /underlay address is unknown/],
     ["an address that two have", { underlay: { host: "10.0.0.3", port: 6783 } }, yes, /another peer has/],
-  ])("is not agreed with %s", (_what, change, extensions, why) => {
+  ])("is not agreed with %s", (_what, change, offer, why) => {
     const testbed = new Testbed().begin(peerOf(2, change), peerOf(3));
-    testbed.offered(2, extensions);
+    testbed.offered(2, offer);
     testbed.run(200);
     expect(testbed.why(2)).toMatch(why);
     expect(testbed.told.size).toBe(0);
@@ -182,7 +187,7 @@ describe("a fast path", () => {
     testbed.offered(2);
     testbed.offered(3);
     expect([...testbed.told.keys()]).toEqual([2]);
-    expect(decodeFastPathOffer(testbed.machine.offerTo(keyOf(3)))?.consents).toBe(false);
+    expect(testbed.machine.offerTo(keyOf(3))?.consents).toBe(false);
     expect(testbed.why(3)).toMatch(/unavailable: this host does not trust the underlay of 10.0.1.3/);
     testbed.step({ kind: "counters", peers: [counters(2, live)] });
     expect(testbed.why(2)).toMatch(/in plaintext/);
@@ -192,7 +197,7 @@ describe("a fast path", () => {
     const off = new Testbed({ ...options, policy: { kind: "never", why: "it is switched off" } }).begin();
     off.offered(2);
     expect(off.why(2)).toBe("unavailable: it is switched off");
-    expect(decodeFastPathOffer(off.machine.offerTo(keyOf(2)))?.consents).toBe(false);
+    expect(off.machine.offerTo(keyOf(2))?.consents).toBe(false);
     expect(off.machine.wakeAt()).toBe(Number.POSITIVE_INFINITY);
     const poor = new Testbed().begin();
     poor.step({ kind: "kernel", devices: { ...devices, vxlan: 0 }, unusable: "no VXLAN" });
@@ -200,14 +205,14 @@ describe("a fast path", () => {
     expect(poor.why(2)).toBe("unavailable: this host cannot: no VXLAN");
     poor.run(settleMs);
     expect(poor.told.size).toBe(0);
-    expect(new FastPath(undefined).offerTo(keyOf(2))).toHaveLength(0);
+    expect(new FastPath(undefined).offerTo(keyOf(2))).toBeUndefined();
   });
 
   it("ends when the peer takes its word back, leaves, or gets another short id", () => {
     const testbed = new Testbed().begin();
     testbed.offered(2);
     testbed.offered(3);
-    testbed.offered(3, new Uint8Array(0));
+    testbed.offered(3, null);
     expect([...testbed.told.keys()]).toEqual([2]);
     testbed.step({ kind: "peers", peers: [peerOf(2, { shortId: 9, key: keyOf(2) }), peerOf(3)] });
     expect([...testbed.told.keys()]).toEqual([9]);
@@ -233,7 +238,7 @@ describe("a mesh that routes", () => {
     const routes = new Map([[peerOf(2).id, { state: "in-use", why: "by a plain route" } as const]]);
     testbed.step({ kind: "routes", routes });
     expect(testbed.why(2)).toBe("in-use: by a plain route");
-    testbed.offered(2, encodeFastPathOffer({ consents: false, port: 6784, vni: 6783 }));
+    testbed.offered(2, { consents: false, port: 6784, vni: 6783 });
     expect(testbed.why(2)).toMatch(/unavailable: the peer does not agree/);
     testbed.run(200);
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.3"]);
@@ -243,7 +248,7 @@ describe("a mesh that routes", () => {
     const testbed = new Testbed().begin();
     const kernel = { kind: "kernel", devices, unusable: undefined, isRouted: true } as const;
     testbed.step(kernel);
-    const said = () => decodeFastPathOffer(testbed.machine.offerTo(keyOf(2)));
+    const said = () => testbed.machine.offerTo(keyOf(2));
     expect(said()).toEqual({ consents: true, port: 6784, vni: 6783 });
     testbed.step({ ...kernel, hostAddress: 0xfe200001 });
     expect(said()).toEqual({ consents: true, port: 6784, vni: 6783, hostAddress: 0xfe200001 });
@@ -251,7 +256,7 @@ describe("a mesh that routes", () => {
     testbed.offered(2);
     testbed.run(200);
     expect(heard()).toEqual([[keyOf(2), undefined]]);
-    testbed.offered(2, encodeFastPathOffer({ consents: true, port: 6784, vni: 6783, hostAddress: 0x0a200007 }));
+    testbed.offered(2, { consents: true, port: 6784, vni: 6783, hostAddress: 0x0a200007 });
     testbed.run(200);
     expect(heard()).toEqual([[keyOf(2), 0x0a200007]]);
   });
@@ -261,7 +266,6 @@ describe("a mesh that routes", () => {
     const addresses = { hostAddress: 0x0a200001, tunnelAddresses: { ipip: 0xfe200002 } };
     testbed.step({ kind: "kernel", devices, unusable: undefined, isRouted: true, ...addresses });
     const offer = testbed.machine.offerTo(keyOf(2));
-    expect(Buffer.from(offer).toString("hex")).toBe("021201001a7f1a800a20000100000000fe200002");
     testbed.offered(2, offer);
     testbed.run(200);
     expect(testbed.kernel?.peers).toEqual([expect.objectContaining(addresses)]);
@@ -347,7 +351,7 @@ describe("what an earlier router left", () => {
     testbed.step({ kind: "process-known" });
     testbed.step({ kind: "counters", peers: [counters(2, live), counters(3, live)] });
     expect(testbed.told.size).toBe(0);
-    testbed.offered(2, new Uint8Array(0));
+    testbed.offered(2, null);
     testbed.run(200);
     expect(testbed.kernel?.inherited?.refused).toEqual(new Set(["10.0.0.2"]));
     testbed.step({
@@ -388,17 +392,6 @@ it("a path without traffic is probed slowly, until there is some", () => {
   expect(testbed.told.get(2)?.busy).toBe(true);
 });
 
-it("an offer is read whatever stands around it, and never thrown on", () => {
-  expect(decodeFastPathOffer(Uint8Array.of(1, 2, 5, 220, 200, 2, 1, 1, ...yes, 201, 0))).toEqual({
-    consents: true,
-    port: 6784,
-    vni: 6783,
-  });
-  for (let length = 0; length < yes.length; length++)
-    expect(decodeFastPathOffer(yes.subarray(0, length))).toBeUndefined();
-  expect(decodeFastPathOffer(Uint8Array.of(2, 0))).toBeUndefined();
-});
-
 describe("the words of both ends", () => {
   it.each(Array.from({ length: 30 }, (_, at) => at * 5))(
     "are known to both, though one's changed %i ms after the other's, while handshakes were under way",
@@ -419,4 +412,27 @@ describe("the words of both ends", () => {
       }
     },
   );
+});
+
+it("the offer of an init counts only when its sender uses the session", () => {
+  const mesh = new ToyMesh(2, 1, false);
+  mesh.fastPath = options;
+  const [sender, receiver] = mesh.hosts as [ToyHost, ToyHost];
+  mesh.startAll();
+  for (const host of mesh.hosts) mesh.step(host, { kind: "fast-path-kernel", devices, unusable: undefined });
+  mesh.run(10_000);
+  // A router without a fast path runs for a moment. The receiver gets its init only after it has ended.
+  mesh.weather = { ...mesh.weather, loss: 1 };
+  mesh.fastPath = undefined;
+  mesh.killRouter(sender);
+  mesh.startRouter(sender);
+  mesh.showOverlay(sender);
+  mesh.run(2_000);
+  mesh.killRouter(sender);
+  const { from, to, payload } = mesh.carried.findLast((one) => one.from === sender.identity.key)!;
+  receiver.events.length = 0;
+  mesh.deliver(from, to, payload);
+  mesh.run(2_000);
+  expect(receiver.events).toContain("session-established");
+  expect(receiver.router?.status().peers[0]?.candidates[0]?.why).toMatch(/^both hosts agree/);
 });

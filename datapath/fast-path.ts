@@ -16,11 +16,11 @@ import { event, type Machine } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { FastPathProbes } from "./datapath-types.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
-import { decodeFastPathOffer, encodeFastPathOffer, type FastPathOffer } from "./fast-path-offer.ts";
 import { type FastPathReason, notRoutedYet, reasonOfProbes } from "./fast-path-reason.ts";
 import type {
   FastPathInherited,
   FastPathInput,
+  FastPathOffer,
   FastPathOptions,
   FastPathOutput,
   FastPathPeer,
@@ -97,13 +97,13 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
   status(): void {}
 
   /** The offer to a peer in a handshake. */
-  offerTo(key: PeerKey): Uint8Array {
-    if (this.#isSilent) return new Uint8Array(0);
+  offerTo(key: PeerKey): FastPathOffer | undefined {
+    if (this.#isSilent) return undefined;
     const { port, vni } = this.#options;
     const peer = this.#peers.get(key);
     const consents = peer !== undefined && this.#objection(peer) === undefined;
     const { hostAddress, tunnelAddresses } = this.#kernel ?? {};
-    return encodeFastPathOffer({ consents, port, vni, hostAddress, tunnelAddresses });
+    return { consents, port, vni, hostAddress, tunnelAddresses };
   }
 
   /** The state of the path to a peer, and why. */
@@ -147,7 +147,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
         this.#routes = input.routes;
         break;
       case "offered":
-        this.#offered(input.peer, input.extensions);
+        this.#offered(input.peer, input.offer);
         this.#tellProcess(now);
         break;
       case "macs":
@@ -224,9 +224,9 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     known.peer = peer;
   }
 
-  #offered(key: PeerKey, extensions: Uint8Array): void {
+  #offered(key: PeerKey, offer: FastPathOffer | undefined): void {
     const peer = this.#peers.get(key);
-    if (peer) peer.offer = decodeFastPathOffer(extensions) ?? "silent";
+    if (peer) peer.offer = offer ?? "silent";
     // In a mesh that routes the offer may contain a new address of the peer.
     this.#isDirty ||= this.#kernel?.isRouted ?? false;
   }

@@ -3,7 +3,7 @@
  * process. session.ts has the sessions of one peer, and session-handshake.ts one peer's handshake. Keys are never given
  * to a process twice: for a lost session a new one is agreed.
  */
-import { bytesEqual, concatBytes, toHex } from "../base/bytes.ts";
+import { bytesEqual, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { type Random, randomFraction } from "../base/random.ts";
@@ -11,12 +11,13 @@ import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { DatapathOptions, DatapathOutput, SessionHandshakeCounters } from "./datapath-types.ts";
+import type { FastPathOffer } from "./fast-path-types.ts";
 import type { SessionEntry } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
 import { type SessionChanges, sessionLifetimeMs } from "./session.ts";
-import { decodeExtensions, encodeExtensions } from "./session-extensions.ts";
-import { type AgreedSession, type HandshakeStep, initBackoffMs } from "./session-handshake.ts";
+import { type AgreedSession, type HandshakeStep, initBackoffMs, initIntervalMs } from "./session-handshake.ts";
 import { isSameRefusal, noCommonSuite, type SessionRefusal } from "./session-refusal.ts";
+import { encodeSettings } from "./session-settings.ts";
 import { decode, encode, type SessionMessage } from "./wire.ts";
 
 /** With a new neighbour the side with the larger key waits this long for the other side's init. */
@@ -26,13 +27,13 @@ const retryAfterMs = 10_000;
 /** The process may ask for a session just before it gets one. Requests within this time are ignored. */
 const overtakenMs = 1_500;
 
-/** Changes of our extensions wait this long and share one handshake, because the view of the mesh changes often at first. */
-const sayAgainAfterMs = 1_000;
+/** Changes of our settings wait this long and share one handshake, because the view of the mesh changes often at first. */
+const announceAfterMs = 1_000;
 
-/** The further items in the handshakes' field `extensions`: ours for a peer, and the peer's. */
-export interface ExtensionWords {
-  saidTo(peer: PeerKey): Uint8Array;
-  heardFrom(peer: PeerKey, extensions: Uint8Array): void;
+/** The fast path's part of the settings: ours for a peer, and the peer's. */
+export interface FastPathOffers {
+  to(peer: PeerKey): FastPathOffer | undefined;
+  received(peer: PeerKey, offer: FastPathOffer | undefined): void;
 }
 
 interface Deps {
@@ -47,22 +48,22 @@ export class SessionControl {
   readonly #options: DatapathOptions;
   readonly #tables: ProcessTables;
   readonly #emit: (output: DatapathOutput) => void;
-  readonly #words: ExtensionWords;
+  readonly #offers: FastPathOffers;
   /** By the local index of each session, including inherited ones. */
   readonly #owners = new Map<number, ControlPeer>();
   readonly #counts = { initiated: 0, answered: 0, established: 0, dropped: 0, unanswered: 0, refused: 0 };
   #meshId: Uint8Array;
-  /** An item that replaces the MTU of our containers; empty: there is none. */
-  #largerMtu: Uint8Array = new Uint8Array(0);
+  /** Announced in place of the MTU of our containers. */
+  #largerMtu: number | undefined;
 
   constructor(
     deps: Deps,
     options: DatapathOptions,
     tables: ProcessTables,
-    words: ExtensionWords,
+    offers: FastPathOffers,
     emit: (output: DatapathOutput) => void,
   ) {
-    this.#words = words;
+    this.#offers = offers;
     this.#deps = deps;
     this.#options = options;
     this.#meshId = options.meshId;
@@ -80,8 +81,7 @@ export class SessionControl {
 
   /** The next `advance` plans a handshake for it. */
   acceptMtu(mtu = 0): void {
-    const overlayMtu = mtu > (this.#options.overlayMtu ?? mtu) ? mtu : undefined;
-    this.#largerMtu = encodeExtensions({ overlayMtu, relays: true });
+    this.#largerMtu = mtu > (this.#options.overlayMtu ?? mtu) ? mtu : undefined;
   }
 
   /** The peer whose session has this local index. */
@@ -107,7 +107,7 @@ export class SessionControl {
           index,
           this.#options.suites,
           this.#meshId,
-          this.#wordsTo(peer),
+          this.#settingsFor(peer),
         ),
       );
     } else if (message.value.kind === "refusal") {
@@ -179,7 +179,7 @@ export class SessionControl {
   advance(now: Millis, peer: ControlPeer): void {
     this.#carryOut(peer, peer.sessions.expire(now));
     if (peer.idleAt() <= now) this.#closeIdle(peer);
-    this.#mindWords(now, peer);
+    this.#reconcileSettings(now, peer);
     if (this.#tables.isUp) {
       this.#answerEarly(now, peer);
       if (peer.eager) this.#want(now, peer);
@@ -210,31 +210,39 @@ export class SessionControl {
   #initiate(now: Millis, peer: ControlPeer): void {
     peer.handshakeAt = never;
     this.#counts.initiated++;
-    const words = this.#wordsTo(peer);
-    peer.sayingFirst = words;
-    this.#follow(now, peer, peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, words));
+    const settings = this.#settingsFor(peer);
+    this.#follow(now, peer, peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, settings));
   }
 
-  /** `peer.said` gets this value only when a session results: of two inits that cross, one is dropped. */
-  #wordsTo(peer: ControlPeer): Uint8Array {
-    peer.saying = this.#wordsFor(peer);
-    return peer.saying;
+  #settingsFor({ peer }: ControlPeer): Uint8Array {
+    return encodeSettings({
+      overlayMtu: this.#largerMtu ?? this.#options.overlayMtu,
+      relays: this.#options.relayKbits !== 0,
+      fastPath: this.#offers.to(peer.key),
+    });
   }
 
-  #wordsFor({ peer }: ControlPeer): Uint8Array {
-    return concatBytes(this.#words.saidTo(peer.key), this.#largerMtu);
+  /** Plans a new handshake when our settings have changed since the last one. */
+  #reconcileSettings(now: Millis, peer: ControlPeer): void {
+    if (!peer.announced || !peer.sessions.current || peer.handshake.underWay || peer.handshakeAt !== never) return;
+    if (bytesEqual(peer.announced, this.#settingsFor(peer))) return;
+    // Our reply may have carried them already, which counts when the peer uses that session.
+    const { awaited } = peer.sessions;
+    peer.plan(Math.max(now + announceAfterMs, awaited ? awaited.since + retryAfterMs : now));
   }
 
-  /** Starts a new handshake when our extensions have changed since the last one. */
-  #mindWords(now: Millis, peer: ControlPeer): void {
-    if (!peer.said || !peer.sessions.current || peer.handshake.underWay || peer.handshakeAt !== never) return;
-    if (!bytesEqual(peer.said, this.#wordsFor(peer))) peer.plan(now + sayAgainAfterMs);
+  /** Call this only when the peer is known to have the session's keys: an init alone may be a replay. */
+  #applySettings(peer: ControlPeer, agreed: Pick<AgreedSession, "theirSettings" | "ourSettings">): void {
+    peer.announced = agreed.ourSettings;
+    peer.relays = agreed.theirSettings.relays;
+    this.#offers.received(peer.peer.key, agreed.theirSettings.fastPath);
   }
 
   #follow(now: Millis, peer: ControlPeer, step: HandshakeStep | undefined): void {
     if (step?.kind === "send") this.#unicast(peer, step.payload);
     else if (step?.kind === "dropped") this.drop(peer.peer.key, step.why);
     else if (step?.kind === "refused") this.#refusal(now, peer, step);
+    else if (step?.kind === "start-again") peer.plan(now + initIntervalMs);
     else if (step?.kind === "unanswered") {
       this.#counts.unanswered++;
       this.#event("warn", "session-handshake-unanswered", { peer: peer.peer.id });
@@ -270,10 +278,9 @@ export class SessionControl {
   }
 
   #install(now: Millis, peer: ControlPeer, agreed: AgreedSession): void {
-    this.#words.heardFrom(peer.peer.key, agreed.extensions);
-    peer.said = agreed.initiator ? peer.sayingFirst : peer.saying;
-    peer.relays = decodeExtensions(agreed.extensions).relays;
-    const { localIndex, remoteIndex, suite, keys, initiator, peerMtu } = agreed;
+    const { localIndex, remoteIndex, suite, keys, initiator, theirSettings, ourSettings } = agreed;
+    const { overlayMtu: peerMtu, relays } = theirSettings;
+    // The process reads the MTU and `relays` only from the session on which it sends.
     const entry: SessionEntry = {
       localIndex,
       remoteIndex,
@@ -284,9 +291,10 @@ export class SessionControl {
       sending: initiator,
       lifetimeMs: sessionLifetimeMs,
       ...(peerMtu !== undefined && { peerMtu }),
-      relays: peer.relays,
+      relays,
     };
-    if (!initiator) peer.waiting.set(localIndex, entry);
+    if (initiator) this.#applySettings(peer, agreed);
+    else peer.waiting.set(localIndex, { entry, theirSettings, ourSettings });
     this.#owners.set(localIndex, peer);
     this.#tables.setSession(entry);
     const changes = peer.sessions.add(now, {
@@ -328,8 +336,11 @@ export class SessionControl {
 
   #carryOut(peer: ControlPeer, { promote, remove }: SessionChanges): void {
     if (promote) {
-      const entry = peer.waiting.get(promote.localIndex);
-      if (entry) this.#tables.setSession({ ...entry, sending: true });
+      const waiting = peer.waiting.get(promote.localIndex);
+      if (waiting) {
+        this.#tables.setSession({ ...waiting.entry, sending: true });
+        this.#applySettings(peer, waiting);
+      }
       peer.waiting.delete(promote.localIndex);
       peer.handshakeAt = never;
     }

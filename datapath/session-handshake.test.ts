@@ -4,6 +4,7 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
 import { type HandshakeStep, initAttemptsMax, initBackoffMs, SessionHandshake } from "./session-handshake.ts";
+import { encodeSettings } from "./session-settings.ts";
 import { agreedSuite, type DataSuite } from "./suite.ts";
 import { decode } from "./wire.ts";
 
@@ -14,7 +15,7 @@ const identities = [1, 2]
 
 function pair(): [SessionHandshake, SessionHandshake] {
   const [small, large] = identities as [(typeof identities)[0], (typeof identities)[0]];
-  const deps = { crypto: standInCrypto, random: seededRandom(3) };
+  const deps = { crypto: standInCrypto, random: seededRandom(3), unixMs: () => 0 };
   return [
     new SessionHandshake(deps, { identity: small, remotePublicKey: large.publicKey }),
     new SessionHandshake(deps, { identity: large, remotePublicKey: small.publicKey }),
@@ -61,13 +62,25 @@ describe("a session's handshake", () => {
     expect(a.underWay).toBe(false);
   });
 
-  it("carries what each says beside", () => {
+  it("carries the settings of both sides", () => {
     const [a, b] = pair();
-    const said = Uint8Array.of(1, 2, 3);
-    const init = initIn(payload(a.start(0, 1, ["nacl"], meshId, said)));
-    const answered = b.initReceived(500, init, 2, ["nacl"], meshId, Uint8Array.of(9));
-    expect(answered).toMatchObject({ session: { extensions: said } });
-    expect(give(a, payload(answered))).toMatchObject({ session: { extensions: Uint8Array.of(9) } });
+    const [ofA, ofB] = [true, false].map((relays) => ({ overlayMtu: 1_376, relays, fastPath: undefined }));
+    const init = initIn(payload(a.start(0, 1, ["nacl"], meshId, encodeSettings(ofA!))));
+    const answered = b.initReceived(500, init, 2, ["nacl"], meshId, encodeSettings(ofB!));
+    expect(answered).toMatchObject({ session: { theirSettings: ofA } });
+    expect(give(a, payload(answered))).toMatchObject({ session: { theirSettings: ofB } });
+  });
+
+  it("refuses an init that is older than an accepted one, and still answers a new one at once", () => {
+    const [a, b] = pair();
+    const inits = [1, 2, 3].map((index) => {
+      const init = payload(a.start(0, index, ["nacl"], meshId));
+      give(a, payload(give(b, init, 1_000 * index)));
+      return init;
+    });
+    expect(decode(payload(give(b, inits[0]!, 9_000)))).toMatchObject({ value: { reason: "old-init", sequence: 3 } });
+    expect(give(b, inits[0]!, 9_001)).toEqual({ kind: "dropped", why: "an old init" });
+    expect(give(b, payload(a.start(0, 4, ["nacl"], meshId)), 9_002).kind).toBe("agreed");
   });
 
   it("settles crossing inits: the smaller key's init wins", () => {

@@ -4,9 +4,13 @@
  * gets the same answer again. If two inits cross, the one of the side with the smaller key wins: that side sends it
  * again, and the other side drops its own and answers. An init without a common suite is refused.
  *
+ * A member can send an init again that it once relayed. So inits and replies have a rising sequence, and an init is refused unless
+ * its sequence is above all that the peer has used. The sequence follows the wall clock, to rise over restarts. The refusal
+ * names the highest one, so a host whose clock was put back continues above it (decision 0107).
+ *
  * The caller sends the messages and installs the sessions that the methods return.
  */
-import { bytesEqual, compareBytes, concatBytes } from "../base/bytes.ts";
+import { bytesEqual, compareBytes } from "../base/bytes.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto, DirectionalKeys } from "../crypto/crypto.ts";
@@ -19,8 +23,8 @@ import {
   type SessionReply,
   type StartedSession,
 } from "../crypto/session-keys.ts";
-import { decodeExtensions } from "./session-extensions.ts";
 import { noCommonSuite } from "./session-refusal.ts";
+import { decodeSettings, type SessionSettings } from "./session-settings.ts";
 import { agreedSuite, type DataSuite } from "./suite.ts";
 import { encode, type SessionMessage } from "./wire.ts";
 
@@ -29,13 +33,12 @@ export const initBackoffMs: readonly Millis[] = [500, 1_000, 2_000, 4_000, 8_000
 /** The handshake fails after this number of attempts. */
 export const initAttemptsMax = 8;
 /** Minimum time between two answers to new inits of a peer, because each answer costs two key agreements. */
-const initIntervalMs = 200;
-/** Inits that are remembered for each peer, so that a repeated init does not make another session. */
-const answeredInitsMax = 8;
+export const initIntervalMs = 200;
 /** The latest replies are kept, to be sent again. Older inits are not repeated any more, and a reply takes more than a kilobyte. */
 const repliesMax = 2;
 /** After this number of unanswered attempts our init no longer has priority over the peer's. */
 const firstForAttempts = 3;
+const oldInit = "old-init";
 const nothing = new Uint8Array(0);
 
 export interface AgreedSession {
@@ -44,10 +47,9 @@ export interface AgreedSession {
   readonly suite: DataSuite;
   readonly keys: DirectionalKeys;
   readonly initiator: boolean;
-  /** MTU of the peer's overlay, if it sent one. */
-  readonly peerMtu: number | undefined;
-  /** The peer's whole field `extensions`. */
-  readonly extensions: Uint8Array;
+  readonly theirSettings: SessionSettings;
+  /** Encoded, as we sent them. */
+  readonly ourSettings: Uint8Array;
 }
 
 /** `dropped`: the message had no effect; `why` is a stable word for events. */
@@ -56,6 +58,8 @@ export type HandshakeStep =
   | { readonly kind: "agreed"; readonly session: AgreedSession; readonly reply: Uint8Array | undefined }
   /** There is no common suite. With `payload` this is our answer to the peer's init; without, the peer's answer to ours. */
   | { readonly kind: "refused"; readonly payload: Uint8Array | undefined; readonly theirs: readonly string[] }
+  /** The peer took our init for a replay. The next one has a higher sequence. */
+  | { readonly kind: "start-again" }
   | { readonly kind: "unanswered" }
   | { readonly kind: "dropped"; readonly why: string };
 
@@ -69,7 +73,14 @@ interface Outgoing {
 interface Answered {
   /** The ephemeral key of the init. */
   readonly ephemeral: Uint8Array;
-  readonly reply: Uint8Array | undefined;
+  readonly reply: Uint8Array;
+}
+
+export interface HandshakeDeps {
+  readonly crypto: Crypto;
+  readonly random: Random;
+  /** The wall clock, which may be wrong. */
+  readonly unixMs: (now: Millis) => number;
 }
 
 type Refusal = Extract<SessionMessage, { readonly kind: "refusal" }>;
@@ -77,27 +88,22 @@ type Refusal = Extract<SessionMessage, { readonly kind: "refusal" }>;
 export class SessionHandshake {
   /** The round trip to the peer; 0 if it is unknown. An init is not repeated before its answer is due. */
   roundTripMs: Millis = 0;
-  readonly #crypto: Crypto;
-  readonly #random: Random;
+  readonly #deps: HandshakeDeps;
   readonly #parties: SessionParties;
-  /** Our own items for every handshake. */
-  readonly #extensions: Uint8Array;
   #outgoing: Outgoing | undefined;
   /** Our init after it lost its priority. On a slow link the peer has answered it already, and dropped its own. */
   #yielded: Outgoing | undefined;
   /** Newest first. */
   #answered: readonly Answered[] = [];
   #looksAgainAt = -never;
+  /** Old inits have a limit of their own, so that they do not use up that of new ones. */
+  #refusesOldAgainAt = -never;
+  #ourSequence = 0;
+  #theirSequence = 0;
 
-  constructor(
-    deps: { readonly crypto: Crypto; readonly random: Random },
-    parties: SessionParties,
-    extensions: Uint8Array = new Uint8Array(0),
-  ) {
-    this.#crypto = deps.crypto;
-    this.#random = deps.random;
+  constructor(deps: HandshakeDeps, parties: SessionParties) {
+    this.#deps = deps;
     this.#parties = parties;
-    this.#extensions = extensions;
   }
 
   get underWay(): boolean {
@@ -109,21 +115,19 @@ export class SessionHandshake {
   }
 
   /**
-   * Sends an init, unless one is under way. `suites`: those that we support, best first, at least one. `extensions`:
-   * further items for this handshake.
+   * Sends an init, unless one is under way. `suites`: those that we support, best first, at least one. `settings`:
+   * ours, encoded.
    */
   start(
     now: Millis,
     index: number,
     suites: readonly DataSuite[],
     meshId: Uint8Array,
-    extensions: Uint8Array = nothing,
+    settings: Uint8Array = nothing,
   ): HandshakeStep | undefined {
     if (this.#outgoing) return undefined;
     this.#yielded = undefined;
-    const deps = { crypto: this.#crypto, random: this.#random };
-    const said = concatBytes(this.#extensions, extensions);
-    const started = initiateSession(deps, { index, suites, meshId, extensions: said });
+    const started = initiateSession(this.#deps, { index, suites, meshId, settings, sequence: this.#nextSequence(now) });
     const payload = encode({ kind: "init", init: started.init });
     this.#outgoing = { started, payload, attempts: 0, nextAt: now };
     return this.#sendOutgoing(now, this.#outgoing);
@@ -144,12 +148,13 @@ export class SessionHandshake {
     index: number,
     suites: readonly DataSuite[],
     meshId: Uint8Array,
-    ours: Uint8Array = nothing,
+    settings: Uint8Array = nothing,
   ): HandshakeStep {
     // Search all answered inits, not only the newest: the peer may not have received the answer yet, and a twin of it
     // may have sent an init since.
     const answered = this.#answered.find(({ ephemeral }) => bytesEqual(ephemeral, init.ephemeral));
-    if (answered) return answered.reply ? { kind: "send", payload: answered.reply } : dropped("an old init");
+    if (answered) return { kind: "send", payload: answered.reply };
+    if (init.sequence <= this.#theirSequence) return this.#refuseOld(now, init);
     if (now < this.#looksAgainAt) return dropped("too many inits");
     this.#looksAgainAt = now + initIntervalMs;
     if (!isSameMesh(init.meshId, meshId)) return dropped("other mesh");
@@ -157,67 +162,75 @@ export class SessionHandshake {
     if (suite === undefined) return this.#refuse(init, suites);
     // Send ours again, because the peer may not have received it.
     if (this.#outgoing && this.#goesFirst(this.#outgoing)) return { kind: "send", payload: this.#outgoing.payload };
-    return this.#answer(init, index, suite, ours);
+    return this.#answer(now, init, index, suite, settings);
   }
 
   /** `suites`: those that we support now. A new datapath process may support others than when our init was sent. */
   replyReceived(initIndex: number, reply: SessionReply, suites: readonly DataSuite[]): HandshakeStep {
     const outgoing = this.#outgoing ?? this.#yielded;
     if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("reply to no init of ours");
-    const keys = finishSession(this.#crypto, this.#parties, outgoing.started, reply);
+    const keys = finishSession(this.#deps.crypto, this.#parties, outgoing.started, reply);
     if (!keys) return dropped("reply with another suite or a weak key");
     this.#yielded = undefined;
     this.#outgoing = undefined;
     const suite = suites.find((ours) => ours === reply.suite);
     if (suite === undefined) return dropped("reply with a suite that we no longer take");
-    const { extensions } = reply;
-    const peerMtu = decodeExtensions(extensions).overlayMtu;
-    const session = {
-      localIndex: initIndex,
-      remoteIndex: reply.index,
-      suite,
-      keys,
-      initiator: true,
-      peerMtu,
-      extensions,
-    };
+    const theirSettings = decodeSettings(reply.settings);
+    if (!theirSettings) return dropped("malformed settings");
+    this.#theirSequence = Math.max(this.#theirSequence, reply.sequence);
+    const settings = { theirSettings, ourSettings: outgoing.started.init.settings };
+    const session = { localIndex: initIndex, remoteIndex: reply.index, suite, keys, initiator: true, ...settings };
     return { kind: "agreed", session, reply: undefined };
   }
 
-  refusalReceived({ initIndex, suites }: Refusal): HandshakeStep {
+  refusalReceived({ initIndex, reason, suites, sequence }: Refusal): HandshakeStep {
     const outgoing = this.#outgoing;
     if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("refusal of no init of ours");
     this.#outgoing = undefined;
-    return { kind: "refused", payload: undefined, theirs: suites };
+    if (reason !== oldInit) return { kind: "refused", payload: undefined, theirs: suites };
+    this.#ourSequence = Math.max(this.#ourSequence, sequence);
+    return { kind: "start-again" };
   }
 
   #refuse(init: SessionInit, suites: readonly DataSuite[]): HandshakeStep {
-    const payload = encode({ kind: "refusal", initIndex: init.index, reason: noCommonSuite, suites });
+    const payload = encode({ kind: "refusal", initIndex: init.index, reason: noCommonSuite, suites, sequence: 0 });
     return { kind: "refused", payload, theirs: init.suites };
   }
 
-  #answer(init: SessionInit, index: number, suite: DataSuite, ours: Uint8Array): HandshakeStep {
-    const deps = { crypto: this.#crypto, random: this.#random };
-    const terms = { index, suite, extensions: concatBytes(this.#extensions, ours) };
-    const answered = answerSession(deps, this.#parties, init, terms);
+  #refuseOld(now: Millis, init: SessionInit): HandshakeStep {
+    if (now < this.#refusesOldAgainAt) return dropped("an old init");
+    this.#refusesOldAgainAt = now + initIntervalMs;
+    const sequence = this.#theirSequence;
+    const payload = encode({ kind: "refusal", initIndex: init.index, reason: oldInit, suites: [], sequence });
+    return { kind: "send", payload };
+  }
+
+  #answer(now: Millis, init: SessionInit, index: number, suite: DataSuite, ourSettings: Uint8Array): HandshakeStep {
+    const theirSettings = decodeSettings(init.settings);
+    if (!theirSettings) return dropped("malformed settings");
+    const terms = { index, suite, settings: ourSettings, sequence: this.#nextSequence(now) };
+    const answered = answerSession(this.#deps, this.#parties, init, terms);
     if (!answered) return dropped("init with an invalid key");
+    this.#theirSequence = init.sequence;
     this.#yielded = this.#hasSmallerKey ? this.#outgoing : undefined;
     this.#outgoing = undefined;
     const reply = encode({ kind: "reply", initIndex: init.index, reply: answered.reply });
-    this.#answered = [{ ephemeral: init.ephemeral, reply }, ...this.#answered]
-      .slice(0, answeredInitsMax)
-      .map((one, age) => (age < repliesMax ? one : { ephemeral: one.ephemeral, reply: undefined }));
+    this.#answered = [{ ephemeral: init.ephemeral, reply }, ...this.#answered].slice(0, repliesMax);
     const { keys } = answered;
-    const { extensions } = init;
-    const peerMtu = decodeExtensions(extensions).overlayMtu;
-    const session = { localIndex: index, remoteIndex: init.index, suite, keys, initiator: false, peerMtu, extensions };
+    const settings = { theirSettings, ourSettings };
+    const session = { localIndex: index, remoteIndex: init.index, suite, keys, initiator: false, ...settings };
     return { kind: "agreed", session, reply };
+  }
+
+  #nextSequence(now: Millis): number {
+    this.#ourSequence = Math.max(this.#ourSequence + 1, Math.floor(this.#deps.unixMs(now)));
+    return this.#ourSequence;
   }
 
   #sendOutgoing(now: Millis, outgoing: Outgoing): HandshakeStep {
     const wait = initBackoffMs[Math.min(outgoing.attempts, initBackoffMs.length - 1)] as Millis;
     outgoing.attempts++;
-    outgoing.nextAt = now + Math.max(wait, 2 * this.roundTripMs) * (1 + randomFraction(this.#random) / 2);
+    outgoing.nextAt = now + Math.max(wait, 2 * this.roundTripMs) * (1 + randomFraction(this.#deps.random) / 2);
     return { kind: "send", payload: outgoing.payload };
   }
 

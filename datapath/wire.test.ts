@@ -1,7 +1,7 @@
 /** The sessions' messages: round trip, golden vectors, and no bytes at which decoding throws. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
+import { toHex, utf8Encode } from "../base/bytes.ts";
 import { decode, encode, type SessionMessage, sessionMessageBytesMax } from "./wire.ts";
 
 const bytes = (fill: number, length: number) => new Uint8Array(length).fill(fill);
@@ -10,21 +10,31 @@ const init = {
   ephemeral: bytes(1, 32),
   suites: ["nacl"],
   meshId: bytes(2, 16),
-  extensions: bytes(0, 0),
+  settings: bytes(0, 0),
   kem: bytes(3, 1_184),
+  sequence: 1,
 };
-const reply = { index: 6, ephemeral: bytes(4, 32), kem: bytes(5, 1_088), suite: "none", extensions: bytes(0, 0) };
-const refusal = { kind: "refusal", initIndex: 5, reason: "no-common-suite", suites: [] } as const;
+const reply = {
+  index: 6,
+  ephemeral: bytes(4, 32),
+  kem: bytes(5, 1_088),
+  suite: "none",
+  settings: bytes(0, 0),
+  sequence: 1,
+};
+const refusal = { kind: "refusal", initIndex: 5, reason: "no-common-suite", suites: [], sequence: 0 } as const;
 const messages: SessionMessage[] = [
   { kind: "init", init },
   { kind: "init", init: { ...init, meshId: bytes(0, 0), suites: ["nacl", "none"] } },
   { kind: "reply", initIndex: 5, reply },
   { kind: "close", index: 7 },
-  { kind: "init", init: { ...init, extensions: bytes(8, 256) } },
-  { kind: "reply", initIndex: 5, reply: { ...reply, extensions: bytes(9, 1) } },
+  { kind: "init", init: { ...init, settings: bytes(8, 256) } },
+  { kind: "reply", initIndex: 5, reply: { ...reply, settings: bytes(9, 1) } },
   { kind: "init", init: { ...init, suites: ["aes-256-gcm", "chacha20-poly1305", "nacl"] } },
   { ...refusal, suites: ["nacl"] },
   refusal,
+  { ...refusal, reason: "old-init", sequence: 2 ** 52 },
+  { kind: "init", init: { ...init, sequence: 1_800_000_000_001 } },
 ];
 
 it.each(messages)("decode what was encoded: $kind", (message) => {
@@ -35,24 +45,17 @@ it("keep their golden vectors", () => {
   const ascii = (text: string) => toHex(utf8Encode(text));
   const fill = (byte: string, length: number) => byte.repeat(length);
   expect(toHex(encode(messages[0]!))).toBe(
-    `0ae2090dfeffffff1220${fill("01", 32)}1a046e61636c2210${fill("02", 16)}32a009${fill("03", 1_184)}`,
+    `0ae4090dfeffffff1220${fill("01", 32)}1a046e61636c2210${fill("02", 16)}32a009${fill("03", 1_184)}3801`,
   );
   expect(toHex(encode(messages[2]!))).toBe(
-    `12f5080d0500000015060000001a20${fill("04", 32)}22046e6f6e6532c008${fill("05", 1_088)}`,
+    `12f7080d0500000015060000001a20${fill("04", 32)}22046e6f6e6532c008${fill("05", 1_088)}3801`,
   );
   const ciphers = `1a0b${ascii("aes-256-gcm")}1a11${ascii("chacha20-poly1305")}1a046e61636c`;
   expect(toHex(encode(messages[6]!))).toBe(
-    `0a820a0dfeffffff1220${fill("01", 32)}${ciphers}2210${fill("02", 16)}32a009${fill("03", 1_184)}`,
+    `0a840a0dfeffffff1220${fill("01", 32)}${ciphers}2210${fill("02", 16)}32a009${fill("03", 1_184)}3801`,
   );
   expect(toHex(encode(messages[7]!))).toBe(`221c0d05000000120f${ascii("no-common-suite")}1a046e61636c`);
   expect(toHex(encode(messages[3]!))).toBe("1a050d07000000");
-});
-
-it("read an init without extensions", () => {
-  const sent = fromHex(
-    `0ae2090dfeffffff1220${"01".repeat(32)}1a046e61636c2210${"02".repeat(16)}32a009${"03".repeat(1_184)}`,
-  )!;
-  expect(decode(sent)).toEqual({ ok: true, value: { kind: "init", init } });
 });
 
 it("are refused with a part missing, too long or of the wrong length", () => {
@@ -64,8 +67,11 @@ it("are refused with a part missing, too long or of the wrong length", () => {
     { kind: "init", init: { ...init, suites: Array.from({ length: 9 }, () => "x") } },
     { kind: "init", init: { ...init, suites: ["x".repeat(33)] } },
     { kind: "init", init: { ...init, meshId: bytes(1, 15) } },
-    { kind: "init", init: { ...init, extensions: bytes(1, 257) } },
-    { kind: "reply", initIndex: 5, reply: { ...reply, extensions: bytes(1, 257) } },
+    { kind: "init", init: { ...init, settings: bytes(1, 257) } },
+    { kind: "reply", initIndex: 5, reply: { ...reply, settings: bytes(1, 257) } },
+    { kind: "init", init: { ...init, sequence: 0 } },
+    { kind: "init", init: { ...init, sequence: 2 ** 52 + 1 } },
+    { kind: "reply", initIndex: 5, reply: { ...reply, sequence: 0 } },
     { ...refusal, initIndex: 0 },
     { ...refusal, reason: "" },
     { ...refusal, reason: "No suite" },

@@ -3,13 +3,13 @@
  * input never throws: `decode` returns a Result.
  *
  *   SessionMessage   exactly one of init | reply | close | refusal; at most `sessionMessageBytesMax`
- *   Init             index, ephemeral key (32), kem (1184), suites (1 to 8), mesh id (16 or none), extensions (to 256)
- *   Reply            the init's index, index, ephemeral key (32), kem (1088), suite, extensions (to 256)
+ *   Init             index, sequence, ephemeral key (32), kem (1184), suites (1 to 8), mesh id (16 or none), settings (to 256)
+ *   Reply            the init's index, index, sequence, ephemeral key (32), kem (1088), suite, settings (to 256)
  *   Close            index
- *   Refusal          the init's index, reason (1 to 32 of a-z and -), suites (to 8)
+ *   Refusal          the init's index, reason (1 to 32 of a-z and -), suites (to 8), sequence
  *
- * Indexes are never 0. Fields of newer versions are skipped and not signed; data that must be signed goes into
- * `extensions` (session-extensions.ts).
+ * Indexes are never 0. Fields of newer versions are skipped and are not in the transcript, except those inside `settings`
+ * (session-settings.ts).
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
@@ -20,7 +20,9 @@ import type { SessionInit, SessionReply } from "../crypto/session-keys.ts";
 export const sessionMessageBytesMax = 2048;
 const suitesMax = 8;
 const suiteNameMax = 32;
-const extensionsBytesMax = 256;
+const settingsBytesMax = 256;
+/** Leaves room to count on in a JavaScript number. */
+const sequenceMax = 2 ** 52;
 const reasonPattern = /^[a-z-]{1,32}$/;
 
 export type SessionMessage =
@@ -34,6 +36,8 @@ export type SessionMessage =
       readonly reason: string;
       /** The suites that the sender accepts. */
       readonly suites: readonly string[];
+      /** For an old init: the highest sequence that the sender has accepted. Otherwise 0. */
+      readonly sequence: number;
     };
 
 export function encode(message: SessionMessage): Uint8Array {
@@ -41,13 +45,13 @@ export function encode(message: SessionMessage): Uint8Array {
     case "init":
       return finish(
         wire.SessionMessage.encode({
-          init: { ...message.init, suites: [...message.init.suites], extensions: someOf(message.init.extensions) },
+          init: { ...message.init, suites: [...message.init.suites], settings: someOf(message.init.settings) },
         }),
       );
     case "reply":
       return finish(
         wire.SessionMessage.encode({
-          reply: { ...message.reply, initIndex: message.initIndex, extensions: someOf(message.reply.extensions) },
+          reply: { ...message.reply, initIndex: message.initIndex, settings: someOf(message.reply.settings) },
         }),
       );
     case "close":
@@ -55,7 +59,12 @@ export function encode(message: SessionMessage): Uint8Array {
     case "refusal":
       return finish(
         wire.SessionMessage.encode({
-          refusal: { initIndex: message.initIndex, reason: message.reason, suites: [...message.suites] },
+          refusal: {
+            initIndex: message.initIndex,
+            reason: message.reason,
+            suites: [...message.suites],
+            sequence: message.sequence || null,
+          },
         }),
       );
   }
@@ -74,40 +83,46 @@ export function decode(bytes: Uint8Array): Result<SessionMessage> {
 }
 
 function checkedInit(init: wire.Init.$Properties): Result<SessionMessage> {
-  const { index, ephemeral, kem, suites, meshId, extensions } = init;
+  const { index, ephemeral, kem, suites, meshId, settings } = init;
   if (!index || ephemeral?.length !== 32 || kem?.length !== kemPublicKeyBytes)
     return failed("an init with a part missing");
+  const sequence = sequenceOf(init);
+  if (!sequence) return failed("an init without a valid sequence");
   if (!suites || suites.length === 0 || suites.length > suitesMax) return failed("an init without suites, or too many");
   if (suites.some((suite) => suite.length > suiteNameMax)) return failed("a suite's name is too long");
-  if (extensions && extensions.length > extensionsBytesMax) return failed("extensions that are too long");
+  if (settings && settings.length > settingsBytesMax) return failed("settings that are too long");
   if (meshId && meshId.length !== 0 && meshId.length !== 16) return failed("a mesh id that is not 16 bytes");
   return ok({
     kind: "init",
     init: {
       index,
+      sequence,
       ephemeral: plain(ephemeral),
       kem: plain(kem),
       suites: [...suites],
       meshId: plain(meshId ?? new Uint8Array(0)),
-      extensions: plain(extensions ?? new Uint8Array(0)),
+      settings: plain(settings ?? new Uint8Array(0)),
     },
   });
 }
 
 function checkedReply(reply: wire.Reply.$Properties): Result<SessionMessage> {
-  const { initIndex, index, ephemeral, kem, suite, extensions } = reply;
+  const { initIndex, index, ephemeral, kem, suite, settings } = reply;
   if (!initIndex || !index || !suite || suite.length > suiteNameMax) return failed("a reply with a part missing");
+  const sequence = sequenceOf(reply);
+  if (!sequence) return failed("a reply without a valid sequence");
   if (ephemeral?.length !== 32 || kem?.length !== kemCiphertextBytes) return failed("a reply without keys");
-  if (extensions && extensions.length > extensionsBytesMax) return failed("extensions that are too long");
+  if (settings && settings.length > settingsBytesMax) return failed("settings that are too long");
   return ok({
     kind: "reply",
     initIndex,
     reply: {
       index,
+      sequence,
       ephemeral: plain(ephemeral),
       kem: plain(kem),
       suite,
-      extensions: plain(extensions ?? new Uint8Array(0)),
+      settings: plain(settings ?? new Uint8Array(0)),
     },
   });
 }
@@ -119,7 +134,14 @@ function checkedRefusal(refusal: wire.Refusal.$Properties): Result<SessionMessag
   if (!reason || !reasonPattern.test(reason)) return failed("a refusal without a code");
   if (suites.length > suitesMax || suites.some((suite) => suite.length > suiteNameMax))
     return failed("a refusal with too many suites, or one whose name is too long");
-  return ok({ kind: "refusal", initIndex, reason, suites: [...suites] });
+  return ok({ kind: "refusal", initIndex, reason, suites: [...suites], sequence: sequenceOf(refusal) });
+}
+
+/** 0: absent or too large. */
+function sequenceOf(message: { readonly sequence?: number | null | undefined }): number {
+  // The decoder returns an object for 64 bits.
+  const sequence = Number(message.sequence ?? 0);
+  return sequence <= sequenceMax ? sequence : 0;
 }
 
 /** An empty field is not sent. */

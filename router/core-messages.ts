@@ -84,7 +84,7 @@ export function messagesOf(
     case "spare-addresses":
       return [{ to: "mesh", input }];
     case "unix-time":
-      return (["members", "mesh", "values", "ipam"] as const).map((to) => ({ to, input }));
+      return (["members", "mesh", "values", "ipam", "datapath"] as const).map((to) => ({ to, input }));
   }
 }
 

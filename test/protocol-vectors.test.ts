@@ -25,14 +25,22 @@ describe("by the texts alone", () => {
     const suites = [...init.all(3)].map(counted);
     const offered = [
       init.of(1).reverse(),
+      ...[0, 1].map(number),
       init.of(2),
       init.of(6),
       counted(init.of(4)),
-      number(0),
+      counted(init.of(5)),
       number(suites.length),
       ...suites,
     ];
-    const chosen = [reply.of(2).reverse(), reply.of(3), reply.of(6), number(0), counted(reply.of(4))];
+    const chosen = [
+      reply.of(2).reverse(),
+      ...[0, 2].map(number),
+      reply.of(3),
+      reply.of(6),
+      counted(reply.of(5)),
+      counted(reply.of(4)),
+    ];
     const transcript = sha512(text("weave session 1, transcript\0"), dialerKey, listenerKey, ...offered, ...chosen);
 
     const shared = nacl.scalarMult(new Uint8Array(32).fill(1), Uint8Array.from(reply.of(3)));

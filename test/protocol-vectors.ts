@@ -10,6 +10,7 @@ import { type Crypto, kemCiphertextBytes } from "../crypto/crypto.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { realCrypto, stretchPassword } from "../crypto/primitives.ts";
 import { answerSession, initiateSession } from "../crypto/session-keys.ts";
+import { encodeSettings } from "../datapath/session-settings.ts";
 import { encode as encodeSession } from "../datapath/wire.ts";
 import { digestHash } from "../gossip/digest-hash.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
@@ -85,10 +86,10 @@ function handshake() {
 /** The ephemeral secrets are all 01 and all 02. */
 function session() {
   const responder = { identity: two, remotePublicKey: one.publicKey };
-  const extensions = new Uint8Array(0);
-  const terms = { index: 0x01020304, suites: ["aes-256-gcm", "nacl"], meshId: genesis.meshId, extensions };
+  const settings = encodeSettings({ overlayMtu: 1_376, relays: false, fastPath: undefined });
+  const terms = { index: 0x01020304, suites: ["aes-256-gcm", "nacl"], meshId: genesis.meshId, settings, sequence: 1 };
   const { init } = initiateSession({ crypto, random: drawn(1) }, terms);
-  const chosen = { index: 0x05060708, suite: "aes-256-gcm", extensions };
+  const chosen = { index: 0x05060708, suite: "aes-256-gcm", settings, sequence: 2 };
   const answered = answerSession({ crypto, random: drawn(2) }, responder, init, chosen);
   if (answered === undefined) throw new Error("the init was not answered");
   return {

@@ -40,8 +40,9 @@ export namespace weave_session {
         ephemeral: Uint8Array;
         suites: string[];
         meshId: Uint8Array;
-        extensions: Uint8Array;
+        settings: Uint8Array;
         kem: Uint8Array;
+        sequence: number;
         static encode(message: weave_session.Init.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.Init & weave_session.Init.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -53,8 +54,9 @@ export namespace weave_session {
             ephemeral?: (Uint8Array|null);
             suites?: (string[]|null);
             meshId?: (Uint8Array|null);
-            extensions?: (Uint8Array|null);
+            settings?: (Uint8Array|null);
             kem?: (Uint8Array|null);
+            sequence?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_session.Init.$Properties;
@@ -70,8 +72,9 @@ export namespace weave_session {
         index: number;
         ephemeral: Uint8Array;
         suite: string;
-        extensions: Uint8Array;
+        settings: Uint8Array;
         kem: Uint8Array;
+        sequence: number;
         static encode(message: weave_session.Reply.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.Reply & weave_session.Reply.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -83,11 +86,86 @@ export namespace weave_session {
             index?: (number|null);
             ephemeral?: (Uint8Array|null);
             suite?: (string|null);
-            extensions?: (Uint8Array|null);
+            settings?: (Uint8Array|null);
             kem?: (Uint8Array|null);
+            sequence?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_session.Reply.$Properties;
+    }
+
+    interface ISettings extends weave_session.Settings.$Properties {
+    }
+
+    class Settings {
+        constructor(properties?: weave_session.Settings.$Properties);
+        $unknowns?: Uint8Array[];
+        overlayMtu: number;
+        relayOff: boolean;
+        fastPath?: (weave_session.FastPath.$Properties|null);
+        static encode(message: weave_session.Settings.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.Settings & weave_session.Settings.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Settings {
+        interface $Properties {
+            overlayMtu?: (number|null);
+            relayOff?: (boolean|null);
+            fastPath?: (weave_session.FastPath.$Properties|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_session.Settings.$Properties;
+    }
+
+    interface IFastPath extends weave_session.FastPath.$Properties {
+    }
+
+    class FastPath {
+        constructor(properties?: weave_session.FastPath.$Properties);
+        $unknowns?: Uint8Array[];
+        consents: boolean;
+        vni: number;
+        port: number;
+        hostAddress: number;
+        tunnels?: (weave_session.Tunnels.$Properties|null);
+        static encode(message: weave_session.FastPath.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.FastPath & weave_session.FastPath.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace FastPath {
+        interface $Properties {
+            consents?: (boolean|null);
+            vni?: (number|null);
+            port?: (number|null);
+            hostAddress?: (number|null);
+            tunnels?: (weave_session.Tunnels.$Properties|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_session.FastPath.$Properties;
+    }
+
+    interface ITunnels extends weave_session.Tunnels.$Properties {
+    }
+
+    class Tunnels {
+        constructor(properties?: weave_session.Tunnels.$Properties);
+        $unknowns?: Uint8Array[];
+        vxlan: number;
+        ipip: number;
+        static encode(message: weave_session.Tunnels.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.Tunnels & weave_session.Tunnels.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Tunnels {
+        interface $Properties {
+            vxlan?: (number|null);
+            ipip?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = weave_session.Tunnels.$Properties;
     }
 
     interface IRefusal extends weave_session.Refusal.$Properties {
@@ -99,6 +177,7 @@ export namespace weave_session {
         initIndex: number;
         reason: string;
         suites: string[];
+        sequence: number;
         static encode(message: weave_session.Refusal.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_session.Refusal & weave_session.Refusal.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -109,6 +188,7 @@ export namespace weave_session {
             initIndex?: (number|null);
             reason?: (string|null);
             suites?: (string[]|null);
+            sequence?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_session.Refusal.$Properties;

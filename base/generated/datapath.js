@@ -137,8 +137,9 @@ export const weave_session = $root.weave_session = (() => {
         Init.prototype.ephemeral = $util.newBuffer([]);
         Init.prototype.suites = $util.emptyArray;
         Init.prototype.meshId = $util.newBuffer([]);
-        Init.prototype.extensions = $util.newBuffer([]);
+        Init.prototype.settings = $util.newBuffer([]);
         Init.prototype.kem = $util.newBuffer([]);
+        Init.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         Init.encode = function (message, writer, _depth) {
             if (!writer)
@@ -156,10 +157,12 @@ export const weave_session = $root.weave_session = (() => {
                     writer.uint32(26).string(message.suites[i]);
             if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
                 writer.uint32(34).bytes(message.meshId);
-            if (message.extensions != null && $Object.hasOwnProperty.call(message, "extensions") && message.extensions.length)
-                writer.uint32(42).bytes(message.extensions);
+            if (message.settings != null && $Object.hasOwnProperty.call(message, "settings") && message.settings.length)
+                writer.uint32(42).bytes(message.settings);
             if (message.kem != null && $Object.hasOwnProperty.call(message, "kem") && message.kem.length)
                 writer.uint32(50).bytes(message.kem);
+            if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && (typeof message.sequence === "object" ? message.sequence.low || message.sequence.high : message.sequence !== 0))
+                writer.uint32(56).uint64(message.sequence);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -232,9 +235,9 @@ export const weave_session = $root.weave_session = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.extensions = value;
+                            message.settings = value;
                         else
-                            delete message.extensions;
+                            delete message.settings;
                         continue;
                     }
                 case 6: {
@@ -244,6 +247,15 @@ export const weave_session = $root.weave_session = (() => {
                             message.kem = value;
                         else
                             delete message.kem;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.sequence = value;
+                        else
+                            delete message.sequence;
                         continue;
                     }
                 }
@@ -285,8 +297,9 @@ export const weave_session = $root.weave_session = (() => {
         Reply.prototype.index = 0;
         Reply.prototype.ephemeral = $util.newBuffer([]);
         Reply.prototype.suite = "";
-        Reply.prototype.extensions = $util.newBuffer([]);
+        Reply.prototype.settings = $util.newBuffer([]);
         Reply.prototype.kem = $util.newBuffer([]);
+        Reply.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         Reply.encode = function (message, writer, _depth) {
             if (!writer)
@@ -303,10 +316,12 @@ export const weave_session = $root.weave_session = (() => {
                 writer.uint32(26).bytes(message.ephemeral);
             if (message.suite != null && $Object.hasOwnProperty.call(message, "suite") && message.suite !== "")
                 writer.uint32(34).string(message.suite);
-            if (message.extensions != null && $Object.hasOwnProperty.call(message, "extensions") && message.extensions.length)
-                writer.uint32(42).bytes(message.extensions);
+            if (message.settings != null && $Object.hasOwnProperty.call(message, "settings") && message.settings.length)
+                writer.uint32(42).bytes(message.settings);
             if (message.kem != null && $Object.hasOwnProperty.call(message, "kem") && message.kem.length)
                 writer.uint32(50).bytes(message.kem);
+            if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && (typeof message.sequence === "object" ? message.sequence.low || message.sequence.high : message.sequence !== 0))
+                writer.uint32(56).uint64(message.sequence);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -380,9 +395,9 @@ export const weave_session = $root.weave_session = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.extensions = value;
+                            message.settings = value;
                         else
-                            delete message.extensions;
+                            delete message.settings;
                         continue;
                     }
                 case 6: {
@@ -392,6 +407,15 @@ export const weave_session = $root.weave_session = (() => {
                             message.kem = value;
                         else
                             delete message.kem;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.sequence = value;
+                        else
+                            delete message.sequence;
                         continue;
                     }
                 }
@@ -420,6 +444,348 @@ export const weave_session = $root.weave_session = (() => {
         return Reply;
     })();
 
+    weave_session.Settings = (function() {
+
+        const Settings = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Settings.prototype.overlayMtu = 0;
+        Settings.prototype.relayOff = false;
+        Settings.prototype.fastPath = null;
+
+        Settings.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.overlayMtu != null && $Object.hasOwnProperty.call(message, "overlayMtu") && message.overlayMtu !== 0)
+                writer.uint32(8).uint32(message.overlayMtu);
+            if (message.relayOff != null && $Object.hasOwnProperty.call(message, "relayOff") && message.relayOff !== false)
+                writer.uint32(16).bool(message.relayOff);
+            if (message.fastPath != null && $Object.hasOwnProperty.call(message, "fastPath"))
+                $root.weave_session.FastPath.encode(message.fastPath, writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Settings.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_session.Settings();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.overlayMtu = value;
+                        else
+                            delete message.overlayMtu;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.relayOff = value;
+                        else
+                            delete message.relayOff;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        message.fastPath = $root.weave_session.FastPath.decode(reader, reader.size(), $undefined, _depth + 1, message.fastPath);
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Settings.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_session.Settings";
+        };
+
+        return Settings;
+    })();
+
+    weave_session.FastPath = (function() {
+
+        const FastPath = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        FastPath.prototype.consents = false;
+        FastPath.prototype.vni = 0;
+        FastPath.prototype.port = 0;
+        FastPath.prototype.hostAddress = 0;
+        FastPath.prototype.tunnels = null;
+
+        FastPath.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.consents != null && $Object.hasOwnProperty.call(message, "consents") && message.consents !== false)
+                writer.uint32(8).bool(message.consents);
+            if (message.vni != null && $Object.hasOwnProperty.call(message, "vni") && message.vni !== 0)
+                writer.uint32(16).uint32(message.vni);
+            if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
+                writer.uint32(24).uint32(message.port);
+            if (message.hostAddress != null && $Object.hasOwnProperty.call(message, "hostAddress") && message.hostAddress !== 0)
+                writer.uint32(37).fixed32(message.hostAddress);
+            if (message.tunnels != null && $Object.hasOwnProperty.call(message, "tunnels"))
+                $root.weave_session.Tunnels.encode(message.tunnels, writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        FastPath.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_session.FastPath();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.consents = value;
+                        else
+                            delete message.consents;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.vni = value;
+                        else
+                            delete message.vni;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.port = value;
+                        else
+                            delete message.port;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.hostAddress = value;
+                        else
+                            delete message.hostAddress;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.tunnels = $root.weave_session.Tunnels.decode(reader, reader.size(), $undefined, _depth + 1, message.tunnels);
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        FastPath.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_session.FastPath";
+        };
+
+        return FastPath;
+    })();
+
+    weave_session.Tunnels = (function() {
+
+        const Tunnels = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Tunnels.prototype.vxlan = 0;
+        Tunnels.prototype.ipip = 0;
+
+        Tunnels.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.vxlan != null && $Object.hasOwnProperty.call(message, "vxlan") && message.vxlan !== 0)
+                writer.uint32(13).fixed32(message.vxlan);
+            if (message.ipip != null && $Object.hasOwnProperty.call(message, "ipip") && message.ipip !== 0)
+                writer.uint32(21).fixed32(message.ipip);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Tunnels.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.weave_session.Tunnels();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.vxlan = value;
+                        else
+                            delete message.vxlan;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.ipip = value;
+                        else
+                            delete message.ipip;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Tunnels.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/weave_session.Tunnels";
+        };
+
+        return Tunnels;
+    })();
+
     weave_session.Refusal = (function() {
 
         const Refusal = function (properties) {
@@ -433,6 +799,7 @@ export const weave_session = $root.weave_session = (() => {
         Refusal.prototype.initIndex = 0;
         Refusal.prototype.reason = "";
         Refusal.prototype.suites = $util.emptyArray;
+        Refusal.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         Refusal.encode = function (message, writer, _depth) {
             if (!writer)
@@ -448,6 +815,8 @@ export const weave_session = $root.weave_session = (() => {
             if (message.suites != null && message.suites.length)
                 for (let i = 0; i < message.suites.length; ++i)
                     writer.uint32(26).string(message.suites[i]);
+            if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && (typeof message.sequence === "object" ? message.sequence.low || message.sequence.high : message.sequence !== 0))
+                writer.uint32(32).uint64(message.sequence);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -505,6 +874,15 @@ export const weave_session = $root.weave_session = (() => {
                         if (!(message.suites && message.suites.length))
                             message.suites = [];
                         message.suites.push(reader.stringVerify());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.sequence = value;
+                        else
+                            delete message.sequence;
                         continue;
                     }
                 }

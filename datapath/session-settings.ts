@@ -1,0 +1,54 @@
+/**
+ * The settings that a host announces in the handshake of a session. They stay encoded in the init and the reply, so that the
+ * transcript also covers fields that the receiver does not know.
+ */
+import { decodeSafely, plain } from "../base/bytes.ts";
+import { weave_session as wire } from "../base/generated/datapath.js";
+import type { FastPathOffer } from "./fast-path-types.ts";
+
+export interface SessionSettings {
+  /** The largest packet that the sender accepts, 576 to 65,535 bytes; undefined: unknown. */
+  readonly overlayMtu: number | undefined;
+  /** The sender forwards unicast traffic of other hosts. */
+  readonly relays: boolean;
+  /** Undefined: the sender has no fast path. */
+  readonly fastPath: FastPathOffer | undefined;
+}
+
+const overlayMtuMin = 576;
+const overlayMtuMax = 65_535;
+
+export function encodeSettings({ overlayMtu, relays, fastPath }: SessionSettings): Uint8Array {
+  const encoded = wire.Settings.encode({
+    overlayMtu: overlayMtu ?? null,
+    relayOff: relays ? null : true,
+    fastPath: fastPath === undefined ? null : offerToWire(fastPath),
+  });
+  return plain(encoded.finish());
+}
+
+/** Undefined: the bytes are malformed. An MTU outside its limits counts as unknown. */
+export function decodeSettings(bytes: Uint8Array): SessionSettings | undefined {
+  const decoded = decodeSafely(bytes, (input) => wire.Settings.decode(input));
+  if (!decoded.ok) return undefined;
+  const { overlayMtu, relayOff, fastPath } = decoded.value;
+  return {
+    overlayMtu: overlayMtu >= overlayMtuMin && overlayMtu <= overlayMtuMax ? overlayMtu : undefined,
+    relays: !relayOff,
+    fastPath: fastPath ? offerFromWire(fastPath) : undefined,
+  };
+}
+
+function offerToWire({ consents, vni, port, hostAddress, tunnelAddresses }: FastPathOffer): wire.FastPath.$Properties {
+  if (hostAddress === undefined) return { consents, vni, port };
+  const tunnels = tunnelAddresses && { vxlan: tunnelAddresses.vxlan ?? null, ipip: tunnelAddresses.ipip ?? null };
+  return { consents, vni, port, hostAddress, tunnels: tunnels ?? null };
+}
+
+function offerFromWire({ consents, vni, port, hostAddress, tunnels }: wire.FastPath.$Properties): FastPathOffer {
+  const offer = { consents: consents ?? false, vni: vni ?? 0, port: port ?? 0 };
+  if (!hostAddress) return offer;
+  if (!tunnels) return { ...offer, hostAddress };
+  const tunnelAddresses = { vxlan: tunnels.vxlan || undefined, ipip: tunnels.ipip || undefined };
+  return { ...offer, hostAddress, tunnelAddresses };
+}
