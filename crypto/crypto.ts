@@ -20,11 +20,18 @@ export interface Crypto {
   x25519PublicKey(secret: Uint8Array): Uint8Array;
   x25519(secret: Uint8Array, publicKey: Uint8Array): Uint8Array | undefined;
 
+  /** NaCl box between two X25519 keys of 32 bytes, with a nonce of 24: `boxOverheadBytes` longer than the plaintext. */
+  box(plaintext: Uint8Array, nonce: Uint8Array, publicKey: Uint8Array, secret: Uint8Array): Uint8Array;
+  /** `undefined`: it was sealed for another key or nonce, or was changed. */
+  openBox(sealed: Uint8Array, nonce: Uint8Array, publicKey: Uint8Array, secret: Uint8Array): Uint8Array | undefined;
+
   /** ML-KEM-768 (FIPS 203) from a 64-byte seed (d || z). */
   kemKeyPair(seed: Uint8Array): KemKeyPair;
   /** A new secret (32 bytes) for the owner of the key; `undefined` for an invalid key. Draws its own randomness. */
   encapsulate(publicKey: Uint8Array): { readonly secret: Uint8Array; readonly ciphertext: Uint8Array } | undefined;
 }
+
+export const boxOverheadBytes = 16;
 
 /** Sizes of ML-KEM-768. */
 export const kemPublicKeyBytes = 1_184;

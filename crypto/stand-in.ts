@@ -4,8 +4,8 @@
  * PROTECTS NOTHING: public keys reveal secrets, seals do not hide, and any host can sign. Only tests and the simulator import it.
  * Deterministic on every platform: 32-bit integer arithmetic only.
  */
-import { bytesEqual, compareBytes } from "../base/bytes.ts";
-import { type Crypto, kemCiphertextBytes, kemPublicKeyBytes } from "./crypto.ts";
+import { bytesEqual, compareBytes, concatBytes } from "../base/bytes.ts";
+import { boxOverheadBytes, type Crypto, kemCiphertextBytes, kemPublicKeyBytes } from "./crypto.ts";
 
 export const standInCrypto: Crypto = {
   sha256: (...parts) => squeeze(absorb(1, parts), 32),
@@ -24,6 +24,12 @@ export const standInCrypto: Crypto = {
     return squeeze(absorb(6, inOrder), 32);
   },
 
+  box: (plaintext, ...terms) => concatBytes(boxTagOf(plaintext, ...terms), plaintext),
+  openBox(sealed, ...terms) {
+    const plaintext = sealed.slice(boxOverheadBytes);
+    return bytesEqual(sealed.subarray(0, boxOverheadBytes), boxTagOf(plaintext, ...terms)) ? plaintext : undefined;
+  },
+
   kemKeyPair(seed) {
     const publicKey = squeeze(absorb(11, [seed]), kemPublicKeyBytes);
     return {
@@ -40,6 +46,11 @@ export const standInCrypto: Crypto = {
 };
 
 type Lanes = readonly [number, number, number, number];
+
+function boxTagOf(plaintext: Uint8Array, nonce: Uint8Array, publicKey: Uint8Array, secret: Uint8Array): Uint8Array {
+  const shared = standInCrypto.x25519(secret, publicKey) ?? publicKey;
+  return squeeze(absorb(14, [shared, nonce, plaintext]), boxOverheadBytes);
+}
 
 function signatureOf(publicKey: Uint8Array, message: Uint8Array): Uint8Array {
   return squeeze(absorb(5, [publicKey, message]), 64);

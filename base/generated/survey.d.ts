@@ -34,6 +34,7 @@ export namespace weave_survey {
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
         waitMs: number;
+        key: Uint8Array;
         static encode(message: weave_survey.Question.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Question & weave_survey.Question.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -43,6 +44,7 @@ export namespace weave_survey {
         interface $Properties {
             nonce?: (Uint8Array|null);
             waitMs?: (number|null);
+            key?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Question.$Properties;
@@ -56,6 +58,7 @@ export namespace weave_survey {
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
         description: Uint8Array;
+        key: Uint8Array;
         static encode(message: weave_survey.Answer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Answer & weave_survey.Answer.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -65,6 +68,7 @@ export namespace weave_survey {
         interface $Properties {
             nonce?: (Uint8Array|null);
             description?: (Uint8Array|null);
+            key?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Answer.$Properties;

@@ -116,6 +116,7 @@ export const weave_survey = $root.weave_survey = (() => {
 
         Question.prototype.nonce = $util.newBuffer([]);
         Question.prototype.waitMs = 0;
+        Question.prototype.key = $util.newBuffer([]);
 
         Question.encode = function (message, writer, _depth) {
             if (!writer)
@@ -128,6 +129,8 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(10).bytes(message.nonce);
             if (message.waitMs != null && $Object.hasOwnProperty.call(message, "waitMs") && message.waitMs !== 0)
                 writer.uint32(16).uint32(message.waitMs);
+            if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
+                writer.uint32(26).bytes(message.key);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -179,6 +182,15 @@ export const weave_survey = $root.weave_survey = (() => {
                             delete message.waitMs;
                         continue;
                     }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.key = value;
+                        else
+                            delete message.key;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -216,6 +228,7 @@ export const weave_survey = $root.weave_survey = (() => {
 
         Answer.prototype.nonce = $util.newBuffer([]);
         Answer.prototype.description = $util.newBuffer([]);
+        Answer.prototype.key = $util.newBuffer([]);
 
         Answer.encode = function (message, writer, _depth) {
             if (!writer)
@@ -228,6 +241,8 @@ export const weave_survey = $root.weave_survey = (() => {
                 writer.uint32(10).bytes(message.nonce);
             if (message.description != null && $Object.hasOwnProperty.call(message, "description") && message.description.length)
                 writer.uint32(18).bytes(message.description);
+            if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
+                writer.uint32(26).bytes(message.key);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -277,6 +292,15 @@ export const weave_survey = $root.weave_survey = (() => {
                             message.description = value;
                         else
                             delete message.description;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.key = value;
+                        else
+                            delete message.key;
                         continue;
                     }
                 }

@@ -2,42 +2,61 @@
  * Answers other hosts' questions. A host that does not have the current description gets it at once. Others get it when the outline
  * changes, or when their question times out.
  *
+ * Flows show which containers communicate. So only admins get them, and such an answer is sealed, because the hosts that relay it
+ * need not be admins. A relay cannot replace the key of the question, since unicasts are signed.
+ *
  * Limits: this host is described once in `freshMs`, and only while a question is open or a user looks here. Each host has one open
  * question; all together ask `questionsPerSecond`.
  */
 
 import type { HostId, PeerKey } from "../../base/host-id.ts";
 import { event } from "../../base/machine.ts";
+import type { Random } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import { bounded, type Description, outlineOf } from "./description.ts";
 import { lookMs } from "./questions.ts";
 import type { SurveyOutput } from "./survey-types.ts";
-import { descriptionBytesMax, encodeDescription, encodeMessage, type Question } from "./wire.ts";
+import {
+  type Answer,
+  boxKeyBytes,
+  descriptionBytesMax,
+  encodeDescription,
+  encodeMessage,
+  type Question,
+} from "./wire.ts";
 
 const freshMs: Millis = 250;
 /** How long to wait for a description. After that the asker has repeated its question. */
 const patienceMs: Millis = 5_000;
 const questionsPerSecond = 50;
 
-/** This host's description, encoded. Flows show which containers communicate, so only admins get them. */
+interface Deps {
+  readonly crypto: Crypto;
+  readonly random: Random;
+  readonly isAdmin: (host: PeerKey) => boolean;
+}
+
+/** This host's description, encoded. */
 interface Encoded {
   readonly at: Millis;
-  readonly forAdmins: Uint8Array;
-  readonly forMembers: Uint8Array;
+  /** Undefined: there are no flows. */
+  readonly withFlows: Uint8Array | undefined;
+  readonly withoutFlows: Uint8Array;
 }
 
 export class Answers {
   answered = 0;
   unanswered = 0;
   readonly #self: HostId;
-  readonly #isAdmin: (host: PeerKey) => boolean;
+  readonly #deps: Deps;
   #own: Encoded | undefined;
   #outline = "";
   /** Grows with each visible change. */
   #edition = 0;
   /** Which edition each host has. */
   readonly #told = new Map<PeerKey, number>();
-  readonly #waiting = new Map<PeerKey, { readonly nonce: Uint8Array; readonly until: Millis }>();
+  readonly #waiting = new Map<PeerKey, { readonly question: Question; readonly until: Millis }>();
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
   #mayHaveChanged = false;
   /** A user here wants to know. */
@@ -47,8 +66,8 @@ export class Answers {
   /** Rate limit: each question advances this time. */
   #paidUntil: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(self: HostId, isAdmin: (host: PeerKey) => boolean) {
-    this.#isAdmin = isAdmin;
+  constructor(self: HostId, deps: Deps) {
+    this.#deps = deps;
     this.#self = self;
   }
 
@@ -61,14 +80,14 @@ export class Answers {
     for (const map of [this.#told, this.#waiting]) for (const key of map.keys()) if (!present.has(key)) map.delete(key);
   }
 
-  asked(now: Millis, asker: PeerKey, { nonce, waitMs }: Question): readonly SurveyOutput[] {
+  asked(now: Millis, asker: PeerKey, question: Question): readonly SurveyOutput[] {
     if (this.#paidUntil > now + 1_000) {
       this.unanswered++;
       return [];
     }
     this.#paidUntil = Math.max(now, this.#paidUntil) + 1_000 / questionsPerSecond;
     const hasNews = this.#told.get(asker) !== this.#edition;
-    this.#waiting.set(asker, { nonce, until: hasNews ? now : now + waitMs });
+    this.#waiting.set(asker, { question, until: hasNews ? now : now + question.waitMs });
     return this.advance(now);
   }
 
@@ -81,8 +100,8 @@ export class Answers {
   describe(now: Millis, description: Description): readonly SurveyOutput[] {
     this.#own = {
       at: now,
-      forAdmins: encodeWithinBounds(description),
-      forMembers: encodeWithinBounds({ ...description, flows: [] }),
+      withFlows: description.flows.length > 0 ? encodeWithinBounds(description) : undefined,
+      withoutFlows: encodeWithinBounds({ ...description, flows: [] }),
     };
     this.#describeAt = now + freshMs;
     const outline = outlineOf(description);
@@ -117,13 +136,22 @@ export class Answers {
     const due = [...this.#waiting].filter(
       ([asker, { until }]) => until <= now || this.#told.get(asker) !== this.#edition,
     );
-    return due.map(([to, { nonce }]) => {
+    return due.map(([to, { question }]) => {
       this.#waiting.delete(to);
       this.#told.set(to, this.#edition);
       this.answered++;
-      const description = this.#isAdmin(to) ? own.forAdmins : own.forMembers;
-      return { kind: "unicast", to, payload: encodeMessage({ kind: "answer", nonce, description }) };
+      return { kind: "unicast", to, payload: encodeMessage(this.#answerTo(to, question, own)) };
     });
+  }
+
+  #answerTo(asker: PeerKey, { nonce, key }: Question, { withFlows, withoutFlows }: Encoded): Answer {
+    const { crypto, random, isAdmin } = this.#deps;
+    if (withFlows === undefined || !isAdmin(asker))
+      return { kind: "answer", nonce, description: withoutFlows, key: undefined };
+    // A new key for each answer, because the asker chose the nonce and may repeat it.
+    const secret = random.bytes(boxKeyBytes);
+    const description = crypto.box(withFlows, nonce, key, secret);
+    return { kind: "answer", nonce, description, key: crypto.x25519PublicKey(secret) };
   }
 }
 

@@ -16,7 +16,7 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
 import { type Description, outlineOf } from "./description.ts";
 import type { SurveyOutput } from "./survey-types.ts";
-import { type Answer, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
+import { type Answer, boxKeyBytes, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
 
 /** Asks for this long after a user looked. */
 export const lookMs: Millis = 30_000;
@@ -39,8 +39,8 @@ interface Deps {
 
 interface Question {
   readonly at: Millis;
-  /** Undefined: answered. */
-  readonly nonce: Uint8Array | undefined;
+  /** Its nonce, and the secret key that opens a sealed answer. Undefined: answered. */
+  readonly open: { readonly nonce: Uint8Array; readonly secret: Uint8Array } | undefined;
   /** The earliest time to ask again. */
   readonly againAt: Millis;
 }
@@ -101,12 +101,13 @@ export class Questions {
   /** Undefined: the answer was not requested, or is not valid. */
   answered(now: Millis, source: PeerKey, answer: Answer): readonly SurveyOutput[] | undefined {
     const { crypto } = this.#deps;
-    const { nonce, description: bytes } = answer;
+    const { nonce, key } = answer;
     const question = this.#questions.get(source);
-    if (question?.nonce === undefined || !bytesEqual(question.nonce, nonce)) return undefined;
-    const description = decodeDescription(bytes);
-    if (description === undefined) return undefined;
-    this.#questions.set(source, { at: question.at, nonce: undefined, againAt: question.at + spacingMs });
+    if (question?.open === undefined || !bytesEqual(question.open.nonce, nonce)) return undefined;
+    const bytes = key ? crypto.openBox(answer.description, nonce, key, question.open.secret) : answer.description;
+    const description = bytes && decodeDescription(bytes);
+    if (bytes === undefined || description === undefined) return undefined;
+    this.#questions.set(source, { at: question.at, open: undefined, againAt: question.at + spacingMs });
     const before = this.kept.get(source);
     this.kept.delete(source);
     this.kept.set(source, { at: now, description, bytes: bytes.length });
@@ -128,11 +129,17 @@ export class Questions {
     );
     const next = due.toSorted((a, b) => askedAt(a) - askedAt(b)).slice(0, asksPerBeat);
     return next.map((to) => {
-      const nonce = this.#deps.random.bytes(nonceBytes);
+      const { crypto, random } = this.#deps;
+      const [nonce, secret] = [random.bytes(nonceBytes), random.bytes(boxKeyBytes)];
       const waitMs = this.#owed.delete(to) ? 0 : this.#waitMsOf(to, now);
-      this.#questions.set(to, { at: now, nonce, againAt: now + waitMs + patienceMs + this.#deps.roundTripMs() });
+      this.#questions.set(to, {
+        at: now,
+        open: { nonce, secret },
+        againAt: now + waitMs + patienceMs + this.#deps.roundTripMs(),
+      });
       this.asked++;
-      return { kind: "unicast", to, payload: encodeMessage({ kind: "question", nonce, waitMs }) };
+      const key = crypto.x25519PublicKey(secret);
+      return { kind: "unicast", to, payload: encodeMessage({ kind: "question", nonce, waitMs, key }) };
     });
   }
 

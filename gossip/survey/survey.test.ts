@@ -242,10 +242,10 @@ describe("a survey", () => {
     const mesh = new Mesh(2);
     const [victim, flooder] = mesh.hosts as [Mesh["hosts"][number], Mesh["hosts"][number]];
     mesh.silent.add(flooder.key);
-    const nonce = new Uint8Array(16);
+    const nonce = new Uint8Array(24);
     for (let sent = 0; sent < 10_000; sent++) {
       mesh.now = sent;
-      const payload = encodeMessage({ kind: "question", nonce, waitMs: 0 });
+      const payload = encodeMessage({ kind: "question", nonce, waitMs: 0, key: new Uint8Array(32) });
       mesh.feed(victim.key, { kind: "unicast", source: flooder.key, payload });
     }
     const answers = mesh.sent.filter(({ payload }) => decodeMessage(payload)?.kind === "answer");

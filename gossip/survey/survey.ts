@@ -36,7 +36,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   constructor({ crypto, random, isAdmin, roundTripMs = () => 0 }: SurveyDeps, identity: Identity) {
     this.#identity = identity;
     this.#questions = new Questions({ crypto, random, roundTripMs });
-    this.#answers = new Answers(identity.id, isAdmin);
+    this.#answers = new Answers(identity.id, { crypto, random, isAdmin });
   }
 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {

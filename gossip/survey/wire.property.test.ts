@@ -121,11 +121,16 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
 });
 
 test("a question and an answer keep their bytes for ever", () => {
-  const nonce = Uint8Array.from({ length: 16 }, (_, at) => at);
-  const question = encodeMessage({ kind: "question", nonce, waitMs: 0 });
-  expect(toHex(question)).toBe("0a120a10000102030405060708090a0b0c0d0e0f");
-  const answer = { kind: "answer", nonce, description: Uint8Array.of(7) } as const;
-  expect(toHex(encodeMessage(answer))).toBe("12150a10000102030405060708090a0b0c0d0e0f120107");
-  expect(decodeMessage(encodeMessage(answer))).toEqual(answer);
+  const [nonce, key] = [new Uint8Array(24).fill(1), new Uint8Array(32).fill(2)];
+  const question = { kind: "question", nonce, waitMs: 0, key } as const;
+  expect(toHex(encodeMessage(question))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
+  const answer = { kind: "answer", nonce, description: Uint8Array.of(7), key: undefined } as const;
+  expect(toHex(encodeMessage(answer))).toBe(`121d0a18${toHex(nonce)}120107`);
+  for (const message of [question, answer, { ...answer, key }]) {
+    expect(decodeMessage(encodeMessage(message))).toEqual(message);
+    // tweetnacl throws for a key of another length.
+    expect(decodeMessage(encodeMessage({ ...message, key: key.slice(1) }))).toBeUndefined();
+  }
+  expect(decodeMessage(encodeMessage({ ...question, key: new Uint8Array(0) }))).toBeUndefined();
   expect(decodeMessage(fromHex("0a020a00")!)).toBeUndefined();
 });

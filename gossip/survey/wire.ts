@@ -1,14 +1,15 @@
 /**
  * Questions, answers and descriptions as bytes, decoded and bounded. Nothing here throws on foreign ones. Version history: 1.
  *
- *   Question     nonce (16), how long its answer may wait (to `waitMsMax`)
- *   Answer       nonce (16), description (to `descriptionBytesMax`)
+ *   Question     nonce (24), key (32), how long its answer may wait (to `waitMsMax`)
+ *   Answer       nonce (24), description (to `descriptionBytesMax`), key (32) if the description is sealed
  *   Description  as `description.ts` bounds it
  */
 import type { MapPathView } from "../../api/mesh-map.ts";
 import { decodeSafely, plain } from "../../base/bytes.ts";
 import { weave_survey as wire } from "../../base/generated/survey.js";
 import type { Millis } from "../../base/time.ts";
+import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
   addressesMax,
   containersMax,
@@ -28,28 +29,34 @@ export interface Question {
   readonly nonce: Uint8Array;
   /** How long the answer may wait for a change. */
   readonly waitMs: Millis;
+  /** The X25519 key for which an answer may be sealed. */
+  readonly key: Uint8Array;
 }
 
 export interface Answer {
   readonly kind: "answer";
   readonly nonce: Uint8Array;
   readonly description: Uint8Array;
+  /** The X25519 key with which the description is sealed; undefined: it is not sealed. */
+  readonly key: Uint8Array | undefined;
 }
 
-export const nonceBytes = 16;
+/** The size that NaCl's box needs. */
+export const nonceBytes = 24;
+export const boxKeyBytes = 32;
 /** Twice the size for a host with 256 containers. */
 export const descriptionBytesMax = 131_072;
 /** Longer than it takes to ask a thousand hosts. */
 const waitMsMax: Millis = 60_000;
 
 export function encodeMessage(message: Question | Answer): Uint8Array {
-  const { nonce } = message;
+  const { nonce, key } = message;
   if (message.kind === "question") {
     // Zero is the default, so omit it.
     const waitMs = message.waitMs || null;
-    return plain(wire.Message.encode({ question: { nonce, waitMs } }).finish());
+    return plain(wire.Message.encode({ question: { nonce, waitMs, key: message.key } }).finish());
   }
-  return plain(wire.Message.encode({ answer: { nonce, description: message.description } }).finish());
+  return plain(wire.Message.encode({ answer: { nonce, description: message.description, key: key ?? null } }).finish());
 }
 
 /** Undefined: malformed. */
@@ -58,10 +65,13 @@ export function decodeMessage(bytes: Uint8Array): Question | Answer | undefined 
   if (!decoded.ok) return undefined;
   const { question, answer } = decoded.value;
   const nonce = plain((answer ?? question)?.nonce ?? nothing);
-  if (nonce.length !== nonceBytes) return undefined;
-  if (!answer) return { kind: "question", nonce, waitMs: Math.min(question?.waitMs ?? 0, waitMsMax) };
+  const key = plain((answer ?? question)?.key ?? nothing);
+  const isUnsealedAnswer = answer && key.length === 0;
+  if (nonce.length !== nonceBytes || (key.length !== boxKeyBytes && !isUnsealedAnswer)) return undefined;
+  if (!answer) return { kind: "question", nonce, key, waitMs: Math.min(question?.waitMs ?? 0, waitMsMax) };
   const description = plain(answer.description ?? nothing);
-  return description.length > descriptionBytesMax ? undefined : { kind: "answer", nonce, description };
+  if (description.length > descriptionBytesMax + (isUnsealedAnswer ? 0 : boxOverheadBytes)) return undefined;
+  return { kind: "answer", nonce, description, key: isUnsealedAnswer ? undefined : key };
 }
 
 export function encodeDescription(description: Description): Uint8Array {

@@ -184,7 +184,8 @@ export class Member {
     this.#learn("ipam", encodeIpamMessage(meshId, { kind: "hand-over", number: 2, records: Uint8Array.of(1) }));
     const range = { address: 0x0a200000, prefixLength: 12 };
     this.#learn("ipam", encodeIpamMessage(meshId, { kind: "space-request", number: 3, ...range }));
-    this.#learn("survey", encodeMessage({ kind: "question", nonce: this.#random.bytes(16), waitMs: 5 }));
+    const [nonce, key] = [this.#random.bytes(24), this.#random.bytes(32)];
+    this.#learn("survey", encodeMessage({ kind: "question", nonce, waitMs: 5, key }));
     return this.send({ kind: "accept" });
   }
 

@@ -1,0 +1,93 @@
+/** An admin asks a host for its flows through a hostile member; with real gossip and real cryptography. */
+import nacl from "tweetnacl";
+import { expect, test } from "vitest";
+import { type Identity, identityOf } from "../crypto/identity.ts";
+import { realCrypto as crypto, systemRandom as random } from "../crypto/primitives.ts";
+import { Gossip } from "../gossip/gossip.ts";
+import { gossipDefaults } from "../gossip/gossip-types.ts";
+import type { Description } from "../gossip/survey/description.ts";
+import { Survey } from "../gossip/survey/survey.ts";
+import type { SurveyInput } from "../gossip/survey/survey-types.ts";
+import { type Answer, decodeDescription, decodeMessage, encodeMessage, type Question } from "../gossip/survey/wire.ts";
+import { signUnicast } from "../gossip/unicast.ts";
+import { decodeFrame, encodeUnicast, encodeUnicastFrame } from "../gossip/wire.ts";
+
+const [admin, relay, host] = [1, 2, 3].map(() => identityOf(crypto, random.bytes(32))) as [
+  Identity,
+  Identity,
+  Identity,
+];
+const ends = { from: "10.32.0.1", to: "10.32.0.2", protocol: "tcp", port: 5432 };
+const description: Description = {
+  version: "1",
+  containers: [],
+  paths: [],
+  warnings: [],
+  events: [],
+  behindNat: false,
+  address: null,
+  exposed: false,
+  ready: true,
+  flows: [{ ...ends, bytesOut: 1, bytesIn: 2, lastMs: 3, verdict: "allowed" }],
+  more: { containers: 0, paths: 0 },
+};
+
+/** A router whose only neighbour is the relay. Its functions return the frames that it sends. */
+function routerOf(identity: Identity, other: Identity) {
+  const survey = new Survey({ crypto, random, isAdmin: (key) => key === admin.key }, identity);
+  const options = { identity, unicastChannels: ["survey"], limits: gossipDefaults };
+  const gossip = new Gossip({ crypto, random, channels: new Map() }, options);
+  gossip.step(0, { kind: "routes", routes: { peers: 3, nextHop: () => relay.key, broadcastHops: () => [] } });
+  gossip.step(0, { kind: "neighbour-up", peer: relay.key });
+  const feed = (input: SurveyInput): Uint8Array[] =>
+    survey.step(0, input).flatMap((output) => {
+      if (output.kind === "describe") return feed({ kind: "description", description });
+      if (output.kind !== "unicast") return [];
+      return gossip
+        .step(0, { ...output, channel: "survey" })
+        .flatMap((sent) => (sent.kind === "send" ? [sent.bytes] : []));
+    });
+  const receive = (bytes: Uint8Array) =>
+    gossip
+      .step(0, { kind: "received", from: relay.key, bytes })
+      .flatMap((output) => (output.kind === "deliver" ? feed({ ...output, kind: "unicast" }) : []));
+  feed({ kind: "peers", present: new Set([other.key]) });
+  return { survey, feed, receive };
+}
+
+/** The parts of a frame that a relay can read. */
+function read(bytes: Uint8Array) {
+  const frame = decodeFrame(bytes);
+  if (!frame.ok || frame.value.kind !== "unicast") throw new Error("not a unicast");
+  return { ...frame.value, message: decodeMessage(frame.value.unicast.payload) };
+}
+
+test("the admin gets the flows, and the relay cannot read them", () => {
+  const [asking, asked] = [routerOf(admin, host), routerOf(host, admin)];
+  const [question] = asking.feed({ kind: "look", once: true });
+  const [answer] = asked.receive(question!);
+  expect(Buffer.from(answer!).includes(ends.from)).toBe(false);
+  asking.receive(answer!);
+  expect(asking.survey.status().descriptions.get(host.key)?.description).toEqual(description);
+});
+
+test("the relay gets no flows by putting its own key into the question", () => {
+  const [question] = routerOf(admin, host).feed({ kind: "look", once: true });
+  const { unicast, signed, message } = read(question!);
+  const { publicKey: key, secretKey } = nacl.box.keyPair();
+  const swapped = { ...unicast, payload: encodeMessage({ ...(message as Question), key }) };
+  const answersTo = (forged: typeof signed) =>
+    routerOf(host, admin)
+      .receive(encodeUnicastFrame(forged, 5))
+      .map((bytes) => read(bytes).message as Answer);
+
+  expect(answersTo({ ...signed, original: encodeUnicast(swapped) })).toEqual([]);
+  expect(answersTo(signUnicast(crypto, relay, swapped))).toEqual([]);
+  const [inItsOwnName] = answersTo(signUnicast(crypto, relay, { ...swapped, source: relay.key }));
+  expect(decodeDescription(inItsOwnName!.description)).toEqual({ ...description, flows: [] });
+
+  // Only the signature is in the relay's way: with the admin's, the same question succeeds.
+  const [sealed] = answersTo(signUnicast(crypto, admin, swapped));
+  const opened = nacl.box.open(sealed!.description, sealed!.nonce, sealed!.key!, secretKey);
+  expect(decodeDescription(opened!)).toEqual(description);
+});
