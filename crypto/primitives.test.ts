@@ -1,7 +1,7 @@
 /** One contract for the real primitives and the stand-in, published vectors for the real ones, and records. */
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
-import { realCrypto, stretchPassword, systemRandom } from "./primitives.ts";
+import { realCrypto, stretchPassword } from "./primitives.ts";
 import { standInCrypto } from "./stand-in.ts";
 
 const hex = (text: string) => fromHex(text)!;
@@ -92,11 +92,6 @@ describe("real primitives", () => {
     expect(stretchPassword("caf\u00e9")).toHaveLength(32);
     expect(stretchPassword("caf\u00e9")).toEqual(stretchPassword("cafe\u0301"));
     expect(stretchPassword("cafe")).not.toEqual(stretchPassword("caf\u00e9"));
-  });
-
-  it("draw from the kernel", () => {
-    expect(systemRandom.bytes(16)).not.toEqual(systemRandom.bytes(16));
-    expect(systemRandom.uint32()).toBeLessThan(2 ** 32);
   });
 });
 

@@ -16,7 +16,9 @@ import {
   sign,
   verify,
 } from "node:crypto";
+import { openSync, readSync } from "node:fs";
 import nacl from "tweetnacl";
+import { assert } from "../base/assert.ts";
 import { toHex } from "../base/bytes.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "./crypto.ts";
@@ -64,11 +66,30 @@ export const realCrypto: Crypto = {
   },
 };
 
-/** The kernel's generator. */
 export const systemRandom: Random = {
-  bytes: (length) => new Uint8Array(randomBytes(length)),
-  uint32: () => randomBytes(4).readUInt32LE(0),
+  bytes: (length) => new Uint8Array(kernelRandomBytes(length)),
+  uint32: () => kernelRandomBytes(4).readUInt32LE(0),
 };
+
+let urandom: number | undefined;
+
+/**
+ * OpenSSL's generator lives in this process, so it repeats itself after a snapshot of memory is restored. The kernel's is seeded
+ * again then, if the hypervisor reports the restore. OpenSSL's bytes are mixed in because they wait for the kernel's first
+ * seed at boot, and /dev/urandom does not.
+ */
+function kernelRandomBytes(length: number): Buffer {
+  const bytes = randomBytes(length);
+  const fresh = Buffer.alloc(length);
+  urandom ??= openSync("/dev/urandom", "r");
+  for (let filled = 0; filled < length; ) {
+    const count = readSync(urandom, fresh, filled, length - filled, null);
+    assert(count > 0, "/dev/urandom is the kernel's device");
+    filled += count;
+  }
+  for (const [at, byte] of fresh.entries()) bytes[at] = (bytes[at] as number) ^ byte;
+  return bytes;
+}
 
 /**
  * Stretches a password to the 32 bytes that every handshake uses: scrypt (RFC 7914), N = 2^15, r = 8, p = 1, about

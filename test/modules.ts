@@ -31,7 +31,7 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "identity, session keys",
     imports: ["base"],
     shells: {
-      "primitives.ts": ["node:crypto", "tweetnacl"],
+      "primitives.ts": ["node:crypto", "node:fs", "tweetnacl"],
     },
   },
   gossip: {
