@@ -77,8 +77,8 @@ export type RouterErrorCode =
   | "PEER_UNKNOWN"
   /** Several hosts have this name. Facts: peer, matches. */
   | "PEER_AMBIGUOUS"
-  /** The mesh has no admins: it is open, or a password admits hosts. */
-  | "MESH_WITHOUT_ADMINS"
+  /** The request is for meshes with invitations. This one has a password, or is open. */
+  | "MESH_HAS_PASSWORD"
   /** Only an admin can do this. */
   | "NOT_AN_ADMIN"
   /** Other hosts accept no more names, labels and policies from this host. */
@@ -190,7 +190,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   API_ROUTER_ENDING: 503,
   API_TIMEOUT: 504,
   API_INTERNAL: 500,
-  MESH_WITHOUT_ADMINS: 409,
+  MESH_HAS_PASSWORD: 409,
   NOT_AN_ADMIN: 403,
   HOST_IS_ADMIN: 409,
   HOST_NAME_TAKEN: 409,

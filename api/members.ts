@@ -1,4 +1,4 @@
-/** The API's schemas for members of a closed mesh. */
+/** The API's schemas for members of a mesh. */
 
 import * as v from "valibot";
 import { defaultInvitation } from "./defaults.ts";
@@ -41,8 +41,8 @@ export const InvitationView = v.object({
 export type InvitationView = Json<typeof InvitationView>;
 
 export const MembersView = v.object({
-  mesh: about(
-    v.picklist(["closed", "password", "open"]),
+  admission: about(
+    v.picklist(["invitation", "password", "open"]),
     "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member.",
   ),
   fingerprint: about(
@@ -112,7 +112,7 @@ export const AdmitRequest = v.object({ peer });
 export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters, digits, - _ .") });
 
 export const RecoverRequest = v.object({
-  phrase: about(word, "The 12 words of the recovery phrase."),
+  phrase: v.optional(about(word, "The 12 words of the recovery phrase. A host with the password needs none.")),
   dismiss: v.optional(about(listOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."), []),
 });
 

@@ -112,6 +112,21 @@ paths:
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/found:
+    post:
+      summary: Found a mesh with a password now, without the hosts that are missing
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties: {founded: {type: boolean, description: "False: the mesh was founded already."}}
+                required: [founded]
+        default:
+          description: Failure, NOT_A_MEMBER
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members:
     get:
       summary: List the members of the mesh and open invitations
@@ -123,8 +138,8 @@ paths:
               schema:
                 type: object
                 properties:
-                  mesh:
-                    enum: [closed, password, open]
+                  admission:
+                    enum: [invitation, password, open]
                     type: string
                     description: "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member."
                   fingerprint:
@@ -191,7 +206,7 @@ paths:
                           anyOf: [{type: integer}, {type: "null"}]
                           description: "A host is ejected after it has been gone for so long. Null: never."
                       required: [id, by, uses, used, expires, networks, ephemeralSeconds]
-                required: [mesh, fingerprint, admin, adminHeardMs, members, invitations]
+                required: [admission, fingerprint, admin, adminHeardMs, members, invitations]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -262,7 +277,7 @@ paths:
                     description: "A host is ejected after it has been gone for so long. Null: never."
                 required: [token, addresses, privateOnly, id, expires, networks, ephemeralSeconds]
         default:
-          description: Failure, NOT_AN_ADMIN, MESH_WITHOUT_ADMINS, ADMIN_FULL, NETWORK_UNKNOWN
+          description: Failure, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/invitations/{id}:
     delete:
@@ -352,7 +367,7 @@ paths:
     post:
       summary: Make this host an admin, with the recovery phrase
       requestBody:
-        required: true
+        required: false
         content:
           application/json:
             schema:
@@ -362,21 +377,21 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The 12 words of the recovery phrase.
+                  description: The 12 words of the recovery phrase. A host with the password needs none.
                 dismiss:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
                   maxItems: 1000
                   description: Admins to dismiss. Their admissions, ejections and policies stay.
                   default: []
-              required: [phrase]
+              required: []
       responses:
         "200":
           description: Success
           content:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
-          description: Failure, RECOVERY_PHRASE_WRONG, MESH_WITHOUT_ADMINS, PEER_UNKNOWN
+          description: Failure, RECOVERY_PHRASE_WRONG, PEER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/recovery-key:
     post:
@@ -392,7 +407,7 @@ paths:
                   fingerprint: {type: string, pattern: "^[0-9a-f]{64}$", description: The public half of the key.}
                 required: [fingerprint]
         default:
-          description: Failure, MESH_WITHOUT_ADMINS
+          description: Failure, MESH_HAS_PASSWORD, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     put:
       summary: Accept the recovery key that another host made. Takes up to 30 seconds
@@ -411,7 +426,7 @@ paths:
           content:
             application/json: {schema: {type: object, properties: {done: {const: true}}, required: [done]}}
         default:
-          description: Failure, MESH_WITHOUT_ADMINS, RECOVERY_KEY_UNKNOWN
+          description: Failure, MESH_HAS_PASSWORD, RECOVERY_KEY_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/peers/{peer}:
     delete:
@@ -2098,6 +2113,10 @@ components:
           enum: [idle, awaiting-consensus, confirming, ready, quarantined, unconfirmed, left]
           type: string
         detail: {type: string, description: "The state in a sentence, and what to do."}
+        missing:
+          type: array
+          items: {type: string}
+          description: The hosts that must answer before the mesh is founded; at most 16.
         range: {anyOf: [{type: string}, {type: "null"}]}
         mode:
           anyOf: [{enum: [bridged, routed], type: string}, {type: "null"}]
@@ -2130,7 +2149,21 @@ components:
                 type: boolean
                 description: An admin takes its addresses at the time that the ejection names.
             required: [id, name, self, addresses, used, share, reachable, ejected]
-      required: [state, detail, range, mode, defaultSubnet, ipv6Prefix, meshId, allocated, disputed, otherMeshes, owners]
+      required:
+        [
+          state,
+          detail,
+          missing,
+          range,
+          mode,
+          defaultSubnet,
+          ipv6Prefix,
+          meshId,
+          allocated,
+          disputed,
+          otherMeshes,
+          owners
+        ]
     MapContainerView:
       type: object
       properties:
@@ -2925,8 +2958,8 @@ components:
           type: number
           description: The longest time within the last ten minutes in which the router did not run.
         encryption: {type: boolean}
-        mesh:
-          enum: [closed, password, open]
+        admission:
+          enum: [invitation, password, open]
           type: string
           description: "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member."
         discovery: {type: boolean}
@@ -2951,7 +2984,7 @@ components:
           description: "Why this router allocates and publishes nothing: another one has the same identity."
         excluded:
           anyOf: [{type: string}, {type: "null"}]
-          description: Why a closed mesh does not accept this host, and what to do.
+          description: Why the mesh does not accept this host, and what to do.
         warnings:
           type: array
           items: {type: string}
@@ -2968,7 +3001,7 @@ components:
           roundTripMs,
           longestStallMs,
           encryption,
-          mesh,
+          admission,
           discovery,
           connectionLimit,
           sparse,

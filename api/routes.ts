@@ -147,6 +147,11 @@ export const routes = {
     request: v.object({ targets: listOf(word) }),
     answer: done,
   },
+  "POST /v1/found": {
+    summary: "Found a mesh with a password now, without the hosts that are missing",
+    answer: v.object({ founded: about(v.boolean(), "False: the mesh was founded already.") }),
+    errors: ["NOT_A_MEMBER"],
+  },
   "GET /v1/members": {
     summary: "List the members of the mesh and open invitations",
     answer: MembersView,
@@ -155,7 +160,7 @@ export const routes = {
     summary: "Invite a host",
     request: InviteRequest,
     answer: InvitedView,
-    errors: ["NOT_AN_ADMIN", "MESH_WITHOUT_ADMINS", "ADMIN_FULL", "NETWORK_UNKNOWN"],
+    errors: ["NOT_AN_ADMIN", "MESH_HAS_PASSWORD", "ADMIN_FULL", "NETWORK_UNKNOWN"],
   },
   "DELETE /v1/members/invitations/{id}": {
     summary: "Cancel an invitation",
@@ -185,18 +190,18 @@ export const routes = {
     summary: "Make this host an admin, with the recovery phrase",
     request: RecoverRequest,
     answer: done,
-    errors: ["RECOVERY_PHRASE_WRONG", "MESH_WITHOUT_ADMINS", "PEER_UNKNOWN"],
+    errors: ["RECOVERY_PHRASE_WRONG", "PEER_UNKNOWN"],
   },
   "POST /v1/members/recovery-key": {
     summary: "Replace the recovery key, and make this host the only admin. The new phrase is in the state directory",
     answer: RecoveryKey,
-    errors: ["MESH_WITHOUT_ADMINS"],
+    errors: ["MESH_HAS_PASSWORD", "NOT_A_MEMBER"],
   },
   "PUT /v1/members/recovery-key": {
     summary: "Accept the recovery key that another host made. Takes up to 30 seconds",
     request: RecoveryKey,
     answer: done,
-    errors: ["MESH_WITHOUT_ADMINS", "RECOVERY_KEY_UNKNOWN"],
+    errors: ["MESH_HAS_PASSWORD", "RECOVERY_KEY_UNKNOWN"],
   },
   "DELETE /v1/peers/{peer}": {
     summary: "Take over the addresses of a host that is gone",

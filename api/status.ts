@@ -30,7 +30,7 @@ export const RouterView = v.object({
   roundTripMs: about(v.number(), "An estimate of the time for an answer from the slowest host. Add it to time limits."),
   longestStallMs: about(v.number(), "The longest time within the last ten minutes in which the router did not run."),
   encryption: v.boolean(),
-  mesh: MembersView.entries.mesh,
+  admission: MembersView.entries.admission,
   discovery: v.boolean(),
   connectionLimit: about(integer, "The maximum number of control connections; 0: no limit."),
   sparse: about(v.boolean(), "The mesh has more hosts than the limit, so not every host is connected to every other."),
@@ -46,7 +46,7 @@ export const RouterView = v.object({
     v.nullable(v.string()),
     "Why this router allocates and publishes nothing: another one has the same identity.",
   ),
-  excluded: about(v.nullable(v.string()), "Why a closed mesh does not accept this host, and what to do."),
+  excluded: about(v.nullable(v.string()), "Why the mesh does not accept this host, and what to do."),
   warnings: about(v.array(v.string()), "Problems that an operator should look at, a sentence each."),
 });
 
@@ -171,6 +171,7 @@ export type IpamView = Json<typeof IpamView>;
 export const IpamView = v.object({
   state: v.picklist(["idle", "awaiting-consensus", "confirming", "ready", "quarantined", "unconfirmed", "left"]),
   detail: about(v.string(), "The state in a sentence, and what to do."),
+  missing: about(v.array(v.string()), "The hosts that must answer before the mesh is founded; at most 16."),
   range: v.nullable(v.string()),
   mode: about(
     v.nullable(v.picklist(["bridged", "routed"])),

@@ -2,4 +2,4 @@
 
 /** For the host with the copied disk. */
 export const newIdentityRemedy =
-  "`weave join --identity new TOKEN` (TOKEN: from `weave invite`; in a mesh without admins: `weave launch --identity new HOST`)";
+  "`weave join --identity new TOKEN` (TOKEN: from `weave invite`; with a password or --open: `weave launch --identity new HOST`)";

@@ -146,7 +146,6 @@ export interface MeshContext extends SharingDeps {
 
   /** O(hosts). */
   readonly members: () => MembersStatus;
-  /** True for all hosts of a mesh without admins. */
   readonly isAdmin: (host: PeerKey) => boolean;
   /** Whether the host is a member that may use the network with this number. */
   readonly mayUseNetwork: (host: PeerKey, network: number) => boolean;

@@ -12,7 +12,7 @@ import type { GrantedNetwork } from "../mesh/members/terms.ts";
 interface Declaration<Name, Value> {
   /**
    * The pattern of the names: `KEY` stands for a host's key, and a last part `NUMBER` or `NAME` for digits or any text. Only the host
-   * itself writes a name that begins with `KEY`. In a closed mesh only admins write the others.
+   * itself writes a name that begins with `KEY`. Only admins write the others.
    */
   readonly name: Name;
   readonly schema: v.GenericSchema<unknown, Value>;

@@ -290,10 +290,9 @@ test("a dismissed admin's policy gives way to the one that it replaced", () => {
   expect(host.shown()).toEqual({ [policy]: "1" });
 });
 
-test("in a closed mesh members write their own names, and admins those without an owner", () => {
+test("members write their own names, and admins those without an owner", () => {
   const [admin, member, stranger] = [first!.key, second!.key, third!.key];
   const authors = authorsOf({
-    isClosed: () => true,
     isMember: (peer) => peer !== stranger,
     isAdmin: (peer) => peer === admin,
   });

@@ -300,21 +300,22 @@ const full: Refusal = {
 };
 
 /**
- * The authors of a closed mesh: a member writes the names that begin with its key, and an admin all that belong to no host,
+ * The authors of a mesh: a member writes the names that begin with its key, and an admin all that belong to no host,
  * such as policies.
  */
-export function authorsOf(members: {
-  isClosed(): boolean;
-  isMember(peer: PeerKey): boolean;
-  isAdmin(peer: PeerKey): boolean;
-}): Authors {
+export function authorsOf(members: { isMember(peer: PeerKey): boolean; isAdmin(peer: PeerKey): boolean }): Authors {
   return {
-    isAdmin: (author) => members.isClosed() && members.isAdmin(author),
+    isAdmin: (author) => members.isAdmin(author),
     mayWrite(author, name) {
       const owner = ownerOf(name);
       return owner === undefined ? members.isAdmin(author) : owner === author && members.isMember(author);
     },
   };
+}
+
+/** Whether only admins may write this name. */
+export function needsAdmin(name: string): boolean {
+  return ownerOf(name) === undefined;
 }
 
 /** The host that alone may write this name. */

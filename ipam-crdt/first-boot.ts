@@ -64,6 +64,10 @@ export class FirstBoot {
     return init.kind === "found" ? proposeGenesis(this.#crypto, this.#random, range, [identity.key], mode) : undefined;
   }
 
+  alone(range: IpamOptions["range"]): Genesis {
+    return proposeGenesis(this.#crypto, this.#random, range, [this.#options.identity.key], this.#options.mode);
+  }
+
   get isObserver(): boolean {
     return this.#options.init.kind === "observer" || this.#authority.isClosed();
   }

@@ -73,6 +73,8 @@ export type IpamInput =
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey>; readonly names: ReadonlyMap<PeerKey, string> }
   /** The dependency `authority` answers differently now. */
   | { readonly kind: "members-changed" }
+  /** This host, an admin, makes the first ring. Ignored if it has one. */
+  | { readonly kind: "found"; readonly range: Cidr }
   /** This host, an admin of a closed mesh, takes the addresses of these ejected hosts. Repeats do no harm. */
   | { readonly kind: "take-over"; readonly peers: readonly PeerKey[] }
   /** A twin of this identity lives: nothing is given, donated, voted for or written any more. */

@@ -7,7 +7,7 @@
  * one order: writes to disk first, then answers and messages (outbox.ts). Nothing is signed or given before the store
  * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
  */
-import { formatCidr, subnetOf } from "../base/address.ts";
+import { type Cidr, formatCidr, subnetOf } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState, Machine } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
@@ -159,6 +159,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         this.#replica.reviewAuthors();
         this.#ringAdmin.membersChanged();
         break;
+      case "found":
+        this.#found(input.range);
+        break;
       case "take-over":
         this.#ringAdmin.take(input.peers);
         break;
@@ -217,6 +220,15 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         ...this.#gracefulLeave.pending().map((request) => ({ request, kind: "leave" as const })),
       ],
     });
+  }
+
+  hasRing(): boolean {
+    return this.#replica.ring !== undefined;
+  }
+
+  /** Whether a request waits that needs a ring. */
+  needsRing(): boolean {
+    return this.#isNeeded();
   }
 
   /** Peers that own or dispute addresses. */
@@ -287,6 +299,12 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (genesis.mode === "routed" && !isAsked) return false;
     this.#becomePrimed(genesis);
     return true;
+  }
+
+  #found(range: Cidr): void {
+    if (!this.#mayBoot || !this.#replica.authority.isAdmin(this.#self)) return;
+    this.#becomePrimed(this.#firstBoot.alone(range));
+    this.#outbox.announceRing();
   }
 
   #becomePrimed(genesis: Genesis): void {

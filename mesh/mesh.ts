@@ -95,10 +95,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   /** Whether `status().refusedAs` is set, without the cost of a status. */
-  get wasRefused(): boolean {
-    return this.#failures.refusedAs !== undefined;
-  }
-
   /** A neighbour's clock minus ours; undefined: unknown. */
   clockAheadMs(peer: PeerKey): number | undefined {
     return this.#neighbours.active.get(peer)?.clockAheadMs;

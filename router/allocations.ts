@@ -28,8 +28,7 @@ export function requestOf(
     const timer = setInterval(() => {
       const status = drive.status();
       if (status.ipam.range !== undefined) clearInterval(timer);
-      // With a quorum of one the host creates the ring alone.
-      const refusal = (status.ipam.consensus?.quorum ?? 2) > 1 ? joinRefusalOf(status) : undefined;
+      const refusal = joinRefusalOf(status);
       if (refusal !== undefined) refused.abort(apiError("NOT_A_MEMBER", refusal));
     }, checkEveryMs);
     try {

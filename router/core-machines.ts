@@ -10,6 +10,7 @@ import { gossipDefaults } from "../gossip/gossip-types.ts";
 import { authorsOf, type Confinement, SharedValues } from "../gossip/shared-values.ts";
 import { Survey } from "../gossip/survey/survey.ts";
 import { Ipam } from "../ipam-crdt/ipam.ts";
+import { Founding } from "../mesh/members/founding.ts";
 import { Members } from "../mesh/members/members.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
@@ -19,6 +20,7 @@ export interface Machines {
   readonly self: PeerKey;
   readonly idOf: (peer: PeerKey) => HostId;
   readonly members: Members;
+  readonly founding: Founding;
   readonly mesh: Mesh;
   readonly gossip: Gossip;
   readonly ipam: Ipam;
@@ -28,18 +30,17 @@ export interface Machines {
 }
 
 export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
-  const { crypto, random, durable, secrets, records } = deps;
+  const { crypto, random, durable, records } = deps;
   const { name, bootNonce, port, targets, discovery, connectionLimit, restartWindowMs } = options;
   const identity = identityOf(crypto, options.identitySeed);
-  const open = options.membership === undefined && secrets().length === 0;
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
-  const members = new Members({ crypto, durable, clockAheadMs }, { identity, name, open, ...options.membership });
+  const members = new Members({ crypto, durable, clockAheadMs }, { identity, name, ...options.membership });
   const mesh = new Mesh(
     {
       crypto,
       random,
       durable,
-      secrets: () => (members.isClosed() ? members.secrets() : secrets()),
+      secrets: () => members.secrets(),
       records,
       members,
     },
@@ -78,7 +79,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     { crypto, random, isMember: (peer) => members.isMember(peer) },
     {
       identity,
-      encrypted: !open,
+      encrypted: !suites.includes("none"),
       suites,
       overlayMtu,
       relayKbits,
@@ -107,10 +108,29 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
         ["values", values.channelState],
       ]),
     },
-    { identity, unicastChannels: ["admission", "check", "ipam", "session", "survey"], limits: gossipDefaults },
+    {
+      identity,
+      unicastChannels: ["admission", "check", "founding", "ipam", "session", "survey"],
+      limits: gossipDefaults,
+    },
   );
   const idOf = (peer: PeerKey) => hostIdOf(crypto, keyBytes(peer));
-  return { self: identity.key, idOf, members, mesh, gossip, ipam, values, survey, datapath };
+  const founding = new Founding(
+    {
+      crypto,
+      members: () => members.members().map(({ peer, name }) => ({ key: peer, id: idOf(peer), name })),
+      targets: () => Array.from(mesh.targets(), ([target, peer]) => [target, !!peer && members.wasMember(peer)]),
+      hasRing: () => ipam.hasRing(),
+      needsRing: () => ipam.needsRing(),
+    },
+    {
+      self: identity.key,
+      hasPassword: options.membership.password !== undefined,
+      range: options.range,
+      rangeExplicit: options.rangeExplicit,
+    },
+  );
+  return { self: identity.key, idOf, members, founding, mesh, gossip, ipam, values, survey, datapath };
 }
 
 /** One function for each list of networks, because the shared values remember their verdicts by it. */

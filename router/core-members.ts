@@ -39,8 +39,7 @@ export function replyIfExcluded(
   { self, members, mesh }: Machines,
   { kind }: Pick<RouterRequest, "kind">,
 ): IpamReply | undefined {
-  const mayBeExcluded = members.isClosed() ? !members.isMember(self) : mesh.wasRefused;
-  if (!mayBeExcluded || !["allocate", "claim", "prime", "leave"].includes(kind)) return undefined;
+  if (members.isMember(self) || !["allocate", "claim", "prime", "leave"].includes(kind)) return undefined;
   const message = exclusionOf({ members: members.status(), mesh: mesh.status() });
   if (message === undefined) return undefined;
   // No member would accept its addresses: an admin takes them.

@@ -5,6 +5,7 @@ import type { GossipInput, GossipOutput } from "../gossip/gossip-types.ts";
 import type { SharedValuesInput } from "../gossip/shared-values.ts";
 import type { SurveyInput } from "../gossip/survey/survey-types.ts";
 import type { IpamInput, IpamReply } from "../ipam-crdt/ipam-types.ts";
+import type { FoundingInput } from "../mesh/members/founding.ts";
 import type { MembersInput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { MeshInput } from "../mesh/mesh-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "./core-types.ts";
@@ -14,6 +15,7 @@ export type InnerMessage =
   | { readonly to: "gossip"; readonly input: GossipInput }
   | { readonly to: "ipam"; readonly input: IpamInput }
   | { readonly to: "members"; readonly input: MembersInput }
+  | { readonly to: "founding"; readonly input: FoundingInput }
   | { readonly to: "values"; readonly input: SharedValuesInput; readonly request?: number }
   | { readonly to: "survey"; readonly input: SurveyInput }
   | { readonly to: "datapath"; readonly input: DatapathInput }
@@ -31,7 +33,7 @@ const replies = {
 
 /** Undefined: address management or the shared values reply. `fenced`: a twin of this host was seen. */
 export function replyAtOnce(body: RouterRequest, fenced: boolean): IpamReply | undefined {
-  if (fenced && ["allocate", "claim", "share"].includes(body.kind)) return replies.fenced;
+  if (fenced && ["allocate", "claim", "share", "found"].includes(body.kind)) return replies.fenced;
   // The twin owns the same addresses: this host cannot hand them over.
   if (fenced && body.kind === "leave") return replies.done;
   return isDoneAtOnce(body) ? replies.done : undefined;
@@ -107,6 +109,8 @@ export function deliveryOf({
       return [{ to: "values", input: { kind: "merge", payload } }];
     case "admission unicast":
       return [{ to: "members", input: { kind: "unicast", source, payload } }];
+    case "founding unicast":
+      return [{ to: "founding", input: { kind: "unicast", source, payload } }];
     case "ipam unicast":
       return [{ to: "ipam", input: { kind: "unicast", source, payload } }];
     case "survey unicast":

@@ -23,8 +23,6 @@ export interface RouterDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** See `MeshDeps`. The mesh is encrypted if there are any at launch. */
-  readonly secrets: MeshDeps["secrets"];
   /** See `MeshDeps`. */
   readonly records?: MeshDeps["records"];
   /** See `SharedValuesDeps`. */
@@ -46,8 +44,8 @@ export interface RouterOptions {
   readonly overlayMtu: number | undefined;
   /** Limit for relayed unicast, in kilobits a second; 0: no relaying; undefined: no limit. */
   readonly relayKbits?: number | undefined;
-  /** How a host without a mesh gets into a closed one. Present: the mesh is encrypted. */
-  readonly membership?: Pick<MembersOptions, "found" | "join" | "unixMs"> | undefined;
+  /** The host's way into a mesh. It may be empty for a host that is a member already. */
+  readonly membership: Pick<MembersOptions, "found" | "join" | "password" | "unixMs">;
   /** TCP and UDP port. */
   readonly port: number;
   readonly targets: readonly string[];
@@ -74,6 +72,8 @@ export type RouterRequest =
   | IpamRequest
   | MembersRequest
   | { readonly kind: "connect"; readonly targets: readonly string[]; readonly replace: boolean }
+  /** In a mesh with a password: founds it now, without the hosts that are missing. */
+  | { readonly kind: "found" }
   | { readonly kind: "forget"; readonly targets: readonly string[] }
   /** Replies when it is durable. */
   | Extract<SharedValuesInput, { readonly kind: "share" }>

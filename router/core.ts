@@ -17,10 +17,11 @@ import { type Millis, never } from "../base/time.ts";
 import type { DatapathOutput } from "../datapath/datapath-types.ts";
 import { type Approval, approvalsIn, routeApprovals } from "../features/subnet-routes/approval.ts";
 import type { GossipOutput } from "../gossip/gossip-types.ts";
-import type { SharedValuesOutput, SharedValuesView } from "../gossip/shared-values.ts";
+import { needsAdmin, type SharedValuesOutput, type SharedValuesView } from "../gossip/shared-values.ts";
 import type { SurveyOutput, SurveyStatus } from "../gossip/survey/survey-types.ts";
 import { type AddressUsers, withinTerms } from "../ipam-crdt/address-users.ts";
 import type { IpamOutput, IpamReply, IpamRequest, Ownership } from "../ipam-crdt/ipam-types.ts";
+import type { FoundingOutput } from "../mesh/members/founding.ts";
 import type { MembersOutput } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { MeshOutput, TopologyView } from "../mesh/mesh-types.ts";
@@ -44,7 +45,6 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   topology(): RouterStatus["topology"];
   peerAddresses(): readonly string[];
   targets(): ReadonlyMap<string, PeerKey | undefined>;
-  /** True for all hosts of a mesh without admins. */
   isAdmin(peer: PeerKey): boolean;
   /** The values that hosts share with the whole mesh. */
   readonly values: SharedValuesView;
@@ -54,10 +54,9 @@ export interface RouterCore extends Machine<RouterInput, RouterOutput, RouterSta
   addressUsers(): AddressUsers | undefined;
   /** Other hosts' descriptions of themselves. */
   survey(): SurveyStatus;
-  /** Always true in a mesh without admins. */
   isMember(host: PeerKey): boolean;
   /**
-   * Whether the host is a member that may use the network of this number; always true in a mesh without admins. Cheap. After an
+   * Whether the host is a member that may use the network of this number. Cheap. After an
    * answer changed, the step has the output `members-changed`.
    */
   mayUseNetwork(host: PeerKey, network: number): boolean;
@@ -100,7 +99,7 @@ class Core implements RouterCore {
   #steps = 0;
   #innerMost = 0;
   /** Caches each machine's wakeAt(). Only a step of that machine changes it. */
-  readonly #wakeAts = { members: 0, mesh: 0, gossip: 0, ipam: 0, survey: 0, datapath: 0 };
+  readonly #wakeAts = { members: 0, founding: 0, mesh: 0, gossip: 0, ipam: 0, survey: 0, datapath: 0 };
 
   constructor(machines: Machines) {
     this.#machines = machines;
@@ -120,17 +119,18 @@ class Core implements RouterCore {
 
   wakeAt(): Millis {
     if (!this.#started) return 0;
-    const { members, mesh, gossip, ipam, survey, datapath } = this.#wakeAts;
+    const { members, founding, mesh, gossip, ipam, survey, datapath } = this.#wakeAts;
     const overlayAt = this.#overlayDue ? this.#overlayPacing.notBefore : never;
     const ownershipAt = this.#ownershipDue ? this.#ownershipPacing.notBefore : never;
-    return Math.min(members, mesh, gossip, ipam, survey, datapath, overlayAt, ownershipAt);
+    return Math.min(members, founding, mesh, gossip, ipam, survey, datapath, overlayAt, ownershipAt);
   }
 
   status(): RouterStatus {
-    const { members, mesh, gossip, ipam, datapath, values } = this.#machines;
+    const { members, founding, mesh, gossip, ipam, datapath, values } = this.#machines;
     return {
       topology: this.#view,
       members: members.status(),
+      founding: founding.status(),
       mesh: mesh.status(),
       gossip: gossip.status(),
       ipam: ipam.status(),
@@ -211,11 +211,12 @@ class Core implements RouterCore {
 
   #wake(now: Millis, all: boolean): void {
     const wake = { kind: "wake" } as const;
-    const { members, mesh, gossip, ipam, survey, datapath } = this.#wakeAts;
+    const { members, founding, mesh, gossip, ipam, survey, datapath } = this.#wakeAts;
     if (all || members <= now) this.#post({ to: "members", input: wake });
     if (all || mesh <= now) this.#post({ to: "mesh", input: wake });
     if (all || gossip <= now) this.#post({ to: "gossip", input: wake });
     if (all || ipam <= now) this.#post({ to: "ipam", input: wake });
+    if (all || founding <= now) this.#post({ to: "founding", input: wake });
     if (all || survey <= now) this.#post({ to: "survey", input: wake });
     if (all || datapath <= now) this.#post({ to: "datapath", input: wake });
   }
@@ -241,8 +242,13 @@ class Core implements RouterCore {
     if (reply) {
       if (reply.ok && isDoneAtOnce(body)) this.#post({ to: "mesh", input: body });
       this.#reply(request, reply);
-    } else if (body.kind === "share") this.#post({ to: "values", input: body, request });
-    else this.#post({ to: "ipam", input: { kind: "request", request, body: body as IpamRequest } });
+    } else if (body.kind === "found") {
+      this.#post({ to: "founding", input: body });
+      this.#reply(request, { ok: true, done: true });
+    } else if (body.kind === "share") {
+      if (needsAdmin(body.name)) this.#post({ to: "members", input: { kind: "admin-needed" } });
+      this.#post({ to: "values", input: body, request });
+    } else this.#post({ to: "ipam", input: { kind: "request", request, body: body as IpamRequest } });
   }
 
   #reply(request: number, reply: IpamReply): void {
@@ -251,7 +257,7 @@ class Core implements RouterCore {
 
   #workOff(now: Millis, outputs: RouterOutput[]): void {
     if (this.#inner.length === 0) return;
-    const { members, mesh, gossip, ipam, values, survey, datapath } = this.#machines;
+    const { members, founding, mesh, gossip, ipam, values, survey, datapath } = this.#machines;
     const stepped = new Set<InnerMessage["to"]>();
     for (let done = 0; done < this.#inner.length; done++) {
       assert(done < innerMessagesMax, "a step ends");
@@ -260,6 +266,9 @@ class Core implements RouterCore {
       switch (message.to) {
         case "members":
           for (const output of members.step(now, message.input)) this.#fromMembers(output, outputs);
+          break;
+        case "founding":
+          for (const output of founding.step(now, message.input)) this.#fromFounding(output);
           break;
         case "mesh":
           for (const output of mesh.step(now, message.input)) this.#fromMesh(output, outputs);
@@ -284,6 +293,7 @@ class Core implements RouterCore {
       }
     }
     if (stepped.has("members")) this.#wakeAts.members = members.wakeAt();
+    if (stepped.has("founding")) this.#wakeAts.founding = founding.wakeAt();
     if (stepped.has("mesh")) this.#wakeAts.mesh = mesh.wakeAt();
     if (stepped.has("gossip")) this.#wakeAts.gossip = gossip.wakeAt();
     if (stepped.has("ipam")) this.#wakeAts.ipam = ipam.wakeAt();
@@ -319,6 +329,11 @@ class Core implements RouterCore {
       case "event":
         outputs.push(output);
     }
+  }
+
+  #fromFounding(output: FoundingOutput): void {
+    if (output.kind === "unicast") this.#unicast("founding", output);
+    else this.#inner.push({ to: "members", input: { kind: "admin-needed" } }, { to: "ipam", input: output });
   }
 
   #fromMesh(output: MeshOutput, outputs: RouterOutput[]): void {
@@ -379,7 +394,7 @@ class Core implements RouterCore {
         this.#post({ to: "mesh", input: output });
         return;
       case "deliver":
-        // In a closed mesh only members are heard. Shared records are signed, and their sets check the authors.
+        // Only members are heard. Shared records are signed, and their sets check the authors.
         if (output.mode === "unicast" && !this.#machines.members.isMember(output.source)) return;
         for (const message of deliveryOf(output)) this.#post(message);
         return;
@@ -492,6 +507,7 @@ class Core implements RouterCore {
     if (!this.#peers || !samePeers(peers, this.#peers)) {
       this.#peers = peers;
       this.#post({ to: "members", input: peers });
+      this.#post({ to: "founding", input: peers });
       this.#post({ to: "ipam", input: peers });
       this.#post({ to: "survey", input: peers });
       this.#post({ to: "outside", output: { kind: "present-changed" } });

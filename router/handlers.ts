@@ -1,6 +1,7 @@
 /** The handlers for the router itself: status, diagnosis, peers and members. Features have their own. */
 
 import { cpus, release, totalmem } from "node:os";
+import { apiError } from "../api/error.ts";
 import type { Handlers } from "../api/routes.ts";
 import type { FloodFilterView, StatusView } from "../api/status.ts";
 import { version } from "../api/version.ts";
@@ -140,6 +141,14 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
         throw new WeaveError(error.code, `${lastHeard(await status(), peer)}${error.message}`, error.facts, error);
       }
     },
+    "POST /v1/found": async () => {
+      const { founding, ipam } = drive.status();
+      if (!founding && !ipam.range)
+        throw apiError("NOT_A_MEMBER", "this host waits to join the mesh of its token. weave status shows why");
+      await drive.request({ kind: "found" });
+      await drive.request({ kind: "prime" });
+      return { founded: founding !== undefined };
+    },
     "POST /v1/stop": () => ends.stop().then(() => done),
     "POST /v1/leave": ({ force }) => ends.leave(force).then(() => done),
 
@@ -164,7 +173,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       crypto: context.crypto,
       random: context.random,
       self: context.self,
-      hasPassword: config.password !== undefined,
+      hasRing: () => context.ipam().range !== undefined,
       status: context.members,
       request: drive.request.bind(drive),
       known: () => Array.from(knownHosts(drive.status()), ([peer, { name }]) => ({ peer, name })),

@@ -41,7 +41,6 @@ import {
   firstBootIgnored,
   rangeOverlapFeature,
 } from "./config/first-boot-options.ts";
-import { MeshPasswords } from "./config/mesh-passwords.ts";
 import { createRouterCore } from "./core.ts";
 import { type Drive, drive, type RememberedInput, transportKinds } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
@@ -98,13 +97,11 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const devices = await underlayDevices(targets);
   const mtu = overlayMtuFor(config.mtu, devices);
   const fastPath = fastPathOf(config, mtu);
-  const passwords = new MeshPasswords(config, (event) => log.event(performance.now(), event));
   const core = createRouterCore(
     {
       crypto: realCrypto,
       random: systemRandom,
       durable: store,
-      secrets: () => passwords.secrets(),
       validateValue,
       isWithinNetworks,
     },
@@ -237,7 +234,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     underlayOf({ targets, peers: () => core.peerAddresses(), changed: path.useUnderlay }),
     ...(portMapping ? [portMapping] : []),
     addresses,
-    passwords,
     disk,
     new TokenFile({ config, paths, isMember: () => core.isMember(key), request, report }),
     ...(kube ? [kube.kubernetesFeature(config, driver, servers, { kernel, event: report })] : []),

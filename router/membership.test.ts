@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { PeerKey } from "../base/host-id.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
+import { genesisKey } from "../ipam-crdt/replica.ts";
 import { ClosedMesh } from "../mesh/members/closed-mesh.ts";
 import { readConfig } from "./config/config.ts";
 import { membershipOf } from "./membership.ts";
@@ -31,12 +32,31 @@ test("after new recovery phrases a host starts with its old token, and refuses t
   expect(() => launch("d")).toThrow("another mesh than the token's");
 });
 
-test("a password goes neither with a token nor with a closed mesh", () => {
-  const config = readConfig({ arguments: [], environment: { WEAVE_PASSWORD: "a long password" }, file: "/dev/null" });
+test("a password goes neither with a token nor with a mesh that has invitations", () => {
+  const config = readConfig({
+    arguments: [],
+    environment: { WEAVE_PASSWORD: "a password that is long enough" },
+    file: "/dev/null",
+  });
   const stored = new Map<string, Uint8Array>();
   const store = { get: (key: string) => stored.get(key), keys: () => [...stored.keys()] };
   const join = { recoveryKey: "a".repeat(64) as PeerKey, secret: new Uint8Array(16), addresses: [] };
   expect(() => membershipOf({ ...config, join }, store)).toThrow("either a password or tokens");
   stored.set("members/recovery-key", Buffer.from(join.recoveryKey));
   expect(() => membershipOf(config, store)).toThrow("without a password");
+});
+
+test("a password can be corrected until the host has a ring, and is then needed at each launch", () => {
+  const launch = (password?: string) =>
+    membershipOf(readConfig({ arguments: [], environment: { WEAVE_PASSWORD: password }, file: "/dev/null" }), store);
+  const stored = new Map<string, Uint8Array>();
+  const store = { get: (key: string) => stored.get(key), keys: () => [...stored.keys()] };
+  const [first, second] = ["a".repeat(22), "b".repeat(22)];
+  const key = Buffer.from(launch(first).password?.key ?? "");
+  stored.set("members/recovery-key", key).set("members/password-key", key);
+  expect(launch(second).password).toBeDefined();
+  stored.set(genesisKey, new Uint8Array(1));
+  expect(launch(first).password).toBeDefined();
+  for (const other of [second, undefined]) expect(() => launch(other)).toThrow("the same password as before");
+  expect(() => launch("a".repeat(21))).toThrow(/fewer than 22 characters.*urandom/);
 });

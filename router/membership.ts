@@ -1,46 +1,39 @@
-/** How this launch gets the host into a mesh: by its stored state, an invitation, a password, or by a new closed mesh. */
+/** How this launch gets the host into a mesh: by its stored state, an invitation, a password, or by a new mesh. */
 import { apiError } from "../api/error.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
-import { realCrypto, systemRandom } from "../crypto/primitives.ts";
+import type { Identity } from "../crypto/identity.ts";
+import { realCrypto, stretchPassword, systemRandom } from "../crypto/primitives.ts";
 import { genesisKey } from "../ipam-crdt/replica.ts";
 import { closedMeshOf, wasReplaced } from "../mesh/members/closed-mesh.ts";
-import { awaitsAdmission } from "../mesh/members/members.ts";
-import type { MembersOptions } from "../mesh/members/members-types.ts";
+import { awaitsAdmission, hasPasswordKey } from "../mesh/members/members.ts";
+import { openKeyOf, passwordKeyOf } from "../mesh/members/password.ts";
 import { newRecoveryPhrase } from "../mesh/members/recovery-phrase.ts";
 import type { RouterConfig } from "./config/config.ts";
+import type { RouterOptions } from "./core-types.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 
-/** @throws CONFIG_INVALID if the options give no way to found or join a mesh */
-export function membershipOf(
-  { open, password, join, joinSetting, targets, stateDirectory }: RouterConfig,
-  store: DurableState,
-): Pick<MembersOptions, "found" | "join" | "unixMs"> | undefined {
-  const recoveryKey = closedMeshOf(store);
-  if (recoveryKey !== undefined) {
-    if (open || password !== undefined)
-      throw invalid(
-        `this host is in a closed mesh. Launch it without ${open ? "--open" : "a password"}, or leave the mesh with \`weave reset\``,
-      );
-    // The token with which the host joined may stay in its launch options, also after the recovery key was replaced.
-    if (join && join.recoveryKey !== recoveryKey && wasReplaced(store, join.recoveryKey)) return {};
-    const hasJoined = !awaitsAdmission(store) || store.get(genesisKey) !== undefined;
-    if (join && join.recoveryKey !== recoveryKey && hasJoined)
-      throw invalid("this host is in another mesh than the token's. Leave it with `weave reset` first");
-    return { join };
+/** @throws CONFIG_INVALID if the options give no way to found or join a mesh, or name another mesh than the stored one */
+export function membershipOf(config: RouterConfig, store: DurableState): RouterOptions["membership"] {
+  const { join, joinSetting, targets, stateDirectory } = config;
+  const password = passwordKeyIn(config);
+  if (password && join)
+    throw invalid("a mesh has either a password or tokens. Remove --join, or the password or --open");
+  const [stored, wanted] = [closedMeshOf(store), password?.key ?? join?.recoveryKey];
+  if (wanted !== undefined) {
+    // The token or password with which the host joined may stay in its options after the recovery key was replaced.
+    if (wasReplaced(store, wanted) && wanted !== stored) return {};
+    if (stored !== undefined && stored !== wanted && hasJoined(store)) throw otherMesh(stored, store, !join);
+    return password ? { password, unixMs: Date.now() } : { join };
   }
-  if (joinSetting && !join && store.get(genesisKey) === undefined)
+  if (stored !== undefined) {
+    if (hasPasswordKey(store)) throw otherMesh(stored, store, true);
+    return {};
+  }
+  if (joinSetting)
     throw invalid(
       `${joinSetting.source}: the token file ${joinSetting.value} does not exist. Write a token from \`weave invite\` into it`,
     );
-  if (open) return undefined;
-  if (password !== undefined && join)
-    throw invalid("a mesh has either a password or tokens. Remove the password or --join");
-  if (password !== undefined) return {};
-  if (store.get(genesisKey) !== undefined)
-    throw invalid(
-      "this host is in a mesh that is not closed. Use --password-file or --open as before, or leave the mesh with `weave reset`",
-    );
-  if (join) return { join };
   if (targets.length > 0)
     throw invalid(
       `to join the mesh of ${targets[0]}, run \`weave invite\` there and \`weave join TOKEN\` here. If that mesh has a password, use --password-file; if it has no encryption, --open`,
@@ -48,6 +41,29 @@ export function membershipOf(
   const { phrase, recoveryKey: found } = newRecoveryPhrase(realCrypto, systemRandom);
   storeRecoveryPhrase(stateDirectory, phrase);
   return { found, unixMs: Date.now() };
+}
+
+function passwordKeyIn({ open, password }: RouterConfig): Identity | undefined {
+  if (open) return openKeyOf(realCrypto);
+  return password === undefined ? undefined : passwordKeyOf(realCrypto, stretchPassword(password));
+}
+
+/** Until then the user can correct a wrong token or password without a reset. */
+function hasJoined(store: DurableState): boolean {
+  return store.get(genesisKey) !== undefined || !(awaitsAdmission(store) || hasPasswordKey(store));
+}
+
+/** `isRelaunch`: the user probably wants the stored mesh, and not the one of a token. */
+function otherMesh(stored: PeerKey, store: DurableState, isRelaunch: boolean): Error {
+  if (!isRelaunch) return invalid("this host is in another mesh than the token's. Leave it with `weave reset` first");
+  const leave = "or leave the mesh with `weave reset --force`";
+  if (stored === openKeyOf(realCrypto).key)
+    return invalid(`this host is in an open mesh. Launch it with --open, ${leave}`);
+  return invalid(
+    hasPasswordKey(store)
+      ? `this host is in a mesh with a password. Launch it with --password-file and the same password as before, ${leave}`
+      : `this host is in a mesh with invitations. Launch it without --open and without a password, ${leave}`,
+  );
 }
 
 function invalid(message: string): Error {

@@ -27,7 +27,7 @@ function isStored(kind: string, content: unknown): boolean {
   const config = readConfig({ arguments: [], environment: {}, file: "/dev/null" });
   const durable = { get: () => undefined, keys: () => [] };
   const { members, values } = machinesOf(
-    { crypto, random: seededRandom(1), durable, secrets: () => [], isWithinNetworks },
+    { crypto, random: seededRandom(1), durable, isWithinNetworks },
     coreOptions(config, new Uint8Array(32), 1_400, { found, unixMs: 1_000 }),
   );
   const secret = new Uint8Array(16);

@@ -18,10 +18,10 @@ const firewallAdvice = [
   "If this network permits only HTTPS, see docs/https.md.",
 ];
 
-/** Whether the mesh has admins, and none has admitted this host. */
+/** Whether no admin has admitted this host. */
 export async function isOutsider({ router }: StatusView): Promise<boolean> {
-  const { mesh, members } = await new WeaveClient().call("GET /v1/members");
-  return mesh === "closed" && !members.some(({ id }) => id === router.id);
+  const { members } = await new WeaveClient().call("GET /v1/members");
+  return !members.some(({ id }) => id === router.id);
 }
 
 /** The router keeps trying afterwards, whatever the outcome. @throws NOT_A_MEMBER, LAUNCH_TIMEOUT */

@@ -1,21 +1,80 @@
-/** `weave connect`: changes the targets that the router keeps connecting to. */
+/** `weave connect` changes the targets that the router keeps connecting to; `weave found` stops waiting for them. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import { parseConfigFile } from "../api/config-file.ts";
 import { configFile } from "../api/launch-options.ts";
-import type { StatusView } from "../api/status.ts";
+import type { ConnectionView, StatusView } from "../api/status.ts";
 import { formatTarget, parseTarget } from "../base/dial-target.ts";
 import { WeaveError } from "../base/error.ts";
-import { print } from "./output.ts";
+import { failureText } from "./connection-troubles.ts";
+import { cliError } from "./error.ts";
+import { note, print } from "./output.ts";
 import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";
+
+const firstAttemptMs = 5_000;
+const pollMs = 100;
+const joinAdvice = `A host joins a mesh with invitations by a token:
+  on an admin of the mesh that stays:  weave invite
+  on each host of the other mesh:      weave reset --force, then weave join TOKEN`;
 
 export async function connect(
   peers: readonly string[],
   options: { readonly json?: boolean; readonly replace?: boolean; readonly remove?: boolean },
 ): Promise<void> {
   if (options.remove === true) return forget(peers, options);
+  const began = performance.now();
   const done = await new WeaveClient().call("POST /v1/connect", { targets: peers, replace: options.replace ?? false });
   if (options.replace === true) keepStoredPeers((peer) => peers.includes(peer));
+  await awaitFirstAttempts(peers, began);
   print({ json: options.json ?? false }, done, () => "");
+}
+
+/** `weave found`. */
+export async function found({ json = false }: { readonly json?: boolean }): Promise<void> {
+  print({ json }, await new WeaveClient().call("POST /v1/found"), ({ founded }) =>
+    founded ? "founded the mesh; the missing hosts join it when they connect" : "the mesh is founded already",
+  );
+}
+
+/**
+ * A host that does not answer may be launched later, so only a refusal that needs the user is an error. `began`: `performance.now()`
+ * before the router got the targets.
+ * @throws CONNECT_REFUSED
+ */
+async function awaitFirstAttempts(targets: readonly string[], began: number): Promise<void> {
+  const client = new WeaveClient();
+  for (let hasNoted = false; ; await sleep(pollMs)) {
+    const status = await client.call("GET /v1/status");
+    const waitedMs = performance.now() - began;
+    const open = status.targets.filter(
+      ({ target, state }) => targets.includes(target) && !["established", "connected otherwise"].includes(state),
+    );
+    const rows = open.map(({ target }) => status.connections.find(({ remote }) => remote === target));
+    const ended = rows.filter(
+      (row): row is ConnectionView => (row?.reasonAgeMs ?? Number.POSITIVE_INFINITY) <= waitedMs,
+    );
+    if (ended.length === open.length || waitedMs > firstAttemptMs + 4 * status.router.roundTripMs) {
+      const refused = ended.filter(({ state, reasonCode }) => state === "failed" && reasonCode !== "self");
+      if (refused.length > 0) throw refusal(refused, status);
+      const silent = open.filter((_, at) => rows[at]?.state !== "not-needed" && rows[at]?.reasonCode !== "self");
+      for (const { target } of silent) note(`weave: ${target} is not connected yet; the router keeps trying`);
+      return;
+    }
+    if (waitedMs > 1_000 && !hasNoted) note(`weave: connecting to ${open.map(({ target }) => target).join(", ")}`);
+    hasNoted = waitedMs > 1_000;
+  }
+}
+
+function refusal(refused: readonly ConnectionView[], { router, ipam }: StatusView): WeaveError {
+  const remotes = refused.map(({ remote }) => remote).join(" ");
+  const isOtherKey = refused.some(({ reasonCode }) => reasonCode === "wrong-password");
+  const lines = [
+    ...refused.map((one) => failureText({ ...one, reasonAgeMs: null })),
+    ...(isOtherKey && router.admission === "invitation" ? [joinAdvice] : []),
+    ...ipam.otherMeshes.map(({ advice }) => `To make one mesh of the two: ${advice}`),
+    `The router keeps trying until you run: weave connect --remove ${remotes}`,
+  ];
+  return cliError("CONNECT_REFUSED", lines.join("\n"), { targets: remotes });
 }
 
 async function forget(peers: readonly string[], options: { readonly json?: boolean }): Promise<void> {

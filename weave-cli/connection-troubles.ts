@@ -8,22 +8,11 @@ import { duration } from "./render.ts";
 /** One for each host that the router cannot connect to, or refused. */
 export function failingConnections(status: StatusView): readonly ConnectionView[] {
   const failing = status.connections.filter(
-    (one) =>
-      one.state === "failed" || (one.state === "retrying" && !isRemoved(one, status) && !isBeyondTunnel(one, status)),
+    (one) => one.state === "failed" || (one.state === "retrying" && !isBeyondTunnel(one, status)),
   );
   // Prefer a failure that needs the user to a timeout at another address of the same host.
   const byHost = Map.groupBy(failing, ({ id, remote }) => id ?? remote);
   return [...byHost.values()].flatMap((rows) => rows.find(({ state }) => state === "failed") ?? rows.slice(0, 1));
-}
-
-/** After `weave host rm` the router dials the host until the topology has forgotten it. */
-function isRemoved(connection: ConnectionView, status: StatusView): boolean {
-  return (
-    status.router.mesh !== "closed" &&
-    !isReachable(connection, status) &&
-    !ownsAddresses(connection, status) &&
-    !isTarget(connection, status)
-  );
 }
 
 /** This host or the named one dials through a proxy or a front. Then missing UDP and missing direct connections are normal. */
@@ -70,20 +59,10 @@ export function agoText(ageMs: number): string {
 /** The command that stops the attempts to connect to a host that is permanently gone. */
 export function removalOf(connection: ConnectionView, status: StatusView): string {
   const host = hostArgument(connection, [...status.peers, ...status.ipam.owners, ...status.connections]);
-  if (host && status.router.mesh === "closed") return `weave host rm ${host} (on an admin)`;
-  if (host && (ownsAddresses(connection, status) || !isTarget(connection, status))) return `weave host rm ${host}`;
-  return `weave connect --remove ${connection.remote}`;
+  return host ? `weave host rm ${host} (on an admin)` : `weave connect --remove ${connection.remote}`;
 }
 
 /** The host is reachable through others, so it is running. */
 export function isReachable({ id }: ConnectionView, { peers }: StatusView): boolean {
   return peers.some((peer) => peer.id === id && peer.reachable);
-}
-
-function ownsAddresses({ id }: ConnectionView, { ipam }: StatusView): boolean {
-  return ipam.owners.some((owner) => owner.id === id);
-}
-
-function isTarget({ remote }: ConnectionView, { targets }: StatusView): boolean {
-  return targets.some(({ target }) => target === remote);
 }

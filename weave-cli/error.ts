@@ -14,6 +14,8 @@ export type CliErrorCode =
   | "LOG_UNREADABLE"
   /** The host has containers or is an admin, and `--force` is missing. Facts: containers, admin. */
   | "RESET_REFUSED"
+  /** A host refused the connection for a reason that only the user can remove. Facts: targets. */
+  | "CONNECT_REFUSED"
   /** Docker kept networks of weave. */
   | "RESET_INCOMPLETE"
   /** The command cannot install a file or restart the router, or the router is not ready. */

@@ -94,7 +94,7 @@ function addLife(lab: Command): void {
     .option("--underlay <FAMILY>", "address families between the hosts: both or ipv6", "both")
     .option("--nat <HOST=KIND,...>", natHelp)
     .option("--nat-timeout <SECONDS>", "how long a NAT keeps an unused mapping", "120")
-    .option("--open", "a mesh without encryption and members")
+    .option("--open", "launch the hosts with --open: no invitations, no encryption")
     .option("--flag <FLAG...>", "flags for weave launch, such as --flag=--mtu=1200")
     .action(async (options: UpOptions) => {
       const say = progress(options.json);

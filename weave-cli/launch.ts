@@ -133,7 +133,7 @@ function assertSecretsInPlace(flags: Flags, configuration: string): void {
 export function assertOneWayIn(flags: Flags, configuration: string): void {
   const rival = ["open", "password-file"].find((name) => flags.has(name));
   if (flags.has("join") && rival !== undefined)
-    throw invalidSetting(`--${rival}`, "a token is for an encrypted mesh with admins. Remove this flag");
+    throw invalidSetting(`--${rival}`, "a token is for a mesh with invitations. Remove this flag");
   if (flags.get("identity") !== "new") return;
   const { settings } = parseConfigFile(configuration, configFile);
   const token = flags.get("join") ?? settings.get("join")?.value;
@@ -141,7 +141,7 @@ export function assertOneWayIn(flags: Flags, configuration: string): void {
   if (hasToken || settings.has("open") || settings.has("password-file")) return;
   throw invalidSetting(
     "--identity",
-    "a new identity needs a token, so nothing was deleted. Run `weave invite` on an admin, then here `weave join --identity new TOKEN`. In a mesh without admins, add --password-file or --open",
+    "a new identity needs a token, so nothing was deleted. Run `weave invite` on an admin, then here `weave join --identity new TOKEN`. In a mesh without invitations, add --password-file or --open",
   );
 }
 
@@ -207,23 +207,24 @@ async function report(admitted: StatusView, flags: Flags, json: boolean): Promis
   for (const option of await missingOptions()) note(`weave: ${lackText(option)}`);
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);
-  const { admin, members } = await new WeaveClient().call("GET /v1/members");
+  const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
   const granted = members.find(({ id }) => id === status.router.id)?.networks?.map(({ name }) => name);
-  print({ json }, status, ({ router }) =>
+  print({ json }, status, ({ router, ipam }) =>
     [
-      `${router.name} is ready, ${router.encryption ? "encrypted" : "not encrypted"}`,
+      `${router.name} is ${ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
+      ...(ipam.missing.length > 0 ? [ipam.detail] : []),
       isSystemd()
         ? "the router starts again at boot"
         : "the router does not start at boot, because this host has no systemd. Run weave launch from a boot script",
       "",
-      ...(granted ? confinedSteps(granted) : nextSteps(admin, hasNetwork)),
+      ...(granted ? confinedSteps(granted) : nextSteps(admin && admission === "invitation", hasNetwork)),
     ].join("\n"),
   );
 }
 
-function nextSteps(isAdmin: boolean, hasNetwork: boolean): readonly string[] {
+function nextSteps(mayInvite: boolean, hasNetwork: boolean): readonly string[] {
   return [
-    ...(isAdmin ? ["add a host:           weave invite"] : []),
+    ...(mayInvite ? ["add a host:           weave invite"] : []),
     hasNetwork
       ? "start a container:    docker run -d --network weave --name NAME IMAGE"
       : "connect a container:  weave attach CONTAINER",

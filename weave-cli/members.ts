@@ -1,4 +1,4 @@
-/** `weave invite`, `recover`, and `host` in a mesh with admins. */
+/** `weave invite`, `recover`, and the work of `weave host`. */
 
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
@@ -94,20 +94,25 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   }
   await warnOfClocks(client);
   const before = await client.call("GET /v1/members");
+  const hasPhrase = before.admission === "invitation";
   let phrase: string | undefined;
   for (const peer of peers) {
     const send = () => client.call("POST /v1/members/eject", { peer, keepToken, ...(now && { releaseSeconds: 0 }) });
     await send().catch(async (error: WeaveError) => {
       if (error.code !== "HOST_IS_ADMIN") throw error;
-      note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase`);
-      phrase ??= await readPhrase(options);
-      await client.call("POST /v1/members/recover", { phrase, dismiss: [peer] });
+      if (hasPhrase) {
+        note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase`);
+        phrase ??= await readPhrase(options);
+      }
+      await client.call("POST /v1/members/recover", { ...(phrase !== undefined && { phrase }), dismiss: [peer] });
       await send();
-      note(reviewAdvice);
+      if (hasPhrase) note(reviewAdvice);
     });
   }
   const notes = tokenNotes(before, await client.call("GET /v1/members"));
   for (const text of notes) note(text);
+  if (before.admission !== "invitation")
+    note(`weave: this does not lock ${hosts} out: ${lockOutAdvice[before.admission]}`);
   if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
   print({ json }, { peers }, () =>
     now
@@ -115,6 +120,11 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
       : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. If this was a mistake: weave host rm --undo ${hosts}`,
   );
 }
+
+const lockOutAdvice = {
+  password: "every host with the password can join. To replace the password with invitations, run weave recover --new",
+  open: "every host that reaches an open mesh can join it",
+};
 
 /** Describes the effect of an ejection on the invitations. */
 function tokenNotes(before: MembersView, after: MembersView): readonly string[] {
@@ -156,7 +166,8 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
     const answer = await client.call("PUT /v1/members/recovery-key", { fingerprint: options.accept });
     print({ json }, answer, () => "this host uses the new recovery key");
   } else {
-    await client.call("POST /v1/members/recover", { phrase: await readPhrase(options), dismiss });
+    const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
+    await client.call("POST /v1/members/recover", { ...(hasPhrase && { phrase: await readPhrase(options) }), dismiss });
     print({ json }, await client.call("GET /v1/members"), (members) =>
       dismiss.length === 0
         ? "this host is an admin"
@@ -183,7 +194,14 @@ async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> 
   throw apiError("RECOVERY_PHRASE_WRONG", "no recovery phrase was entered: type its 12 words, or use --phrase-file");
 }
 
-export function membersText({ fingerprint, members, invitations, admin, adminHeardMs }: MembersView): string {
+export function membersText({
+  admission,
+  fingerprint,
+  members,
+  invitations,
+  admin,
+  adminHeardMs,
+}: MembersView): string {
   const all = [...members, ...invitations];
   const [showsNetworks, showsEphemeral] = [all.some((one) => one.networks), all.some((one) => one.ephemeralSeconds)];
   const termsHeadings = [...(showsNetworks ? ["NETWORKS"] : []), ...(showsEphemeral ? ["EPHEMERAL"] : [])];
@@ -195,7 +213,7 @@ export function membersText({ fingerprint, members, invitations, admin, adminHea
     name,
     id,
     state,
-    by ?? "recovery phrase",
+    by ?? (admission === "invitation" ? "recovery phrase" : "itself"),
     ago(at),
     ...termsCells(terms),
     state === "ejected" ? "" : reachable ? "reachable" : "not reachable",
@@ -211,6 +229,8 @@ export function membersText({ fingerprint, members, invitations, admin, adminHea
     ]);
     parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
   }
+  if (admission !== "invitation")
+    return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;
   parts.push(
     // Users paste this output into reports, and the whole fingerprint opens a handshake.
     `fingerprint of the recovery key: ${fingerprint?.slice(0, 8)}... (--json shows all of it)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,

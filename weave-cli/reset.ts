@@ -59,13 +59,14 @@ async function lossesOf({ router }: StatusView): Promise<Losses> {
   const attached = (await client.call("GET /v1/containers")).filter(
     ({ id, hostInterface }) => hostInterface !== null && !id.startsWith("weave:"),
   );
-  const { admin, members } = await client.call("GET /v1/members");
+  const { admission, admin, members } = await client.call("GET /v1/members");
   // The twin of a fenced admin keeps the role.
   const hasOtherAdmin =
     router.fenced !== null || members.some(({ id, state }) => state === "admin" && id !== router.id);
   return {
     containers: [...new Set(attached.map(({ id, name }) => name ?? id))].toSorted(),
-    role: admin ? (hasOtherAdmin ? "an admin" : "the only admin") : null,
+    // With a password, each host can become an admin.
+    role: admin && admission === "invitation" ? (hasOtherAdmin ? "an admin" : "the only admin") : null,
   };
 }
 

@@ -270,4 +270,32 @@ export namespace members {
         }
         type $Shape = members.Token.$Properties;
     }
+
+    interface IFoundingReport extends members.FoundingReport.$Properties {
+    }
+
+    class FoundingReport {
+        constructor(properties?: members.FoundingReport.$Properties);
+        $unknowns?: Uint8Array[];
+        members: Uint8Array;
+        silent: string[];
+        answered: string[];
+        address: number;
+        prefixLength: number;
+        static encode(message: members.FoundingReport.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.FoundingReport & members.FoundingReport.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace FoundingReport {
+        interface $Properties {
+            members?: (Uint8Array|null);
+            silent?: (string[]|null);
+            answered?: (string[]|null);
+            address?: (number|null);
+            prefixLength?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.FoundingReport.$Properties;
+    }
 }

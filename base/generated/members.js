@@ -1238,6 +1238,144 @@ export const members = $root.members = (() => {
         return Token;
     })();
 
+    members.FoundingReport = (function() {
+
+        const FoundingReport = function (properties) {
+            this.silent = [];
+            this.answered = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        FoundingReport.prototype.members = $util.newBuffer([]);
+        FoundingReport.prototype.silent = $util.emptyArray;
+        FoundingReport.prototype.answered = $util.emptyArray;
+        FoundingReport.prototype.address = 0;
+        FoundingReport.prototype.prefixLength = 0;
+
+        FoundingReport.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.members != null && $Object.hasOwnProperty.call(message, "members") && message.members.length)
+                writer.uint32(10).bytes(message.members);
+            if (message.silent != null && message.silent.length)
+                for (let i = 0; i < message.silent.length; ++i)
+                    writer.uint32(18).string(message.silent[i]);
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
+                writer.uint32(29).fixed32(message.address);
+            if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
+                writer.uint32(32).uint32(message.prefixLength);
+            if (message.answered != null && message.answered.length)
+                for (let i = 0; i < message.answered.length; ++i)
+                    writer.uint32(42).string(message.answered[i]);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        FoundingReport.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.FoundingReport();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.members = value;
+                        else
+                            delete message.members;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.silent && message.silent.length))
+                            message.silent = [];
+                        message.silent.push(reader.stringVerify());
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.answered && message.answered.length))
+                            message.answered = [];
+                        message.answered.push(reader.stringVerify());
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.address = value;
+                        else
+                            delete message.address;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.prefixLength = value;
+                        else
+                            delete message.prefixLength;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        FoundingReport.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.FoundingReport";
+        };
+
+        return FoundingReport;
+    })();
+
     return members;
 })();
 

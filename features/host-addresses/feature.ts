@@ -119,17 +119,9 @@ export class HostAddresses implements Feature {
     const all = this.#shared
       .all()
       .flatMap(([{ host: author }, { addresses }]) => addresses.map((one) => ({ ...one, author })));
-    const belongs = this.#membership();
+    const belongs = (host: PeerKey) => this.#parts.isMember(host);
     const counts = ({ author, peer }: Statement) => author !== this.#context.self && belongs(author) && belongs(peer);
     return chosen(all.filter(counts), this.#context.isAdmin);
-  }
-
-  /** A mesh without admins has no list of members. There a host has left when it is in neither the topology nor the ring. */
-  #membership(): (host: PeerKey) => boolean {
-    const { members, ipam, peers } = this.#context;
-    if (members().recoveryKey !== undefined) return (host) => this.#parts.isMember(host);
-    const owners = new Set(ipam().owners.flatMap(({ key, addresses }) => (addresses > 0 ? [key] : [])));
-    return (host) => owners.has(host) || peers()?.has(host) === true;
   }
 
   #toShare(): readonly Statement[] {

@@ -1,6 +1,6 @@
 /**
  * The shared value `route/KEY/NETWORK` lets a host route for a network: one that it announces, or a subnet of the mesh's range for
- * which its containers forward. In a closed mesh only admins can write this name.
+ * which its containers forward. Only admins can write this name.
  */
 import * as v from "valibot";
 import { type Cidr, parseCidr } from "../../base/address.ts";

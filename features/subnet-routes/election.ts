@@ -21,7 +21,7 @@ export interface Election {
   readonly gateway: Candidate;
 }
 
-/** In a mesh without admins each host can approve its own routes. */
+/** With a password each host can approve its own routes. */
 const networksMax = 1_024;
 
 /** Sorted by network. */

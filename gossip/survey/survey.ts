@@ -21,7 +21,6 @@ import { decodeMessage } from "./wire.ts";
 interface SurveyDeps {
   readonly crypto: Crypto;
   readonly random: Random;
-  /** True for all hosts of a mesh without admins. */
   readonly isAdmin: (host: PeerKey) => boolean;
   /** The time for an answer from any host; absent: negligible. */
   readonly roundTripMs?: () => Millis;

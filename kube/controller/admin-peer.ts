@@ -38,7 +38,7 @@ export function startAdminPeer(
 ): AdminPeer {
   const durable = { get: () => undefined, keys: () => [] };
   const core = createRouterCore(
-    { crypto: realCrypto, random: systemRandom, durable, secrets: () => [], validateValue },
+    { crypto: realCrypto, random: systemRandom, durable, validateValue },
     {
       ...coreOptions(config, keys.admin.seed, 0, { found: keys.recovery, unixMs: Date.now() }),
       name: "weave-controller",

@@ -219,9 +219,9 @@ export class Admin {
     return { ...this.#statementOf(host), ejected: true, releaseSeconds: afterSeconds, keepsToken };
   }
 
-  #recover(recoveryKey: Identity, dismiss: readonly PeerKey[]): MembersReply {
+  #recover(recoveryKey: Identity | undefined, dismiss: readonly PeerKey[]): MembersReply {
     const { mesh, present, seconds } = this.#context;
-    if (recoveryKey.key !== mesh.recoveryKey)
+    if (recoveryKey?.key !== mesh.recoveryKey)
       return refused("RECOVERY_PHRASE_WRONG", "this recovery phrase was replaced, or belongs to another mesh");
     if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "ejected")
       return refused(

@@ -75,7 +75,7 @@ function storedKey(durable: DurableState, name: string): PeerKey | undefined {
   return stored && parsePeerKey(String.fromCharCode(...stored));
 }
 
-/** Replaces the password in handshakes. It hides the names of hosts from outsiders, but does not admit a host. */
+/** The secret that both ends prove in a handshake. It hides the names of hosts from outsiders, but does not admit a host. */
 export function handshakeSecretOf(crypto: Crypto, recoveryKey: PeerKey): Uint8Array {
   return crypto.sha256(utf8Encode("weave closed mesh\0"), keyBytes(recoveryKey));
 }
@@ -83,7 +83,7 @@ export function handshakeSecretOf(crypto: Crypto, recoveryKey: PeerKey): Uint8Ar
 export class ClosedMesh {
   readonly recoveryKey: PeerKey;
   readonly records: RecordSet<Statement>;
-  readonly membership: Membership = new Membership();
+  readonly membership: Membership;
   readonly #crypto: Crypto;
   /** The highest version that each author used. */
   readonly #versions = new Map<PeerKey, number>();
@@ -93,6 +93,7 @@ export class ClosedMesh {
   constructor(deps: MembersDeps, identity: Identity, recoveryKey: PeerKey) {
     this.#crypto = deps.crypto;
     this.recoveryKey = recoveryKey;
+    this.membership = new Membership(recoveryKey);
     this.records = new RecordSet(membersKind(recoveryKey), { ...deps, identity }, keyBytes(recoveryKey));
     // Each key has one author, so a version from the future harms only its author. Hosts with a wrong clock take it too.
     this.records.setTime(versionMax);
@@ -148,6 +149,18 @@ export class ClosedMesh {
       signRecord(this.#crypto, signer, domain, { epoch: 0, version: first + i, content: encodeStatement(statement) }),
     );
     return this.#merge(encodeRecords(records));
+  }
+
+  /** Whether the recovery key admits or appoints the host in this payload, and we know no record that might contradict it. */
+  admitsDirectly(peer: PeerKey, payload: Uint8Array): boolean {
+    const bytes = decodeRecords(payload)?.find((one) => authorOf(one) === this.recoveryKey);
+    const record = bytes && !this.membership.wasMember(peer) && openRecord(this.#crypto, bytes);
+    if (!record) return false;
+    const read = membersKind(this.recoveryKey).read(record);
+    const statement = read.ok ? read.value.value : undefined;
+    const isAdmission = statement?.kind === "host" || (statement?.kind === "admin" && !statement.dismissed);
+    if (!isAdmission || statement.peer !== peer) return false;
+    return isSigned(this.#crypto, { kind: membersKindName, context: keyBytes(this.recoveryKey) }, record);
   }
 
   /** Whether a payload contains records that could enter. Their signatures are not checked. */

@@ -25,8 +25,8 @@ export interface MembersOperations {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly self: PeerKey;
-  /** For a mesh that is not closed: whether it has a password. */
-  readonly hasPassword: boolean;
+  /** Whether the mesh is founded. */
+  hasRing(): boolean;
   status(): MembersStatus;
   request(body: MembersRequest): Promise<unknown>;
   /** Other hosts that take part in the mesh or own addresses. */
@@ -109,8 +109,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       return done;
     },
     "POST /v1/members/recover": async ({ phrase, dismiss }) => {
-      const recoveryKey = recoveryKeyOf(crypto, phrase);
-      if (!recoveryKey)
+      const recoveryKey = phrase === undefined ? undefined : recoveryKeyOf(crypto, phrase);
+      if (!recoveryKey && (phrase !== undefined || parts.status().admission === "invitation"))
         throw apiError(
           "RECOVERY_PHRASE_WRONG",
           "not a valid recovery phrase: check the spelling and order of its 12 words",
@@ -123,6 +123,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       return done;
     },
     "POST /v1/members/recovery-key": async () => {
+      if (!parts.hasRing())
+        throw apiError("NOT_A_MEMBER", "this host is not a part of a mesh yet. weave status shows what it waits for");
       const { phrase, recoveryKey } = newRecoveryPhrase(crypto, random);
       await parts.request({ kind: "replace-key", recoveryKey });
       parts.storePhrase(phrase);
@@ -138,11 +140,11 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
 }
 
 function membersView(parts: MembersOperations): MembersView {
-  const { recoveryKey, hosts, invitations, adminHeardMs } = parts.status();
+  const { recoveryKey, admission, hosts, invitations, adminHeardMs } = parts.status();
   const names = new Map(hosts.map(({ peer, name }) => [peer, name]));
   const shown = (peer: PeerKey) => names.get(peer) || peer.slice(0, 12);
   return {
-    mesh: recoveryKey !== undefined ? "closed" : parts.hasPassword ? "password" : "open",
+    admission,
     fingerprint: recoveryKey ?? null,
     admin: hosts.some(({ peer, state }) => peer === parts.self && state === "admin"),
     adminHeardMs: adminHeardMs === undefined ? null : Math.round(adminHeardMs),
@@ -153,7 +155,7 @@ function membersView(parts: MembersOperations): MembersView {
           id,
           name,
           state,
-          by: by === undefined ? null : shown(by),
+          by: by === undefined || by === recoveryKey ? null : shown(by),
           at,
           reachable: peer === parts.self || parts.isReachable(peer),
           invitation: invitation === undefined ? null : shortId(invitation),

@@ -11,12 +11,12 @@ export interface MembersOptions {
   readonly identity: Identity;
   /** The name that this host asks for at its first admission. */
   readonly name: string;
-  /** Founds a closed mesh with this recovery key, unless this host is in a closed mesh already. */
+  /** Founds a mesh with this recovery key, unless this host is in a mesh already. */
   readonly found?: Identity | undefined;
-  /** Joins the mesh of the token, unless this host is in a closed mesh already. */
+  /** Joins the mesh of the token, unless this host is a member of a mesh already. */
   readonly join?: Token | undefined;
-  /** A mesh without encryption. */
-  readonly open?: boolean;
+  /** The recovery key that follows from the password. The host admits itself with it, and leaves a mesh with another key. */
+  readonly password?: Identity | undefined;
   /** The time of the launch, in milliseconds since 1970. It dates the records of a new mesh. */
   readonly unixMs?: number;
 }
@@ -49,8 +49,8 @@ export type AdminRequest =
   | ({ readonly kind: "admit" } & NamedPeer)
   /** Gives a member another name. */
   | ({ readonly kind: "rename" } & NamedPeer)
-  /** Makes this host an admin, and dismisses others. All hosts keep the state that this host knows. */
-  | { readonly kind: "recover"; readonly recoveryKey: Identity; readonly dismiss: readonly PeerKey[] };
+  /** Makes this host an admin, and dismisses others. All hosts keep the state that this host knows. Without a key: by the password. */
+  | { readonly kind: "recover"; readonly recoveryKey: Identity | undefined; readonly dismiss: readonly PeerKey[] };
 
 export type MembersReply =
   | { readonly ok: true; readonly done: true }
@@ -72,6 +72,8 @@ export type MembersInput =
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Reachable or stale peers, this host included. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
+  /** A command needs an admin. A host with the password becomes one. */
+  | { readonly kind: "admin-needed" }
   /** Milliseconds since 1970, by this host's clock. */
   | { readonly kind: "unix-time"; readonly unixMs: number }
   | { readonly kind: "request"; readonly request: number; readonly body: MembersRequest };
@@ -88,8 +90,10 @@ export type MembersOutput =
   | EventOutput;
 
 export interface MembersStatus {
-  /** The public half of the recovery key; undefined: the mesh is not closed. */
+  /** The public half of the recovery key; undefined only before the first step. */
   readonly recoveryKey: PeerKey | undefined;
+  /** How new hosts join. */
+  readonly admission: "invitation" | "password" | "open";
   /** Time since an admin was reachable; undefined: none was since the launch. */
   readonly adminHeardMs: Millis | undefined;
   /** A neighbour had another recovery key within the last minute. */

@@ -7,6 +7,7 @@ import { standInCrypto as crypto } from "../../crypto/stand-in.ts";
 import { formatToken, parseToken, type Token } from "./invitation.ts";
 import { Members } from "./members.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "./members-types.ts";
+import { passwordKeyOf } from "./password.ts";
 import { noTerms, type Terms } from "./terms.ts";
 
 const unixMs = 1_800_000_000_000;
@@ -343,15 +344,72 @@ test("a wrong fingerprint changes nothing", () => {
   expect(first.members.channelState.digest()).toEqual(second.members.channelState.digest());
 });
 
-test.each([true, false])("a mesh without admins never gets any (open: %s)", (open) => {
-  const [admin, host] = [new Host(1, { found: recoveryKey }), new Host(2, { open })];
-  admin.request({ kind: "admit", peer: host.key, name: "h2" });
-  for (const output of admin.sent)
-    if (output.kind === "publish") host.take(host.members.step(0, { kind: "merge", payload: output.payload }));
-  host.wait();
-  const secret = new Uint8Array(16);
-  expect(host.request({ kind: "invite", secret, uses: 1, seconds: 60 })).toBe("MESH_WITHOUT_ADMINS");
-  expect(host.members.isClosed()).toBe(false);
+const password = passwordKeyOf(crypto, new Uint8Array(32).fill(1));
+
+test("hosts with the same password accept each other at once, and neither is an admin", () => {
+  const [first, second] = [new Host(1, { password }), new Host(2, { password })];
+  expect(first.meet(second)).toEqual([undefined, undefined]);
+  expect(first.states()).toEqual(["h1 member", "h2 member"]);
+  expect(first.request({ kind: "invite", secret: new Uint8Array(16), uses: 1, seconds: 60 })).toBe("MESH_HAS_PASSWORD");
+});
+
+test("the admission of a password admits only its own host, and only to its own mesh", () => {
+  const [first, second, other] = [
+    new Host(1, { password }),
+    new Host(2, { password }),
+    new Host(3, { password: newKey }),
+  ];
+  expect(first.members.whyRefuse(other.key, second.members.credentials())).toBeDefined();
+  expect(first.members.whyRefuse(other.key, other.members.credentials())).toBeDefined();
+  const forged = second.members.credentials().slice();
+  forged[forged.length - 1]! ^= 1;
+  expect(first.members.whyRefuse(second.key, forged)).toBeDefined();
+});
+
+test("a host with the password becomes an admin to eject another one, which stays ejected after a restart", () => {
+  const [first, second] = [new Host(1, { password }), new Host(2, { password })];
+  first.meet(second);
+  expect(first.request(ejection(second))).toBe("done");
+  second.exchange(first);
+  second.launch({ password });
+  expect(second.request(ejection(first))).toBe("NOT_AN_ADMIN");
+  expect(second.states()).toEqual(["h1 admin", "h2 ejected"]);
+  expect(first.meet(second)[0]).toBe("ejected");
+});
+
+test("hosts with a password and one name get different names, and the first host keeps its name", () => {
+  const first = new Host(1, { password, name: "ubuntu" });
+  const later = [2, 3, 4].map((number) => new Host(number, { password, name: "Ubuntu", unixMs: unixMs + 9_000 }));
+  for (const _ of [1, 2, 3])
+    for (const host of later)
+      for (const [a, b] of [
+        [host, first],
+        [first, host],
+      ])
+        a!.exchange(b!);
+  expect(first.members.members().find(({ peer }) => peer === first.key)?.name).toBe("ubuntu");
+  expect(new Set(first.members.members().map(({ name }) => name.toLowerCase())).size).toBe(4);
+});
+
+test("a new host whose clock is behind does not take the name of a member", () => {
+  const first = new Host(1, { password, name: "ubuntu" });
+  first.launch({ password });
+  const robot = new Host(2, { password, name: "ubuntu", unixMs: 1_000 });
+  robot.meet(first);
+  robot.take(robot.members.step(robot.members.wakeAt(), { kind: "wake" }));
+  first.exchange(robot);
+  expect(first.states()).toEqual(["ubuntu member", "ubuntu-2 member"]);
+});
+
+test("a recovery phrase replaces the password, and all hosts stay members", () => {
+  const [first, second] = [new Host(1, { password }), new Host(2, { password })];
+  first.meet(second);
+  first.request({ kind: "replace-key", recoveryKey: newKey });
+  expect(first.states()).toEqual(["h1 admin", "h2 member"]);
+  expect(first.members.status().admission).toBe("invitation");
+  const late = new Host(3, { password });
+  expect(first.meet(late)[0]).toBeDefined();
+  expect(first.members.isMember(late.key)).toBe(false);
 });
 
 test("an ejected host that appointed itself with a stolen phrase is ejected under the new one", () => {

@@ -1,12 +1,15 @@
 /**
- * Membership as a state machine without I/O: it founds a closed mesh or joins one, admits hosts with an invitation,
- * ejects hosts, and keeps the records that all hosts share (statement.ts). Other machines ask it whether a peer is a
- * member. A host is closed once it knows a recovery key. Cost: O(records) when admins change, otherwise O(admins).
+ * Membership as a state machine without I/O: it founds a mesh or joins one, admits hosts with an invitation, ejects hosts,
+ * and keeps the records that all hosts share (statement.ts). Other machines ask it whether a peer is a member, and never how it
+ * became one. Cost: O(records) when admins change, otherwise O(admins).
  */
 
+import { assert } from "../../base/assert.ts";
+import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type DurableState, type DurableWrite, event, type Machine } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
+import type { Identity } from "../../crypto/identity.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { ChannelState } from "../../gossip/gossip-types.ts";
 import type { RecordChanges } from "../../gossip/record-set.ts";
@@ -37,19 +40,27 @@ import {
   type NamedPeer,
   refused,
 } from "./members-types.ts";
+import { NameClaim } from "./name-claim.ts";
 import { NextKey } from "./next-key.ts";
+import { openKeyOf } from "./password.ts";
 import { expiryText, refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
-import { membersKindName, type Statement } from "./statement.ts";
+import { admissionOf, membersKindName, type Statement } from "./statement.ts";
 import { statusOf } from "./status.ts";
 import { noTerms, type Terms } from "./terms.ts";
 
 const invitationKey = "members/invitation";
+const passwordMeshKey = "members/password-key";
 const otherKeyShownMs: Millis = 60_000;
 const none = new Uint8Array(0);
 
 /** Whether the host has a token's invitation, and no admin has admitted it yet. */
 export function awaitsAdmission(durable: DurableState): boolean {
   return durable.get(invitationKey) !== undefined;
+}
+
+/** Whether the stored recovery key follows from a password. */
+export function hasPasswordKey(durable: DurableState): boolean {
+  return String.fromCharCode(...(durable.get(passwordMeshKey) ?? none)) === closedMeshOf(durable);
 }
 
 export class Members implements Machine<MembersInput, MembersOutput, MembersStatus> {
@@ -69,6 +80,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #otherKeySeenAt: Millis = -never;
   /** Kept until this host is a member. It admits only this host's key, so the store never has the token's secret. */
   #invitation: ShownInvitation | undefined;
+  /** Only in the launch in which this host admitted itself. */
+  #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
   readonly #gracePeriods: GracePeriods;
   #present: ReadonlySet<PeerKey> = new Set();
@@ -92,19 +105,17 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#invitation = decodeCredentials(deps.durable.get(invitationKey) ?? none).invitation;
   }
 
-  /** Whether only members may take part. */
   isClosed(): boolean {
-    return this.#mesh !== undefined;
+    return true;
   }
 
   isMember(peer: PeerKey): boolean {
     // The next key counts too: a thief of the old one may have ejected the hosts that have the new records.
-    return (this.#mesh?.membership.isMember(peer) ?? true) || this.#next?.mesh.membership.isMember(peer) === true;
+    return (this.#mesh?.membership.isMember(peer) ?? false) || this.#next?.mesh.membership.isMember(peer) === true;
   }
 
-  /** In an open mesh every host has the rights of an admin. */
   isAdmin(peer: PeerKey): boolean {
-    return this.#mesh?.membership.isAdmin(peer) ?? true;
+    return this.#mesh?.membership.isAdmin(peer) ?? false;
   }
 
   wasAdmin(peer: PeerKey): boolean {
@@ -112,7 +123,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   wasMember(peer: PeerKey): boolean {
-    return this.#mesh?.membership.wasMember(peer) ?? true;
+    return this.#mesh?.membership.wasMember(peer) ?? false;
   }
 
   /** The signed name of a present or former member. This host has the name that it asks for until it is admitted. */
@@ -130,6 +141,13 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** False if the host is not a member, or is confined to other networks. O(its networks). */
   mayUseNetwork(peer: PeerKey, network: number): boolean {
     return this.isMember(peer) && (this.termsOf(peer).networks?.some(({ number }) => number === network) ?? true);
+  }
+
+  /** O(hosts). */
+  members(): readonly NamedPeer[] {
+    const membership = this.#mesh?.membership;
+    const peers = [...(membership?.hosts() ?? [])].filter((peer) => this.isMember(peer));
+    return peers.map((peer) => ({ peer, name: membership?.nameOf(peer) ?? "" }));
   }
 
   /** Hosts that were ejected, or whose admission does not count any more. */
@@ -153,8 +171,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** Why an authenticated peer that showed `credentials` may not connect. */
   whyRefuse(peer: PeerKey, credentials: Uint8Array): RefusalCode | undefined {
-    if (!this.#mesh || this.isMember(peer)) return undefined;
-    if (this.#next) return "admission-pending";
+    if (this.isMember(peer)) return undefined;
+    if (!this.#mesh || this.#next) return "admission-pending";
     const code = whyRefuse(this.#mesh, this.#self, peer, credentials, this.#secondsOn);
     // A member that reaches no admin misses new invitations.
     const isCutOff = !this.isAdmin(this.#self) && this.#mesh.membership.presentAdmins(this.#present).length === 0;
@@ -200,6 +218,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         this.#present = input.present;
         if (this.#mesh) this.#absences.update(now, this.#mesh.membership, this.#self, this.#present);
         break;
+      case "admin-needed":
+        this.#becomeAdmin();
+        break;
       case "unix-time":
         this.#unixMs = input.unixMs;
         break;
@@ -209,6 +230,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         break;
       }
     }
+    if (this.#outputs.some(({ kind }) => kind === "members-changed") || (this.#nameClaim?.wakeAt() ?? never) <= now)
+      this.#reconcileName();
     if (this.#mesh && this.#absences.wakeAt() <= now) this.#adminOf(this.#mesh).ejectGone(this.#absences.takeDue(now));
     if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
     return this.#outputs;
@@ -216,25 +239,39 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   wakeAt(): Millis {
     if (!this.#started) return 0;
-    return Math.min(this.#mesh?.wakeAt() ?? never, this.#next?.decidesAt ?? never, this.#absences.wakeAt());
+    return Math.min(
+      this.#mesh?.wakeAt() ?? never,
+      this.#next?.decidesAt ?? never,
+      this.#absences.wakeAt(),
+      this.#nameClaim?.wakeAt() ?? never,
+    );
   }
 
   status(): MembersStatus {
     const adminHeardMs = this.#adminHeardAt === undefined ? undefined : this.#now - this.#adminHeardAt;
     const otherKeySeen = this.#now - this.#otherKeySeenAt < otherKeyShownMs;
     const joinsByKey = this.#joinsByKey;
-    return { ...statusOf(this.#deps.crypto, this.#mesh, this.#secondsOn), adminHeardMs, otherKeySeen, joinsByKey };
+    const admission = this.#admission;
+    return {
+      admission,
+      ...statusOf(this.#deps.crypto, this.#mesh, this.#secondsOn),
+      adminHeardMs,
+      otherKeySeen,
+      joinsByKey,
+    };
   }
 
   #start(): void {
     this.#started = true;
     this.#wasMember = this.#mesh?.membership.isMember(this.#self) ?? false;
     if (this.#mesh) this.#persist(this.#gracePeriods.update(this.#mesh.membership));
-    const { found, join } = this.#options;
+    const { found, join, password } = this.#options;
+    if (password) this.#admitSelf(password);
     if (!this.#mesh && found) this.#create(found.key, (admin) => admin.found(found));
     // Also with a stored mesh: an earlier invitation may have expired before an admin answered.
-    if (!join || (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown")) return;
-    if (this.#invitation && this.#mesh?.recoveryKey !== join.recoveryKey) this.#forgetMesh();
+    if (!join) return;
+    if (this.#mesh && this.#mesh.recoveryKey !== join.recoveryKey) this.#forgetMesh();
+    if (this.#mesh && this.#mesh.membership.standingOf(this.#self).state !== "unknown") return;
     const { crypto } = this.#deps;
     this.#setInvitation(
       join.secret.length > 0
@@ -244,11 +281,53 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (!this.#mesh) this.#changeTo(this.#emptyMesh(join.recoveryKey));
   }
 
-  /** The host got a token of another mesh before the first one admitted it. */
+  #admitSelf(password: Identity): void {
+    if (this.#mesh && this.#mesh.recoveryKey !== password.key) this.#forgetMesh();
+    const mesh = this.#mesh ?? this.#emptyMesh(password.key);
+    if (mesh.membership.passwordAdmissionOf(this.#self)) return;
+    const changes = mesh.write(this.#unixMs, password, [
+      admissionOf({ peer: this.#self, name: this.#options.name }, this.#seconds()),
+    ]);
+    this.#nameClaim = new NameClaim(this.#self, this.#options.name);
+    this.#persist([{ key: passwordMeshKey, value: utf8Encode(password.key) }]);
+    if (this.#mesh) this.#noticed(changes);
+    else this.#changeTo(mesh);
+  }
+
+  #reconcileName(): void {
+    const [mesh, password] = [this.#mesh, this.#passwordKey];
+    const admission = mesh?.membership.passwordAdmissionOf(this.#self)?.value;
+    if (!mesh || !password || !admission) this.#nameClaim = undefined;
+    else {
+      const name = this.#nameClaim?.reconcile(this.#now, mesh.membership);
+      const renames = mesh.membership.namingOf(this.#self).renames + 1;
+      if (name !== undefined) this.#publish(mesh.write(this.#unixMs, password, [{ ...admission, name, renames }]));
+    }
+  }
+
+  /** The host got another token or password before it was a part of the first mesh. The caller has checked that. */
   #forgetMesh(): void {
     this.#mesh = undefined;
-    const writes = this.#deps.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined }));
-    this.#outputs.push({ kind: "persist", writes });
+    this.#setInvitation(undefined);
+    this.#persist(this.#deps.durable.keys(`${membersKindName}/`).map((key) => ({ key, value: undefined })));
+  }
+
+  /** Undefined without a password, and after the user replaced its key with a recovery phrase. */
+  get #passwordKey(): Identity | undefined {
+    const { password } = this.#options;
+    return password?.key === this.#mesh?.recoveryKey ? password : undefined;
+  }
+
+  get #admission(): MembersStatus["admission"] {
+    if (!this.#passwordKey) return "invitation";
+    return this.#passwordKey.key === openKeyOf(this.#deps.crypto).key ? "open" : "password";
+  }
+
+  /** Only when a command needs it, because a mesh has few places for admins. If there is none, the command reports that. */
+  #becomeAdmin(): void {
+    const recoveryKey = this.#passwordKey;
+    if (!this.#mesh || !recoveryKey || this.#mesh.membership.standingOf(this.#self).state !== "member") return;
+    this.#adminOf(this.#mesh).answer({ kind: "recover", recoveryKey, dismiss: [] });
   }
 
   #setInvitation(invitation: ShownInvitation | undefined): void {
@@ -282,13 +361,18 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Undefined: the reply follows later. */
   #answer(request: number, body: MembersRequest): MembersReply | undefined {
     const mesh = this.#mesh;
-    if (!mesh) return this.#options.open ? meshIsOpen : meshHasPassword;
+    assert(mesh, "a launch founds a mesh, or joins one");
+    const admission = this.#admission;
+    if (admission === "open" && ["invite", "accept-key", "replace-key"].includes(body.kind)) return meshIsOpen;
+    if (admission === "password" && body.kind === "invite") return meshHasPassword;
     if (body.kind === "accept-key") return this.#acceptKey(request, body.recoveryKey);
     if (body.kind === "replace-key") {
       this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
       return done;
     }
-    const reply = this.#adminOf(mesh).answer(body);
+    if (["eject", "admit", "rename"].includes(body.kind)) this.#becomeAdmin();
+    const signed = body.kind === "recover" ? { ...body, recoveryKey: body.recoveryKey ?? this.#passwordKey } : body;
+    const reply = this.#adminOf(mesh).answer(signed);
     if (reply.ok && body.kind === "recover" && body.dismiss.length > 0) this.#outputs.unshift({ kind: "sign-again" });
     return reply;
   }
@@ -393,12 +477,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 }
 
 const meshIsOpen = refused(
-  "MESH_WITHOUT_ADMINS",
-  "this mesh was launched with --open: it has no admins, and every host can join",
+  "MESH_HAS_PASSWORD",
+  "this mesh is open. Add a host with `weave launch --open HOST`. For invitations and encryption, run `weave reset` on all hosts and start a new mesh with `weave launch`",
 );
 const meshHasPassword = refused(
-  "MESH_WITHOUT_ADMINS",
-  "this mesh has a password and no admins. Add a host with `weave launch --password-file FILE HOST`. To get admins, run `weave reset` on all hosts and start a new mesh with `weave launch`",
+  "MESH_HAS_PASSWORD",
+  "this mesh has a password. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave recover --new`",
 );
 const keyNotFound = refused(
   "RECOVERY_KEY_UNKNOWN",

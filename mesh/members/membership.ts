@@ -1,8 +1,8 @@
 /**
- * The members of a closed mesh: a pure function of its records, so hosts with the same records agree. There are no
+ * The members of a mesh: a pure function of its records, so hosts with the same records agree. There are no
  * clocks, votes or orders in it.
  *
- * A host is a member if it is an admin, or if an admin admitted it and no admin ejects it. The recovery key alone
+ * A host is a member if it is an admin, or if an admin or the recovery key admitted it and no admin ejects it. The recovery key alone
  * appoints and dismisses admins. Statements of a dismissed admin are ignored.
  */
 
@@ -41,6 +41,7 @@ export interface OpenInvitation extends Invitation {
 const unknown: Standing = { state: "unknown", proof: [], terms: noTerms };
 
 export class Membership {
+  readonly #recoveryKey: PeerKey;
   /** By the key of the admin, or of the dismissed one. */
   readonly #appointments = new Map<PeerKey, AdminRecord>();
   /** By the key of the host: a statement of each author. */
@@ -53,6 +54,10 @@ export class Membership {
   readonly #standings = new Map<PeerKey, Standing>();
   #admins: readonly AdminRecord[] | undefined;
   #open: readonly OpenInvitation[] | undefined;
+
+  constructor(recoveryKey: PeerKey) {
+    this.#recoveryKey = recoveryKey;
+  }
 
   /** Follows the record set. */
   update(added: Iterable<MemberRecord>, removed: Iterable<MemberRecord> = []): void {
@@ -119,7 +124,10 @@ export class Membership {
         a.value.releaseSeconds - b.value.releaseSeconds ||
         a.version - b.version,
     );
-    if (!first) return unknown;
+    if (!first) {
+      const admission = this.passwordAdmissionOf(peer);
+      return admission ? { state: "member", proof: [admission], terms: noTerms } : unknown;
+    }
     return {
       state: first.statement.value.ejected ? "ejected" : "member",
       proof: [first.admin, first.statement],
@@ -174,6 +182,11 @@ export class Membership {
       const statement = this.#statementOf(admin.value, peer);
       return statement ? { admin, statement } : [];
     });
+  }
+
+  /** The admission that the host signed itself, with the key of the password. */
+  passwordAdmissionOf(peer: PeerKey): HostRecord | undefined {
+    return this.#statements.get(peer)?.find(({ author }) => author === this.#recoveryKey);
   }
 
   /** The appointments of the current admins. */

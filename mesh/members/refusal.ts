@@ -1,4 +1,4 @@
-/** Why a closed mesh refuses an authenticated peer, and the records that show it to the peer. */
+/** Why a mesh refuses an authenticated peer, and the records that show it to the peer. */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
@@ -19,6 +19,7 @@ export function whyRefuse(
   // We do not know the mesh's members yet, or its credentials are on their way into our records: it dials again soon.
   if (membership.standingOf(self).state === "unknown") return "admission-pending";
   const { records, invitation } = decodeCredentials(credentials);
+  if (mesh.admitsDirectly(peer, records)) return undefined;
   const open = invitation && membership.invitation(invitation.invitation);
   // The issuer's clock has dated the invitation.
   if (open) return open.expires > secondsOn(open.issuer) ? "admission-pending" : "invitation-expired";

@@ -1,8 +1,8 @@
 /**
- * The content of the signed membership records. All hosts of a closed mesh keep the same ones (gossip/record-set.ts).
+ * The content of the signed membership records. All hosts keep the same ones (gossip/record-set.ts).
  *
  *   admin         by the recovery key: a host is an admin, or is dismissed
- *   host          by an admin: a host is admitted, or ejected
+ *   host          by an admin: a host is admitted, or ejected. By the recovery key: a host has admitted itself (password.ts)
  *   invitations   by an admin: its open invitations, and those of others that it cancelled
  *
  * The versions of one author rise with each record, so its oldest records are those with the lowest version.
@@ -81,15 +81,21 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
       if (epoch !== 0 || version < 1) return failed("version");
       const statement = decodeStatement(content);
       if (!statement.ok) return statement;
-      if ((statement.value.kind === "admin") !== (author === recoveryKey)) return failed("author");
+      if (!maySign(author === recoveryKey, statement.value)) return failed("author");
       return ok({ key: keyOf(author, statement.value), value: statement.value });
     },
     // An author that was ever appointed may write. Statements of a dismissed admin are stored but ignored.
     mayWrite: ({ author }, set) => author === recoveryKey || set.at(adminKeyOf(author)).length > 0,
     rivalsMax: 1,
-    limit: ({ author }) =>
-      author === recoveryKey ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax },
+    limit: ({ author, value }) =>
+      value.kind === "admin" ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax },
   };
+}
+
+/** The recovery key appoints and admits. Ejections and invitations need an admin, which acts on them later. */
+function maySign(isRecoveryKey: boolean, statement: Statement): boolean {
+  if (!isRecoveryKey) return statement.kind !== "admin";
+  return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected);
 }
 
 export function appointmentOf(peer: PeerKey, name: string, dismissed: boolean, at: number): AdminStatement {

@@ -93,14 +93,15 @@ describe("configuration", () => {
   });
 
   test("a password comes from the environment or a file, the file first, and its first line only", () => {
-    writeFileSync(`${folder}/password`, "from file\nmore\n");
-    expect(read([], "", { WEAVE_PASSWORD: "e" }).password).toBe("e");
-    expect(read([`--password-file=${folder}/password`], "", { WEAVE_PASSWORD: "e" }).password).toBe("from file");
+    const environment = { WEAVE_PASSWORD: "the password from the environment" };
+    writeFileSync(`${folder}/password`, "the password from the file\nmore\n");
+    expect(read([], "", environment).password).toBe(environment.WEAVE_PASSWORD);
+    expect(read([`--password-file=${folder}/password`], "", environment).password).toBe("the password from the file");
     expect(codeOf([`--password-file=${folder}/none`])).toBe("CONFIG_FILE_UNREADABLE");
   });
 
   test("a cipher is not named for an open mesh, which is not encrypted", () => {
-    const password = { WEAVE_PASSWORD: "secret" };
+    const password = { WEAVE_PASSWORD: "secret".repeat(4) };
     expect(read([], "cipher = nacl", password).cipher).toBe("nacl");
     expect(read(["--cipher=aes-256-gcm"], "cipher = nacl", password).cipher).toBe("aes-256-gcm");
     expect(read(["--cipher=auto"]).cipher).toBe("auto");
@@ -114,7 +115,7 @@ describe("configuration", () => {
 
   test("a password file that everybody can read is told", () => {
     const file = `${folder}/password`;
-    writeFileSync(file, "secret\n");
+    writeFileSync(file, `${"secret".repeat(4)}\n`);
     chmodSync(file, 0o640);
     expect(read([`--password-file=${file}`]).warnings).toEqual([]);
     chmodSync(file, 0o644);

@@ -46,10 +46,8 @@ const dnsTtlSeconds = 1;
 export interface RouterConfig extends ServerOptions {
   /** As the user gave them: `h1`, `10.0.0.1:6783`. */
   readonly targets: readonly string[];
-  /** The password at launch. */
   readonly password: string | undefined;
-  readonly passwordFile: Setting | undefined;
-  /** No encryption and no members. */
+  /** Every host can join, and packets are not encrypted. */
   readonly open: boolean;
   /** The invitation with which this host joins, unless it is in a mesh already. */
   readonly join: Token | undefined;
@@ -164,7 +162,6 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   return {
     targets: checkTargets([...targets, ...(join?.addresses ?? [])]),
     password,
-    passwordFile: settings.given("password-file"),
     open,
     join,
     joinSetting: settings.given("join"),

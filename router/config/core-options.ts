@@ -34,6 +34,6 @@ export function coreOptions(
     ...(config.defaultSubnet && { defaultSubnet: config.defaultSubnet }),
     membership,
     // The founder has the whole range at first, and a host that joins gets addresses from others.
-    init: membership?.found ? { kind: "found" } : membership?.join ? { kind: "observer" } : config.init,
+    init: membership.found ? { kind: "found" } : { kind: "observer" },
   };
 }

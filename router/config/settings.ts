@@ -9,6 +9,7 @@ import { type DefaultedName, defaultOf, type OptionName } from "../../api/launch
 import { type Endpoint, parseHostPort } from "../../base/address.ts";
 import { isIp } from "../../base/ip.ts";
 import { isOpenToOthers } from "../../host/secret-file.ts";
+import { passwordLengthMin } from "../../mesh/members/password.ts";
 
 const passwordBytesMax = 1_024;
 const fileBytesMax = 256 * 1_024;
@@ -43,26 +44,29 @@ export function readPassword(file: Setting | undefined, fromEnvironment: string 
     if (fromEnvironment === undefined || fromEnvironment === "") return { password: undefined, warnings: [] };
     return { password: checkPassword(fromEnvironment, "WEAVE_PASSWORD"), warnings: [] };
   }
-  const { passwords, warnings } = readPasswords(file);
-  return { password: passwords[0], warnings };
+  const { secret, warnings } = readSecret(file);
+  return { password: checkPassword(secret, file.source, file.value), warnings };
 }
 
-/** The first line of the file, and the second if there is one: the previous password while a new one replaces it. */
-export function readPasswords({ value: path, source }: Setting): {
-  readonly passwords: readonly string[];
+/** The first line of a file that holds a password. @throws CONFIG_FILE_UNREADABLE */
+export function readSecret({ value: path, source }: Setting): {
+  readonly secret: string;
   readonly warnings: readonly string[];
 } {
   const { text, mode } = readWithMode(path, source);
-  const [first = "", second = ""] = text.split("\n").map((line) => line.replace(/\r$/, ""));
-  if (first === "") throw invalidSetting(source, `the first line of ${path} is empty; write the password there`);
   const warning = `every user of this host can read or change the password in ${path}; run chmod o= ${path}`;
-  const passwords = (second === "" ? [first] : [first, second]).map((password) => checkPassword(password, source));
-  return { passwords, warnings: isOpenToOthers(mode) ? [warning] : [] };
+  return { secret: text.split(/\r?\n/)[0] ?? "", warnings: isOpenToOthers(mode) ? [warning] : [] };
 }
 
-function checkPassword(password: string, source: string): string {
-  if (Buffer.byteLength(password) <= passwordBytesMax) return password;
-  throw invalidSetting(source, `the password is too long; the maximum is ${passwordBytesMax} bytes`);
+/** `file`: where a new password belongs. */
+function checkPassword(password: string, source: string, file = "/etc/weave/password"): string {
+  if (Buffer.byteLength(password) > passwordBytesMax)
+    throw invalidSetting(source, `the password is too long; the maximum is ${passwordBytesMax} bytes`);
+  if (Array.from(password).length >= passwordLengthMin) return password;
+  throw invalidSetting(
+    source,
+    `the password has fewer than ${passwordLengthMin} characters. Make one with \`(umask 077; head -c 32 /dev/urandom | base64 >${file})\`, and copy the file to each host`,
+  );
 }
 
 /**

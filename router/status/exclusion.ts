@@ -1,16 +1,18 @@
-/** Explains why a closed mesh does not accept this host, with a remedy. */
+/** Explains why a mesh does not accept this host, with a remedy. */
 import type { RouterStatus } from "./router-status.ts";
 
-const join = "run `weave invite` on an admin host, then here `weave reset` and `weave join TOKEN`";
+const joinAgain = {
+  invitation: "run `weave invite` on an admin host, then here `weave reset` and `weave join TOKEN`",
+  password: "run `weave reset`, then `weave launch --password-file FILE HOST`",
+  open: "run `weave reset`, then `weave launch --open HOST`",
+};
 
 /** Undefined: this host is a member, or waits for its admission. */
 export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "mesh">): string | undefined {
-  // A host with a password and an address ring works without the hosts that refuse it.
-  if (members.recoveryKey === undefined && mesh.meshId !== undefined) return undefined;
   const own = members.hosts.find(({ peer }) => peer === mesh.key);
   if (own?.state === "ejected") {
     const admin = members.hosts.find(({ peer }) => peer === own.by)?.name || "an admin";
-    return `${admin} ejected this host from the mesh. To join again, ${join}. After a mistake, run \`weave host rm --undo ${own.id}\` on ${admin}`;
+    return `${admin} ejected this host from the mesh. To join again, ${joinAgain[members.admission]}. After a mistake, run \`weave host rm --undo ${own.id}\` on ${admin}`;
   }
   // Only signed records count against a member: any host can send a refusal.
   if (own !== undefined || mesh.refusedAs === undefined) return undefined;

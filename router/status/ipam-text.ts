@@ -3,18 +3,14 @@ import { joinRefusalOf } from "./join-refusal.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 /** Describes the state in a sentence, with a remedy if it needs one. */
-export function describeIpam({ ipam, members, mesh }: Pick<RouterStatus, "ipam" | "members" | "mesh">): string {
+export function describeIpam({ ipam, founding, mesh }: Pick<RouterStatus, "ipam" | "founding" | "mesh">): string {
   if (mesh.fenced) return "this host gives no addresses while another host has its identity";
   const refusal = joinRefusalOf({ ipam, mesh });
   if (refusal !== undefined) return refusal;
-  // In a closed mesh only the founder creates the ring; the other hosts receive it when they join.
-  if (members.recoveryKey !== undefined && (ipam.state === "idle" || ipam.state === "awaiting-consensus"))
-    return "this host has not joined its mesh yet; weave status connections shows why";
   switch (ipam.state) {
     case "idle":
-      return "no address ring yet; the first request for an address creates or finds it";
     case "awaiting-consensus":
-      return `waiting for other hosts to agree on the first ring (known ${ipam.consensus?.known ?? 1} of the ${ipam.consensus?.quorum ?? "?"} needed): launch them, or start a new mesh with --ipalloc-init consensus=1`;
+      return foundingText(founding);
     case "confirming":
       return "asking the other hosts whether this host's records are the newest";
     case "quarantined":
@@ -29,4 +25,12 @@ export function describeIpam({ ipam, members, mesh }: Pick<RouterStatus, "ipam" 
       return `waiting for free addresses${unreachable ? "; some belong to hosts that are not reachable: remove dead hosts with weave host rm" : ""}`;
     }
   }
+}
+
+function foundingText(founding: RouterStatus["founding"]): string {
+  if (!founding) return "this host has not joined its mesh yet; weave status connections shows why";
+  if (founding.isAlone)
+    return "this host is alone; it joins the first mesh that it meets, or founds one at its first container";
+  if (founding.missing.length === 0) return "all hosts have answered; the mesh is about to be founded";
+  return `the mesh is not founded yet: waiting for ${founding.missing.join(", ")}. Launch weave there. To stop waiting, run \`weave found\` on one host`;
 }

@@ -18,7 +18,7 @@ function end(
   const summary = others && { range: "10.40.0.0/16", hosts: others.length, names: others.slice(0, 8) };
   const met = { meshId: id(otherByte), summary, peer: "x", id: "02:x", name: "x", address: "10.0.0.9:6783" };
   return {
-    members: {},
+    members: { admission: "open" },
     mesh: {
       key: own[0],
       meshId: Buffer.from(id(byte)).toString("hex"),
@@ -46,11 +46,11 @@ test("the smaller mesh gives way, and both ends name the same hosts", () => {
 
 test("the advice has the flag that admits a host to this kind of mesh", () => {
   const open = end(1, ["a"], 2, ["c"]);
-  const password = { ...open, mesh: { ...open.mesh, encrypted: true } };
-  const closed = { ...password, members: { ...open.members, recoveryKey: "key" as PeerKey } };
-  const flags = [open, password, closed].map(
-    (status) => /weave (?:launch )?(--\S+|join)/.exec(adviceAt(status) ?? "")?.[1],
-  );
+  const statuses = (["open", "password", "invitation"] as const).map((admission) => ({
+    ...open,
+    members: { ...open.members, admission },
+  }));
+  const flags = statuses.map((status) => /weave (?:launch )?(--\S+|join)/.exec(adviceAt(status) ?? "")?.[1]);
   expect(flags).toEqual(["--open", "--password-file", "join"]);
 });
 

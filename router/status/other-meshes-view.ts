@@ -56,7 +56,7 @@ export function otherMeshesView(
   return [...rows.values()].map((row) => ({
     ...row,
     names: row.names.slice(0, namesMax),
-    advice: adviceFor(row, own, meshKindOf(status)),
+    advice: adviceFor(row, own, status.members.admission),
   }));
 }
 
@@ -76,7 +76,7 @@ function ownMesh({ mesh, ipam }: RouterStatus): { readonly id: string; readonly 
 function adviceFor(
   row: Pick<OtherMeshView, "meshId" | "hosts" | "names">,
   own: { readonly id: string; readonly names: readonly string[] },
-  kind: RouterView["mesh"],
+  kind: RouterView["admission"],
 ): string {
   const theirs = row.hosts ?? row.names.length;
   const weGiveWay = own.names.length < theirs || (own.names.length === theirs && own.id > row.meshId);
@@ -84,16 +84,11 @@ function adviceFor(
   const to = weGiveWay ? (row.names[0] ?? "a host of the other") : (own.names[0] ?? "a host of this one");
   // Hosts with different secrets never learn each other's mesh, so the other mesh admits hosts as ours does.
   const join = {
-    closed: `weave join TOKEN (TOKEN: from weave invite on an admin of ${to}'s mesh)`,
+    invitation: `weave join TOKEN (TOKEN: from weave invite on an admin of ${to}'s mesh)`,
     password: `weave launch --password-file FILE ADDRESS (FILE: as before; ADDRESS: of ${to})`,
     open: `weave launch --open ADDRESS (ADDRESS: of ${to})`,
   }[kind];
   return `on ${hosts} (the smaller mesh; its containers must be attached again) run weave reset, then ${join}`;
-}
-
-export function meshKindOf({ members, mesh }: RouterStatus): RouterView["mesh"] {
-  if (members.recoveryKey !== undefined) return "closed";
-  return mesh.encrypted ? "password" : "open";
 }
 
 function hostsText(names: readonly string[], count: number): string {

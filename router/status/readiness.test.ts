@@ -7,7 +7,7 @@ interface Shape {
   readonly answeredMs?: number | undefined;
   readonly process?: boolean;
   readonly ipam?: string;
-  readonly recoveryKey?: string;
+  readonly isAlone?: boolean;
   readonly fenced?: boolean;
   readonly established?: readonly string[];
   readonly working?: readonly string[];
@@ -17,7 +17,8 @@ function statusOf({ process = true, ipam = "ready", fenced = false, established 
   const asOf = 500;
   const answeredMs = "answeredMs" in rest ? rest.answeredMs : 400;
   return {
-    members: { hosts: [], recoveryKey: rest.recoveryKey },
+    members: { hosts: [] },
+    founding: rest.isAlone === undefined ? undefined : { isAlone: rest.isAlone, missing: [] },
     mesh: {
       peers: new Map(),
       fenced: fenced ? { reason: "a twin", addresses: [] } : undefined,
@@ -46,15 +47,15 @@ const failing = (status: RouterStatus, bridge?: string) =>
 
 test.each<[string, Shape, string | undefined, string[]]>([
   ["a host alone is ready", {}, undefined, []],
-  ["no address was asked for yet", { ipam: "idle" }, undefined, []],
-  ["a host with a token has reached no member", { ipam: "idle", recoveryKey: "k" }, undefined, ["addresses"]],
+  ["no address was asked for yet", { ipam: "idle", isAlone: true }, undefined, []],
+  ["a host with a token has reached no member", { ipam: "idle" }, undefined, ["addresses"]],
   ["one of two neighbours answers", { established: ["a", "b"], working: ["b"] }, undefined, []],
   ["no neighbour answers", { established: ["a", "b"] }, undefined, ["peers"]],
   ["no datapath process", { process: false }, undefined, ["datapath"]],
   ["a packet thread that never answered", { answeredMs: undefined }, undefined, ["datapath"]],
   ["a packet thread that hangs", { answeredMs: 2_600 }, undefined, ["datapath"]],
   ["no bridge", {}, "the interface weave is gone", ["bridge"]],
-  ["waiting for the first ring", { ipam: "awaiting-consensus" }, undefined, ["addresses"]],
+  ["waiting for the founder", { ipam: "idle", isAlone: false }, undefined, ["addresses"]],
   ["an older copy of the state", { ipam: "quarantined" }, undefined, ["addresses"]],
   ["a twin", { fenced: true }, undefined, ["addresses"]],
 ])("%s", (_, shape, trouble, expected) => {

@@ -64,14 +64,13 @@ function bridgeCheck(trouble: string | undefined): Check {
   return { name: "bridge", ok: trouble === undefined, detail: trouble ?? `${overlayBridge} and ${overlayTap} are up` };
 }
 
-function addressesCheck({ ipam, mesh, members }: RouterStatus): Check {
+function addressesCheck({ ipam, mesh, members, founding }: RouterStatus): Check {
   const name = "addresses" as const;
   if (mesh.fenced) return { name, ok: false, detail: `fenced: ${mesh.fenced.reason}` };
   const excluded = exclusionOf({ members, mesh });
   if (excluded !== undefined) return { name, ok: false, detail: excluded };
-  const mayCreateRing = ipam.state === "idle" && members.recoveryKey === undefined;
-  const ok = ipam.state === "ready" || ipam.state === "unconfirmed" || mayCreateRing;
-  return { name, ok, detail: describeIpam({ ipam, members, mesh }) };
+  const ok = ipam.state === "ready" || ipam.state === "unconfirmed" || founding?.isAlone === true;
+  return { name, ok, detail: describeIpam({ ipam, founding, mesh }) };
 }
 
 function peersCheck({ mesh, datapath }: RouterStatus): Check {

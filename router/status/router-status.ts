@@ -3,6 +3,7 @@ import type { DatapathStatus } from "../../datapath/datapath-types.ts";
 import type { GossipStatus } from "../../gossip/gossip-types.ts";
 import type { RecordSetStatus } from "../../gossip/record-set.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
+import type { FoundingStatus } from "../../mesh/members/founding.ts";
 import type { MembersStatus } from "../../mesh/members/members-types.ts";
 import type { MeshStatus, TopologyView } from "../../mesh/mesh-types.ts";
 
@@ -10,6 +11,7 @@ export interface RouterStatus {
   /** Undefined before the first step. */
   readonly topology: TopologyView | undefined;
   readonly members: MembersStatus;
+  readonly founding: FoundingStatus;
   readonly mesh: MeshStatus;
   readonly gossip: GossipStatus;
   readonly ipam: IpamStatus;

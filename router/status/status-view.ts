@@ -31,7 +31,7 @@ import type { PortDrops } from "../../host/spoof.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
-import { meshKindOf, nameOf, otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
+import { nameOf, otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
 import { relayWarnings } from "./relay-warnings.ts";
 import type { RouterStatus } from "./router-status.ts";
 
@@ -139,8 +139,8 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     uptimeMs: facts.uptimeMs,
     roundTripMs: Math.round(mesh.roundTripMs),
     longestStallMs: Math.round(facts.longestStallMs),
-    encryption: mesh.encrypted,
-    mesh: meshKindOf(status),
+    encryption: status.datapath.encrypted,
+    admission: status.members.admission,
     discovery: mesh.discovery,
     connectionLimit: mesh.connectionLimit,
     sparse: mesh.sparse,
@@ -269,7 +269,7 @@ function targetView(target: string, { connections, ejectedTargets }: RouterStatu
 }
 
 function ipamView(
-  { ipam, mesh, members }: RouterStatus,
+  { ipam, founding, mesh, members }: RouterStatus,
   named: (key: PeerKey) => Named,
   otherMeshes: readonly OtherMeshView[],
 ): IpamView {
@@ -285,7 +285,8 @@ function ipamView(
   }));
   return {
     state: ipam.state,
-    detail: describeIpam({ ipam, members, mesh }),
+    detail: describeIpam({ ipam, founding, mesh }),
+    missing: founding?.missing ?? [],
     range: ipam.range ? formatCidr(ipam.range) : null,
     mode: ipam.mode ?? null,
     defaultSubnet: ipam.defaultSubnet ? formatCidr(ipam.defaultSubnet) : null,

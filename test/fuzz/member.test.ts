@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { seededRandom } from "../../base/random.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
+import { openKeyOf } from "../../mesh/members/password.ts";
 import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
 import { createRouterCore } from "../../router/core.ts";
@@ -22,12 +23,13 @@ const stepMs = 10;
 it(`a router survives ${runs} messages of a hostile member from seed ${seed}, and starts again`, () => {
   const random = seededRandom(seed);
   const disk = new Disk();
-  const config = readConfig({ arguments: ["--ipalloc-init=consensus=1"], environment: {}, file: "/nonexistent" });
-  const options = { ...coreOptions(config, random.bytes(32), 1_400, undefined), bootNonce: random.bytes(8) };
-  const deps = { crypto, random, durable: disk, secrets: () => [], validateValue };
+  const config = readConfig({ arguments: [], environment: {}, file: "/nonexistent" });
+  const membership = { password: openKeyOf(crypto), unixMs: 1_000 };
+  const options = { ...coreOptions(config, random.bytes(32), 1_400, membership), bootNonce: random.bytes(8) };
+  const deps = { crypto, random, durable: disk, validateValue };
   const launch = () => createRouterCore(deps, options);
   const router = launch();
-  const member = new Member(random, undefined);
+  const member = Member.withPassword(random, membership.password);
   let now = 0;
   const toRouter = (bytes: readonly Uint8Array[]) => {
     for (const one of bytes) feed({ kind: "bytes", connection, bytes: one });
@@ -44,6 +46,7 @@ it(`a router survives ${runs} messages of a hostile member from seed ${seed}, an
   const [remote, local] = [1, 2].map((last) => ({ host: `192.0.2.${last}`, port: 6_783 }));
   feed({ kind: "wake" });
   const owner = { container: "c", interface: "eth0" };
+  feed({ kind: "request", request: 2, body: { kind: "found" } });
   feed({ kind: "request", request: 1, body: { kind: "allocate", owner, subnet: undefined } });
   expect(router.status().ipam.state).toBe("ready");
   feed({ kind: "accepted", connection, remote: remote!, local: local! });

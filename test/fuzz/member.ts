@@ -22,6 +22,7 @@ import {
 import { encodeMessage as encodeIpamMessage } from "../../ipam-crdt/wire.ts";
 import { FrameReader, frame } from "../../mesh/connections/framing.ts";
 import { secretProofOf } from "../../mesh/connections/secret-proof.ts";
+import { Members } from "../../mesh/members/members.ts";
 import type { SecureChannel } from "../../mesh/mesh-types.ts";
 import { signRecord } from "../../mesh/peer-record.ts";
 import {
@@ -69,6 +70,15 @@ export class Member {
     const facts = { name: "hostile", port, range: "10.32.0.0/12", rangeExplicit: false, credentials };
     const nonces = { bootNonce: random.bytes(8), connectionNonce: random.bytes(8) };
     this.#hello = { ...facts, ...nonces, meshId: new Uint8Array(0), summary: undefined };
+  }
+
+  /** A host that makes itself an admin with the key of the mesh's password. */
+  static withPassword(random: Random, password: Identity): Member {
+    const identity = identityOf(crypto, random.bytes(32));
+    const durable = { get: () => undefined, keys: () => [] };
+    const members = new Members({ crypto, durable }, { identity, name: "hostile", password, unixMs: 1_000 });
+    members.step(0, { kind: "admin-needed" });
+    return new Member(random, members.secrets()[0], identity, members.credentials());
   }
 
   get identity(): Identity {

@@ -11,20 +11,21 @@ import { connect } from "node:net";
 import { argv } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { utf8Encode } from "../../base/bytes.ts";
-import { stretchPassword, systemRandom } from "../../crypto/primitives.ts";
+import { realCrypto, stretchPassword, systemRandom } from "../../crypto/primitives.ts";
+import { passwordKeyOf } from "../../mesh/members/password.ts";
 import { channelOf, HostTls } from "../../mesh/tls.ts";
 import { Member } from "../fuzz/member.ts";
 import { nestedName, nestedValue } from "./nested-value.ts";
 
 const [mode = "", host = "", passwordFile = "", seconds = "2", ...values] = argv.slice(2);
-const password = stretchPassword(readFileSync(passwordFile, "utf8").trim());
+const password = passwordKeyOf(realCrypto, stretchPassword(readFileSync(passwordFile, "utf8").trim()));
 const end = performance.now() + 1_000 * Number(seconds);
 const twin = { incarnation: 1_000, bootNonce: new Uint8Array(8), signature: new Uint8Array(64) };
 let sent = 0;
 
 /** One connection, from dial to its end. */
 async function visit(): Promise<void> {
-  const member = new Member(systemRandom, password);
+  const member = Member.withPassword(systemRandom, password);
   const socket = new HostTls(member.identity.seed).connect(connect(6_783, host), host);
   const write = (frames: readonly Uint8Array[]) => frames.map((bytes) => socket.write(bytes)).every(Boolean);
   const closed = new Promise((resolve) => socket.on("close", resolve));

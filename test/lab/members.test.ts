@@ -18,8 +18,8 @@ const pings = async (from: string, to: string) =>
 
 test("h1 is the admin, and all hosts know the same members", async () => {
   for (const host of ["h1", "h2", "h3", "h4"]) {
-    const { mesh, admin, members } = await membersOf(host);
-    expect([mesh, admin]).toEqual(["closed", host === "h1"]);
+    const { admission, admin, members } = await membersOf(host);
+    expect([admission, admin]).toEqual(["invitation", host === "h1"]);
     expect(members.map(({ name, state }) => `${name} ${state}`)).toEqual([
       "h1 admin",
       "h2 member",

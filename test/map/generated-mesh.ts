@@ -45,7 +45,7 @@ export function generatedMesh({
 function membersOf(hosts: number, time: number): MembersView {
   const seconds = Math.floor(time / 1_000);
   return {
-    mesh: "closed",
+    admission: "invitation",
     fingerprint: "f".repeat(64),
     admin: true,
     adminHeardMs: 0,

@@ -15,7 +15,7 @@ import type { Trace } from "./trace.ts";
 export interface LaunchOptions {
   readonly range: Cidr;
   /** How it gets into the mesh. In a `World` the operator sets it. */
-  readonly membership?: RouterOptions["membership"];
+  readonly membership?: RouterOptions["membership"] | undefined;
   readonly restartWindowMs: Millis;
   readonly discovery: boolean;
   readonly connectionLimit: number;

@@ -17,11 +17,11 @@ export function suitesOf(index: number): readonly DataSuite[] {
 
 /** As in `router/membership.ts`, only the first launch founds a mesh. */
 export function membershipOptions(
-  { found, join }: NonNullable<RouterOptions["membership"]>,
+  { found, join, password }: NonNullable<RouterOptions["membership"]>,
   disk: DurableState,
   unixMs: number,
 ): Pick<RouterOptions, "membership" | "init"> {
   return found && closedMeshOf(disk) === undefined
     ? { membership: { found, unixMs }, init: { kind: "found" } }
-    : { membership: { join }, init: { kind: "observer" } };
+    : { membership: { join, password, unixMs }, init: { kind: "observer" } };
 }

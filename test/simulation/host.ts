@@ -126,7 +126,7 @@ export class Host<Process extends DatapathProcess = DatapathTwin> {
     const { launch, disk } = this;
     assert(launch.membership, "a host founds a mesh or joins one");
     const router = this.#deps.createRouter(
-      { crypto, random: seededRandom(random.uint32()), durable: disk, secrets: () => [] },
+      { crypto, random: seededRandom(random.uint32()), durable: disk },
       {
         ...launch,
         ...membershipOptions(launch.membership, disk, unixStartMs + time.now),

@@ -1,12 +1,12 @@
 /** `weave host ...`. */
 import { type Command, Option } from "commander";
-import type { RemoveOptions } from "../host.ts";
+import type { EjectOptions } from "../members.ts";
 import { command } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const host = command(program, {
     usage: "host",
-    summary: "List, rename and remove the hosts of the mesh",
+    summary: "List and manage the hosts of the mesh",
     details: "To add a host, use weave invite.",
     examples: [
       ["host ls", ""],
@@ -35,7 +35,7 @@ export function addCommands(program: Command): void {
     usage: "rm <hosts...>",
     summary: "Remove hosts from the mesh",
     details:
-      "HOSTS are names, or ids from weave host ls. Run it on an admin: all members then refuse the host, and the token with which it joined is cancelled. To remove an admin, you need the recovery phrase.\n\nIn a mesh without admins (--open, --password-file) it only takes back the addresses of a dead host. A majority of the hosts must agree that it is gone.",
+      "HOSTS are names, or ids from weave host ls. Run it on an admin: all members then refuse the host, and the token with which it joined is cancelled. To remove an admin, you need the recovery phrase.\n\nWith --password-file or --open, run it on any host. It cannot lock a host out there: the host can join again with a new identity.",
     examples: [
       ["host rm host3", "its addresses return to the mesh after a day"],
       ["host rm --now host3", "if it will never return, and all other hosts are connected"],
@@ -55,6 +55,5 @@ export function addCommands(program: Command): void {
       ]),
     )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
-    .option("--force", "in a mesh without admins: do not ask the other hosts. It has the risk of --now")
-    .action(async (hosts: string[], options: RemoveOptions) => (await import("../host.ts")).remove(hosts, options));
+    .action(async (hosts: string[], options: EjectOptions) => (await import("../host.ts")).remove(hosts, options));
 }

@@ -124,7 +124,7 @@ export function addCommands(program: Command): void {
     usage: "connect <peers...>",
     summary: "Connect to more hosts",
     details:
-      "The router keeps trying, also after a restart, until you use --remove. The other members learn each address at which a host answers, and dial it when they lose that host.",
+      "Fails if a host refuses this one, for example because it is in another mesh. The router keeps trying, also after a restart, until you use --remove. The other members learn each address at which a host answers, and dial it when they lose that host.",
     examples: [
       ["connect host3", ""],
       ["connect tls://mesh.example.com:443", "from a network that permits only HTTPS"],
@@ -137,6 +137,14 @@ export function addCommands(program: Command): void {
     .action(async (peers: string[], options: Json & { replace?: boolean; remove?: boolean }) =>
       (await import("../connect.ts")).connect(peers, options),
     );
+
+  command(program, {
+    usage: "found",
+    summary: "Found a new mesh without waiting for missing hosts",
+    details:
+      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only: hosts that cannot reach each other would found two meshes. The missing hosts join when they connect.",
+    examples: [["found", ""]],
+  }).action(async (options: Json) => (await import("../connect.ts")).found(options));
 
   command(program, {
     usage: "reset",

@@ -32,7 +32,7 @@ const connection = (rest: object) => ({
 function facts(rest: object = {}, status: object = {}): MeshFacts {
   return {
     status: {
-      router: { warnings: [], uptimeMs: 1, fenced: null, excluded: null, port: 6783, mesh: "closed" },
+      router: { warnings: [], uptimeMs: 1, fenced: null, excluded: null, port: 6783, admission: "invitation" },
       targets: [],
       ipam: { owners: [] },
       connections: [],
@@ -65,22 +65,17 @@ test("a host whose name the mesh has forgotten is called by its address", () => 
 });
 
 test("the remedy for a host that is gone is the command that ends the warning", () => {
-  const remedies = (mesh: string, status: object) => {
-    const router = { ...facts().status.router, mesh };
+  const remedies = (status: object) => {
     const connections = ["10.0.0.4", "[fd00::4]:6783"].map((remote) => connection({ state: "retrying", remote }));
-    return troubles(facts({}, { router, connections, ...status })).map((text) => text.split("for good: ")[1]);
+    return troubles(facts({}, { connections, ...status })).map((text) => text.split("for good: ")[1]);
   };
-  const targets = [{ target: "10.0.0.4" }];
-  expect(remedies("closed", {})).toEqual(["weave host rm h4 (on an admin)"]);
-  expect(remedies("open", { targets, ipam: { owners: [{ id: "02:h4" }] } })).toEqual(["weave host rm h4"]);
-  expect(remedies("open", { targets })).toEqual(["weave connect --remove 10.0.0.4"]);
-  expect(remedies("open", {})).toEqual([]);
+  expect(remedies({})).toEqual(["weave host rm h4 (on an admin)"]);
   const replacement = { id: "02:new", name: "h4", reachable: true, connections: [] };
-  expect(remedies("closed", { peers: [replacement] })).toEqual(["weave host rm 02:h4 (on an admin)"]);
+  expect(remedies({ peers: [replacement] })).toEqual(["weave host rm 02:h4 (on an admin)"]);
   const hostile = [connection({ state: "retrying", name: "h4; reboot" })];
-  expect(remedies("closed", { connections: hostile })).toEqual(["weave host rm 02:h4 (on an admin)"]);
+  expect(remedies({ connections: hostile })).toEqual(["weave host rm 02:h4 (on an admin)"]);
   // A host that others reach is not gone.
-  expect(remedies("closed", { peers: [{ id: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
+  expect(remedies({ peers: [{ id: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
 });
 
 test("a host that was refused is a warning with its age, because it may be gone by now", () => {

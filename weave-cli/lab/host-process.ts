@@ -28,7 +28,7 @@ export function programsFolder(host: LabHost): string {
   return join(host.folder, "bin");
 }
 
-/** Each host has its own, so that a test can replace the password host by host. */
+/** Each host has its own copy. */
 export function passwordFile(lab: string, host = "h1"): string {
   return join(labFolder(lab), host, "etc/password");
 }

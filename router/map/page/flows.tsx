@@ -14,7 +14,7 @@ export function Flows() {
   return (
     <section class="flows" aria-label="Flows">
       <p>
-        {members.mesh !== "closed" || members.admin
+        {members.admin
           ? "The busiest connections of all hosts in the last hour."
           : "The busiest connections of this host in the last hour. The map of an admin shows those of all hosts."}
       </p>

@@ -20,7 +20,7 @@ export function Legend({ children }: { readonly children?: ComponentChildren }) 
               <svg width="22" height="8" aria-hidden="true">
                 <path d="M0 4H22" class={`stroke ${tone}`} stroke-width="2.5" />
               </svg>
-              {tone === "relay" && mesh.value?.members.mesh !== "open" && "encrypted, "}
+              {tone === "relay" && mesh.value?.members.admission !== "open" && "encrypted, "}
               {toneTexts[tone]}
             </li>
           ))}

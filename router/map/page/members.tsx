@@ -8,15 +8,9 @@ import { Scroll } from "./scroll.tsx";
 const rowsMax = 500;
 const outdatedMs = 60_000;
 
-const withoutMembers = {
-  open: "This mesh is open: every host that reaches it can join.",
-  password: "This mesh has a password: every host that knows it can join.",
-};
-
 export function Members() {
   const view = mesh.value?.members;
   if (view === undefined) return null;
-  if (view.mesh !== "closed") return <p class="empty">{withoutMembers[view.mesh]}</p>;
   const wanted = search.value.trim().toLowerCase();
   const found = view.members.filter(({ name, id, state }) => `${name} ${id} ${state}`.toLowerCase().includes(wanted));
   return (
@@ -55,7 +49,7 @@ function Summary({ view }: { readonly view: MembersView }) {
         {count(hosts("admin"), "admin")}, {count(hosts("member"), "other member")},{" "}
         {count(hosts("ejected"), "ejected host")}, {count(view.invitations.length, "open invitation")}.
       </p>
-      {!admin && (adminHeardMs === null || adminHeardMs > outdatedMs) && (
+      {!admin && view.admission === "invitation" && (adminHeardMs === null || adminHeardMs > outdatedMs) && (
         <p class="grave">No admin was reachable {silence}: this list may be outdated.</p>
       )}
     </>
@@ -73,7 +67,7 @@ function Member({ member: { id, name, state, by, at, reachable, networks } }: { 
         {state} <Confined networks={networks} /> {state !== "ejected" && !reachable && <small>not reachable</small>}
       </td>
       <td>
-        {decisions[state]} by {by ?? "the recovery phrase"}
+        {decisions[state]} by {by ?? "the recovery key"}
       </td>
       <td class="number">{formatAge(Date.now() - 1_000 * at)} ago</td>
     </tr>

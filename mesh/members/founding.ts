@@ -1,0 +1,206 @@
+/**
+ * Chooses the founder of a mesh whose hosts admit themselves with a password (docs/protocol-members.md#founding).
+ *
+ * Hosts that meet learn each other's admissions, so the members are all hosts that name each other, directly or not. Each host
+ * without a ring sends a report to the reachable member with the lowest id. That member founds when all members have reported the
+ * same members as it knows, and a member has answered at each of their targets. A host that knows no other one founds when it needs
+ * an address.
+ *
+ * Two hosts with a common member never both found. That member stores admissions before it reports them, so one of its two reports
+ * lists both hosts. The other host has then reported the same list, and only the lowest id of a list founds.
+ */
+import { type Cidr, networkOf } from "../../base/address.ts";
+import { bytesEqual, decodeSafely, plain } from "../../base/bytes.ts";
+import { members as wire } from "../../base/generated/members.js";
+import { keyBytes, type PeerKey } from "../../base/host-id.ts";
+import type { Machine, Wake } from "../../base/machine.ts";
+import { isPrintable } from "../../base/printable.ts";
+import { type Millis, never } from "../../base/time.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
+
+export interface FoundingDeps {
+  readonly crypto: Crypto;
+  /** All members that this host knows, itself included. */
+  members(): readonly { readonly key: PeerKey; readonly id: string; readonly name: string }[];
+  /** Each target of this host, and whether a host of this mesh has answered there. */
+  targets(): readonly (readonly [target: string, hasAnswered: boolean])[];
+  hasRing(): boolean;
+  /** A request waits for the first ring. */
+  needsRing(): boolean;
+}
+
+export interface FoundingOptions {
+  readonly self: PeerKey;
+  /** False: the mesh has invitations, and its first host founded it at launch. */
+  readonly hasPassword: boolean;
+  readonly range: Cidr;
+  /** The user set the range. It then wins over the founder's default. */
+  readonly rangeExplicit: boolean;
+}
+
+export type FoundingInput =
+  | Wake
+  | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
+  /** Reachable or stale peers. */
+  | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
+  /** The user does not wait for the missing hosts. */
+  | { readonly kind: "found" };
+
+export type FoundingOutput =
+  | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
+  /** This host becomes an admin and makes the ring. Repeated until there is a ring. */
+  | { readonly kind: "found"; readonly range: Cidr };
+
+/** Undefined: this host has a ring, or cannot found. */
+export type FoundingStatus =
+  | {
+      /** This host knows no other one, and has no target that is silent. */
+      readonly isAlone: boolean;
+      /** Names of members that are not reachable, and silent targets of any host; at most `missingMax`. */
+      readonly missing: readonly string[];
+    }
+  | undefined;
+
+interface Report {
+  /** SHA-256 of the sorted keys of the members that the sender knows. */
+  readonly members: Uint8Array;
+  /** Targets without an answer. The host with the lowest id reports those of all hosts, so that each can show them. */
+  readonly silent: readonly string[];
+  readonly answered: readonly string[];
+  /** The range, if the sender's user set it. */
+  readonly range: Cidr | undefined;
+}
+
+const reconcileEveryMs: Millis = 250;
+/** A unicast may be lost. */
+const repeatEveryMs: Millis = 2_000;
+const missingMax = 16;
+const targetsMax = 1_024;
+const targetBytesMax = 512;
+
+export class Founding implements Machine<FoundingInput, FoundingOutput, FoundingStatus> {
+  readonly #deps: FoundingDeps;
+  readonly #options: FoundingOptions;
+  #present: ReadonlySet<PeerKey> = new Set();
+  /** The last report of each present member. */
+  readonly #reports = new Map<PeerKey, Report>();
+  readonly #sent = new Map<PeerKey, { readonly payload: Uint8Array; readonly at: Millis }>();
+  #reconcilesAt: Millis = 0;
+
+  constructor(deps: FoundingDeps, options: FoundingOptions) {
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  step(now: Millis, input: FoundingInput): readonly FoundingOutput[] {
+    if (!this.#isActive) return [];
+    switch (input.kind) {
+      case "wake":
+        this.#reconcilesAt = now + reconcileEveryMs;
+        return this.#reconcile(now);
+      case "unicast": {
+        const report = decodeReport(input.payload);
+        if (report) this.#reports.set(input.source, report);
+        return [];
+      }
+      case "peers":
+        this.#present = input.present;
+        // A host that is away may get a ring from a mesh that we have not met.
+        for (const peer of this.#reports.keys()) if (!input.present.has(peer)) this.#reports.delete(peer);
+        return [];
+      case "found":
+        return [this.#found()];
+    }
+  }
+
+  wakeAt(): Millis {
+    return this.#isActive ? this.#reconcilesAt : never;
+  }
+
+  status(): FoundingStatus {
+    if (!this.#isActive) return undefined;
+    const members = this.#deps.members();
+    const reachable = this.#reachable(members);
+    const away = members.filter(({ key }) => !reachable.includes(key)).map(({ name }) => name);
+    const [lowest = this.#options.self] = reachable;
+    const silent = this.#reports.get(lowest)?.silent ?? this.#silentTargets(reachable);
+    return { isAlone: members.length <= 1 && silent.length === 0, missing: [...away, ...silent].slice(0, missingMax) };
+  }
+
+  get #isActive(): boolean {
+    return this.#options.hasPassword && !this.#deps.hasRing();
+  }
+
+  #reconcile(now: Millis): readonly FoundingOutput[] {
+    const { self, range, rangeExplicit } = this.#options;
+    const members = this.#deps.members();
+    const reachable = this.#reachable(members);
+    if (!reachable.includes(self)) return [];
+    const isLowest = reachable[0] === self;
+    const others = isLowest ? reachable.slice(1) : reachable.slice(0, 1);
+    const keys = members.map(({ key }) => key).toSorted();
+    const own: Report = {
+      members: this.#deps.crypto.sha256(...keys.map(keyBytes)),
+      silent: this.#silentTargets(isLowest ? others : []),
+      answered: isLowest ? [] : this.#ownTargets(true),
+      range: rangeExplicit ? range : undefined,
+    };
+    const agrees = (peer: PeerKey) => bytesEqual(this.#reports.get(peer)?.members ?? new Uint8Array(0), own.members);
+    const isComplete = reachable.length === members.length && own.silent.length === 0 && others.every(agrees);
+    if (isLowest && isComplete && (others.length > 0 || this.#deps.needsRing())) return [this.#found()];
+    const payload = encodeReport(own);
+    return others.flatMap((to) => this.#send(now, to, payload));
+  }
+
+  /** The lowest id first. */
+  #reachable(members: ReturnType<FoundingDeps["members"]>): readonly PeerKey[] {
+    return members
+      .filter(({ key }) => key === this.#options.self || this.#present.has(key))
+      .toSorted((a, b) => (a.id + a.key < b.id + b.key ? -1 : 1))
+      .map(({ key }) => key);
+  }
+
+  /** Ours, and those that these hosts reported. One host's answer is enough: a host behind a NAT may not reach its own address. */
+  #silentTargets(hosts: readonly PeerKey[]): readonly string[] {
+    const reports = hosts.flatMap((peer) => this.#reports.get(peer) ?? []);
+    const silent = new Set([...this.#ownTargets(false), ...reports.flatMap((report) => report.silent)]);
+    for (const target of [...this.#ownTargets(true), ...reports.flatMap(({ answered }) => answered)])
+      silent.delete(target);
+    return [...silent].toSorted().slice(0, targetsMax);
+  }
+
+  #ownTargets(haveAnswered: boolean): readonly string[] {
+    return this.#deps.targets().flatMap(([target, hasAnswered]) => (hasAnswered === haveAnswered ? [target] : []));
+  }
+
+  #send(now: Millis, to: PeerKey, payload: Uint8Array): readonly FoundingOutput[] {
+    const last = this.#sent.get(to);
+    if (last && bytesEqual(last.payload, payload) && now < last.at + repeatEveryMs) return [];
+    this.#sent.set(to, { payload, at: now });
+    return [{ kind: "unicast", to, payload }];
+  }
+
+  #found(): FoundingOutput {
+    const { range, rangeExplicit } = this.#options;
+    const chosen = rangeExplicit ? range : [...this.#reports.values()].find((report) => report.range)?.range;
+    return { kind: "found", range: chosen ?? range };
+  }
+}
+
+function encodeReport({ members, silent, answered, range }: Report): Uint8Array {
+  return plain(
+    wire.FoundingReport.encode({ members, silent: [...silent], answered: [...answered], ...range }).finish(),
+  );
+}
+
+/** Undefined: not valid. */
+function decodeReport(bytes: Uint8Array): Report | undefined {
+  const decoded = decodeSafely(bytes, (input) => wire.FoundingReport.decode(input));
+  if (!decoded.ok) return undefined;
+  const { members, silent, answered, address, prefixLength } = decoded.value;
+  if (members.length !== 32 || silent.length + answered.length > targetsMax) return undefined;
+  if (![...silent, ...answered].every((target) => isPrintable(target, targetBytesMax))) return undefined;
+  const range = { address, prefixLength };
+  const isRange = prefixLength >= 8 && prefixLength <= 29 && networkOf(range) === address;
+  return { members: plain(members), silent: [...silent], answered: [...answered], range: isRange ? range : undefined };
+}

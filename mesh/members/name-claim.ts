@@ -1,0 +1,48 @@
+/**
+ * The name of a host that has just admitted itself with a password. It signed the name before it knew the members, so it takes
+ * another one if a member has the same. A minute after it met the first member its name stays, whoever joins later.
+ */
+import type { PeerKey } from "../../base/host-id.ts";
+import { type Millis, never } from "../../base/time.ts";
+import { freeName } from "./host-name.ts";
+import type { Membership } from "./membership.ts";
+
+const yieldsForMs: Millis = 60_000;
+/** The host that was admitted first waits this long for the others to yield. They may not, if its clock is behind. */
+const patienceMs: Millis = 5_000;
+
+export class NameClaim {
+  readonly #self: PeerKey;
+  readonly #wanted: string;
+  #endsAt: Millis = never;
+  #yieldsAt: Millis = never;
+
+  constructor(self: PeerKey, wanted: string) {
+    this.#self = self;
+    this.#wanted = wanted;
+  }
+
+  wakeAt(): Millis {
+    return this.#yieldsAt;
+  }
+
+  /** The name that this host must sign now; undefined: it keeps its name. Call it when members changed, and at `wakeAt`. O(hosts). */
+  reconcile(now: Millis, membership: Membership): string | undefined {
+    const members = now < this.#endsAt ? [...membership.hosts()].filter((peer) => membership.isMember(peer)) : [];
+    if (members.length > 1) this.#endsAt = Math.min(this.#endsAt, now + yieldsForMs);
+    const nameOf = (peer: PeerKey) => membership.nameOf(peer).toLowerCase();
+    const admittedAt = (peer: PeerKey) => membership.passwordAdmissionOf(peer)?.value.at ?? 0;
+    const rivals = members
+      .filter((peer) => nameOf(peer) === nameOf(this.#self))
+      .toSorted((a, b) => admittedAt(a) - admittedAt(b) || (a < b ? -1 : 1));
+    const rank = rivals.length > 1 ? rivals.indexOf(this.#self) : -1;
+    this.#yieldsAt = rank === 0 ? Math.min(this.#yieldsAt, now + patienceMs) : never;
+    if (rank === -1 || (rank === 0 && now < this.#yieldsAt)) return undefined;
+    this.#yieldsAt = never;
+    // Each rival skips the names that those before it take, so that many hosts agree in one round.
+    const taken = new Set(members.map(nameOf));
+    const next = () => freeName(this.#wanted, (name) => taken.has(name));
+    for (let skipped = 1; skipped < rank; skipped++) taken.add(next().toLowerCase());
+    return next();
+  }
+}
