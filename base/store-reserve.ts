@@ -3,6 +3,7 @@
  * write-ahead log that never shrinks. So writes stay durable on a full disk (decision 0085). That does not hold on file systems
  * that copy on write.
  */
+import { ignoreError } from "./ignored-errors.ts";
 import {
   closeSync,
   existsSync,
@@ -55,6 +56,7 @@ export class StoreReserve {
       this.rewindLog();
     } catch {
       // The store works without a reserve, and the next write tries again.
+ignoreError("store-reserve-is-retried");
     }
   }
 

@@ -4,6 +4,7 @@
  * whether the container still exists.
  */
 
+import { ignoreError } from "../base/ignored-errors.ts";
 import { formatCidr, formatIpv4, subnetOf } from "../base/address.ts";
 import { ipOf } from "../base/ip.ts";
 import type { DualAddress, Overlay } from "../features/containers/overlay.ts";
@@ -73,7 +74,7 @@ async function add(
     return renderResult({ interfaces: [], ips, routes: network.routes, dns: network.dns }, invocation.version);
   } catch (error) {
     // Report the original error. If the release fails too, the runtime's DEL frees the addresses.
-    await overlay.release(owner).catch(() => {});
+    await overlay.release(owner).catch(() => ignoreError("release-is-left-to-cni-del"));
     throw error;
   }
 }

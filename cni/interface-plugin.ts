@@ -1,5 +1,6 @@
 /** `weave-net`: gives a container an interface on the mesh. Everything that it creates is keyed by (container id, interface). */
 
+import { ignoreError } from "../base/ignored-errors.ts";
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
 import { type Cidr, formatCidr, formatIpv4, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
@@ -156,7 +157,7 @@ async function attach(
   if (gateways.ipv4 !== undefined || gateways.ipv6 !== undefined) await filterBridgedFrames();
   const routes = routesBy(gateways, network, source);
   const attachment = await overlay.join(joiningOf(invocation, network, netns, source, routes), signal);
-  void takeMacOfChain(invocation, overlay).catch(() => {});
+  void takeMacOfChain(invocation, overlay).catch(() => ignoreError("mac-of-cni-chain-is-optional"));
   return describe(
     invocation,
     network.ipFamily === "IPv6" ? { ...attachment, addresses: [] } : attachment,

@@ -3,6 +3,7 @@
  * outlives the router), connects, sends commands and receives events, as process-messages.ts describes them. A process
  * whose events are not valid is stopped, and the router starts another.
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, renameSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -156,6 +157,7 @@ function rotate(logFile: string): void {
     if (statSync(logFile).size > logBytesKept) renameSync(logFile, `${logFile}.1`);
   } catch {
     // There is none yet, or it is a device.
+ignoreError("datapath-log-is-missing");
   }
 }
 

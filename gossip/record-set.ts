@@ -13,6 +13,7 @@
  * Cost of a new record: one signature check and O(log n) comparisons; for one that may cover others also a scan of its
  * cover group. Known and older ones cost a hash.
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { failed, type Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { roundRobin } from "../base/lists.ts";
@@ -313,6 +314,7 @@ export class RecordSet<T> {
       if (this.#kind.isSound?.(record) !== false) return true;
     } catch {
       // Refused like every other record that is not valid.
+ignoreError("unreadable-record-is-refused");
     }
     this.#refuse(changes, "unsound", record.author);
     return false;

@@ -6,6 +6,7 @@
  *
  * The module affects all bridges of the host. So the router loads it only when it needs it (decision 0061).
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { hostError } from "./error.ts";
 import { listLinks, setLink } from "./netlink/link.ts";
 import { networkOfBridge } from "./network-devices.ts";
@@ -74,7 +75,7 @@ async function loadModule(): Promise<void> {
       () => run("systemctl", ["start", `modprobe@${module}.service`]),
     ];
     for (const attempt of attempts) {
-      await attempt().catch(() => {});
+      await attempt().catch(() => ignoreError("br-netfilter-is-checked-afterwards"));
       if (await isLoaded()) return;
     }
   }

@@ -6,6 +6,7 @@
  * A program is run inside another network namespace with `nsenter --net`, not with `ip netns exec`: the latter mounts a
  * new /sys, which hides the cgroups from container runtimes.
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
@@ -134,7 +135,7 @@ export function runResident(
   });
   child.once("error", (error) => onEnd(error.message));
   child.once("close", (status, signal) => onEnd(`ended with ${signal ?? `status ${status}`}`));
-  child.stdin.on("error", () => {});
+  child.stdin.on("error", () => ignoreError("exit-status-reports-closed-stdin"));
   // Let this process end while the child runs. Callers that wait for an answer have their own timers.
   child.unref();
   for (const stream of [child.stdin, child.stdout]) (stream as Socket).unref();
@@ -207,7 +208,7 @@ function outcomeOf(child: ChildProcess, input: string, timeoutMs: number): Promi
       } else resolve({ kind: "stopped", why: stopped ?? `ended by ${signal}`, stderr: textOf("stderr") });
     });
     // A program that ends without reading its input is judged by its status, not by the broken pipe.
-    child.stdin?.on("error", () => {});
+    child.stdin?.on("error", () => ignoreError("exit-status-reports-closed-stdin"));
     child.stdin?.end(input);
   });
 }

@@ -9,7 +9,7 @@ export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   return (work) => {
     const mine = last.then(work);
     // Only its caller gets a failure; the next job runs regardless.
-    last = mine.catch(() => {});
+    last = Promise.allSettled([mine]);
     return mine;
   };
 }
@@ -69,7 +69,7 @@ export function queuesByName(): <T>(name: string, work: () => Promise<T>) => Pro
   return async (name, work) => {
     const before = last.get(name) ?? Promise.resolve();
     const mine = before.then(work, work);
-    const tail = mine.catch(() => {});
+    const tail = Promise.allSettled([mine]);
     last.set(name, tail);
     try {
       return await mine;

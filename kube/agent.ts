@@ -2,6 +2,7 @@
  * The Kubernetes agent. Each part runs after the events that concern it, and repeats only while it waits for a deadline.
  * A part that fails is retried with back-off and does not delay the others. While the API server is unreachable, nothing changes.
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { randomInt } from "node:crypto";
 import { setTimeout as sleepFor } from "node:timers/promises";
 import type { WeaveError } from "../base/error.ts";
@@ -52,7 +53,7 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   const { server, say, folders } = options;
   const nodes = new Nodes();
   const parts: Parts = { ...options, nodes, now: () => performance.now() };
-  const sleep = (ms: Millis) => sleepFor(ms, undefined, { signal }).catch(() => {});
+  const sleep = (ms: Millis) => sleepFor(ms, undefined, { signal }).catch(() => ignoreError("sleep-ended-by-shutdown"));
   const surroundings = { sleep, random: seededRandom(randomInt(2 ** 32)), say, failed: failureLog(parts) };
   /** Returns the function that makes the part run again. */
   const start = (name: keyof typeof pausesMs, work: () => Promise<Progress> | Promise<void>) => {

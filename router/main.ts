@@ -5,6 +5,7 @@
  * (the last inputs are dumped next to the log), 73 the state directory, 78 the identity.
  */
 
+import { ignoreError } from "../base/ignored-errors.ts";
 import { rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { apiError } from "../api/error.ts";
@@ -27,7 +28,7 @@ const paths = runPaths(process.env);
 
 async function main(): Promise<void> {
   // Standard error may be a file on a full disk.
-  process.stderr.on("error", () => {});
+  process.stderr.on("error", () => ignoreError("stderr-is-closed"));
   const orders = readOrders(paths.orders);
   const config = readConfig({
     ...orders,

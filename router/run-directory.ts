@@ -2,6 +2,7 @@
  * The files that a router leaves in the run directory for the command: its process id, and why the last start failed.
  * Both are only hints; its socket shows whether a router runs.
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { problemOf } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
@@ -56,5 +57,6 @@ export function announceFailure(paths: RunPaths, error: WeaveError): void {
     writeFileSync(paths.failure, `${JSON.stringify(problemOf(error, 500))}\n`);
   } catch {
     // Standard error and exit status remain.
+ignoreError("launch-failure-is-on-stderr");
   }
 }

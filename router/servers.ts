@@ -5,6 +5,7 @@
 
 import type { Server } from "node:http";
 import type { WeaveClient } from "../api/client.ts";
+import { ignoredErrors } from "../base/ignored-errors.ts";
 import { defaultMapPort } from "../api/defaults.ts";
 import { apiError } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
@@ -67,6 +68,7 @@ export class Servers {
       status: await status(),
       ready: await ready(),
       events: log.counters(),
+      ignoredErrors: ignoredErrors(),
       residentBytes: process.memoryUsage.rss(),
       cpuSeconds: cpuSeconds(),
       ...(await further()),

@@ -4,6 +4,7 @@
  * ends, as for an upgrade; the datapath process goes on and peers keep us as stale. Whatever happens, the process is
  * gone `endMsMax` later at most.
  */
+import { ignoreError } from "../base/ignored-errors.ts";
 import type { RunPaths } from "../api/paths.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../datapath/process-client.ts";
@@ -89,13 +90,13 @@ export function endsOf(running: Running, exit: () => void): Ends {
         if (!force) throw error;
       }
       // With many containers this takes longer than `endMsMax`. The command reports networks that remain.
-      await running.leaveDocker().catch(() => {});
+      await running.leaveDocker().catch(() => ignoreError("reset-reports-docker-networks"));
       return once(async () => {
         await running.drive.request({ kind: "stop", leave: true });
         // Close it first, so that it does not restore the state that is removed below. Its failure does not matter.
-        await running.closeFastPath().catch(() => {});
+        await running.closeFastPath().catch(() => ignoreError("reset-removes-fast-path"));
         // The addresses are handed over, so the rest must happen. Without its devices the process reaches no container.
-        await close((socket) => stopProcess(socket).catch(() => {}));
+        await close((socket) => stopProcess(socket).catch(() => ignoreError("reset-removes-datapath-devices")));
         await takeDownNetwork();
         removeState(running.stateDirectory);
         clearRunDirectory(running.paths);

@@ -5,6 +5,7 @@
  * refused until the user declares whether the host moved or was cloned.
  */
 
+import { ignoreError } from "../base/ignored-errors.ts";
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { apiError } from "../api/error.ts";
@@ -199,6 +200,7 @@ function takeLock(path: string): Disposable {
       writeFileSync(`${path}/${lockPidFile}`, `${process.pid}\n`, { mode: 0o600 });
     } catch {
       // Only an error message needs it, and the disk may be full.
+ignoreError("lock-pid-is-optional");
     }
     return lock;
   });

@@ -1,4 +1,5 @@
 /** Progress of a command that needs an address: the router may wait for other hosts for a minute. */
+import { ignoreError } from "../base/ignored-errors.ts";
 import { WeaveClient } from "../api/client.ts";
 import { note } from "./output.ts";
 
@@ -14,7 +15,7 @@ export async function explainingWait<Answer>(answer: Promise<Answer>, json = fal
     if (isWaiting && !detail.startsWith("ready")) note(`weave: ${detail}`);
   };
   // If the router does not answer, the request itself reports that.
-  const timer = setTimeout(() => void explain().catch(() => {}), silentMs);
+  const timer = setTimeout(() => void explain().catch(() => ignoreError("request-reports-silent-router")), silentMs);
   try {
     return await answer;
   } finally {

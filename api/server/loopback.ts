@@ -1,5 +1,6 @@
 /** Shared code of the servers that listen on TCP loopback, where every local user and web page can send requests. */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Server } from "node:http";
 import type { Endpoint } from "../../base/address.ts";
 import { isIp } from "../../base/ip.ts";
@@ -20,7 +21,7 @@ export function listenAt(server: Server, { host, port }: Endpoint): Promise<void
     server.listen({ host, port, exclusive: true }, () => {
       server.off("error", reject);
       // A failed accept (no memory, too many files) must not end the router. The client retries.
-      server.on("error", () => {});
+      server.on("error", () => ignoreError("loopback-accept-failed"));
       resolve();
     });
   });

@@ -2,6 +2,7 @@
  * Reads the labels and the health of podman's containers. netavark passes neither, and podman answers about a container only when it
  * has started. So a container starts with a closed port, which opens when podman has answered (decision 0078).
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -33,7 +34,7 @@ export function speedUpArp(netns: string, name: string): Promise<void> {
 /** To the kernel's defaults. A request that is still unanswered would fail then, so it first gets the time for some more. */
 function restoreArpLater(netns: string, name: string): void {
   // The container may have ended.
-  setTimeout(() => void setArpRetries(netns, name, 1_000, 3).catch(() => {}), 20 * fastArpMs).unref();
+  setTimeout(() => void setArpRetries(netns, name, 1_000, 3).catch(() => ignoreError("arp-setting-of-ended-container")), 20 * fastArpMs).unref();
 }
 
 function setArpRetries(netns: string, name: string, everyMs: Millis, count: number): Promise<void> {

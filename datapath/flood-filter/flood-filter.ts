@@ -3,6 +3,7 @@
  * that cannot be written is removed, because an outdated one would treat peers as strangers.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { FloodFilterView } from "../../api/status.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
@@ -40,7 +41,7 @@ const formerNeighboursMax = 1_024;
 export async function removeFloodFilter(): Promise<void> {
   await kernelOf()
     .set(owner, { tables: [{ ...floodTable, chains: [] }] })
-    .catch(() => {});
+    .catch(() => ignoreError("flood-table-removal-is-retried"));
 }
 
 export class FloodFilter {

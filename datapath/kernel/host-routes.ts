@@ -4,6 +4,7 @@
  * for again and again; what fails is tried again a second later.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { HostId } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
@@ -114,7 +115,7 @@ export class HostRoutes {
       plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
     );
     // The kernel may refuse an outdated route. That must not keep the consent and the new routes from changing.
-    await declareRoutes(meanwhile).catch(() => {});
+    await declareRoutes(meanwhile).catch(() => ignoreError("outdated-route-is-replaced"));
     await this.#allow(now, ingredients);
     this.#declared = wanted;
     await declareRoutes([...wanted.values()]);

@@ -4,6 +4,7 @@
  *
  *   "WR", version 1, kind (1 probe, 2 answer), nonce (8 bytes), padding
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { createSocket, type Socket } from "node:dgram";
 import type { Probe } from "./route-probes.ts";
 
@@ -70,7 +71,7 @@ function bound(address: string, port: number): Promise<Socket> {
     socket.bind(port, address, () => {
       socket.removeAllListeners("error");
       // Errors come from a failed path, which the next probe detects.
-      socket.on("error", () => {});
+      socket.on("error", () => ignoreError("probe-counts-as-lost"));
       socket.unref();
       resolve(socket);
     });

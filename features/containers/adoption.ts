@@ -8,6 +8,7 @@
  * At most `claimsAtOnce` claims run at a time, to leave room for other callers. Cost: O(addresses) a reconciliation.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -124,7 +125,7 @@ export async function claimBorne(
   const { addresses: held } = await request({ kind: "lookup", owner });
   for (const address of borne) {
     if (held.some((one) => one.address === address.address)) continue;
-    await request({ kind: "claim", owner, address }, undefined, signal).catch(() => {});
+    await request({ kind: "claim", owner, address }, undefined, signal).catch(() => ignoreError("claim-is-left-to-sweep"));
   }
 }
 

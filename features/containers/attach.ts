@@ -8,6 +8,7 @@
  * the API's callers).
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type {
   AttachRequest as ApiAttachRequest,
@@ -235,7 +236,7 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
         return attachment;
       } catch (error) {
         if (existing === undefined) deps.hooks.afterDetach(name);
-        if (existing === undefined) await described.forget(owner).catch(() => {});
+        if (existing === undefined) await described.forget(owner).catch(() => ignoreError("cleanup-after-failed-attach"));
         await giveBack(
           deps.request,
           owner,

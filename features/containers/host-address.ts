@@ -3,6 +3,7 @@
  * use it as their next hop, and `weave expose` opens it. Until then entrance-rules.ts admits only replies.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { apiError } from "../../api/error.ts";
 import {
   type Cidr,
@@ -180,7 +181,7 @@ export class HostAddress {
     const hasRing = this.#deps.ipam().range !== undefined;
     for (const address of hasRing ? [...former, ...free.slice(0, claimsMax)] : [])
       if (this.#held() === undefined)
-        await request({ kind: "claim", owner: hostOwner, address }, claimMs).catch(() => {});
+        await request({ kind: "claim", owner: hostOwner, address }, claimMs).catch(() => ignoreError("host-takes-another-address"));
     if (this.#held() === undefined) await request({ kind: "allocate", owner: hostOwner, subnet });
   });
 

@@ -1,4 +1,5 @@
 /** DNS: the names of containers, and the address at which containers reach the DNS server. */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { withReading } from "../../base/metric.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
@@ -50,6 +51,6 @@ export function dnsAddressFeature(
       return declare();
     },
     beforeAttach: declare,
-    ownersChanged: () => void declare().catch(() => {}),
+    ownersChanged: () => void declare().catch(() => ignoreError("dns-address-is-retried")),
   };
 }

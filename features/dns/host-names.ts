@@ -5,6 +5,7 @@
  * after the name, so names are checked again when owners, admins or approvals change.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
@@ -148,7 +149,7 @@ export class HostNames {
 
   /** The task would miss a container that is attached again at once, and leave it its former names. It retries after a failure. */
   afterDetach({ containerId }: Pick<Attachment, "containerId">): void {
-    if (this.#own.hasOwner(containerId)) this.#keepAttached().catch(() => {});
+    if (this.#own.hasOwner(containerId)) this.#keepAttached().catch(() => ignoreError("name-removal-is-retried"));
   }
 
   /** Gives each container's networks to the name server. Without separate networks it does not ask the kernel. */
@@ -403,7 +404,7 @@ export class HostNames {
       if (known !== undefined) this.#serve(host, known, [...known.pages.keys()], addressOwners);
     }
     // At once, because a restart would lose names that a copy of this host has withdrawn. The task retries.
-    if (this.#started && this.#toRecall.size > 0) this.recall().catch(() => {});
+    if (this.#started && this.#toRecall.size > 0) this.recall().catch(() => ignoreError("name-recall-is-retried"));
   }
 
   /** Checks which addresses have new owners, and which hosts joined or left. */
@@ -545,7 +546,7 @@ export class HostNames {
         );
       if (failure) throw failure;
     });
-    this.#sharing = sharing.catch(() => {});
+    this.#sharing = Promise.allSettled([sharing]);
     return sharing;
   }
 

@@ -1,4 +1,5 @@
 /** Lets the host's own programs find the mesh's names, where systemd-resolved runs (decision 0081). */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
@@ -45,13 +46,13 @@ export function hostResolverFeature(
   async function withdraw(): Promise<void> {
     if (!isConfigured) return;
     isConfigured = false;
-    await unrouteDomain(overlayBridge).catch(() => {});
+    await unrouteDomain(overlayBridge).catch(() => ignoreError("resolved-may-have-ended"));
   }
 
   return {
     name: "host's resolver",
     tasks: [{ everyMs: checkEveryMs, run: reconcile }],
-    begin: () => void reconcile().catch(() => {}),
+    begin: () => void reconcile().catch(() => ignoreError("resolved-setup-is-retried")),
     close: () => void withdraw(),
   };
 }

@@ -1,4 +1,5 @@
 /** Receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
@@ -132,8 +133,8 @@ export class DnsServer {
       connections.add(connection.once("close", () => connections.delete(connection)));
       this.#serve(connection, id);
     });
-    udp.on("error", () => {}).bind({ fd: sockets.udp });
-    tcp.on("error", () => {}).listen({ fd: sockets.tcp });
+    udp.on("error", () => ignoreError("dns-client-retries")).bind({ fd: sockets.udp });
+    tcp.on("error", () => ignoreError("dns-client-retries")).listen({ fd: sockets.tcp });
     const known = Promise.withResolvers<void>();
     const close = () => {
       udp.close();
@@ -167,7 +168,7 @@ export class DnsServer {
       throw error;
     }
     // An accept that fails (no descriptors left) concerns that attempt only.
-    tcp.on("error", () => {});
+    tcp.on("error", () => ignoreError("dns-client-retries"));
     return { udp, tcp };
   }
 

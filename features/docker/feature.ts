@@ -1,5 +1,6 @@
 /** The router as the network and address plugin of this host's Docker. */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { formatCidr } from "../../base/address.ts";
 import { event as eventOf } from "../../base/machine.ts";
 import { resolveContainer } from "../../host/container.ts";
@@ -48,7 +49,7 @@ export function dockerFeature(
             await overlay.recordsChanged();
             if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);
             // The container may have ended already.
-            void allowSlowNeighbours(running.netns).catch(() => {});
+            void allowSlowNeighbours(running.netns).catch(() => ignoreError("arp-setting-of-ended-container"));
           })
           .then(
             () => true,

@@ -4,6 +4,7 @@
  * interruption.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt } from "../../base/fields.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
@@ -212,7 +213,7 @@ export class HostDocker {
       // Names first: they carry the health, which the names from labels need.
       const applied = container.endpoints.map(async ({ attachment, names }) => {
         const published = this.#deps.publish(attachment, names, former, container.isHealthy);
-        await published.catch(() => {});
+        await published.catch(() => ignoreError("names-do-not-keep-port-closed"));
         if (!(await this.#deps.describe(attachment, id)) && attachment.isPending) this.#undescribed.add(id);
         await published;
       });

@@ -1,4 +1,5 @@
 /** Shares the addresses that this host's user gave, and hands those of other members to the mesh (decision 0092). */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import * as v from "valibot";
 import type { SharedAddressView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
@@ -43,7 +44,7 @@ export class HostAddresses implements Feature {
 
   begin(): void {
     // The task tries again, and reports the failure.
-    this.reconcile().catch(() => {});
+    this.reconcile().catch(() => ignoreError("host-addresses-are-retried"));
   }
 
   update(names: ReadonlySet<string>): void {

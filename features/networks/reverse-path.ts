@@ -3,6 +3,7 @@
  * unless the host has a route to their source by the bridge. A route needs IPv6 switched on, so rules replace that switch in keeping
  * containers from a host without an IPv6 address (`closeWithoutAddress`).
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { ipv6GuardTable } from "../../host/bridge.ts";
@@ -46,7 +47,7 @@ export function reversePathFeature(context: FeatureContext, networks: Networks):
       await declare();
     },
     // A host that joins learns the prefix with the owners. The reconciler reports a failure.
-    ownersChanged: () => void (isNeeded && declare().catch(() => {})),
+    ownersChanged: () => void (isNeeded && declare().catch(() => ignoreError("reverse-path-is-retried"))),
   };
 }
 

@@ -3,6 +3,7 @@
  * its rules are in force. While the router is down the rules stay in the kernel, and the objects in a file.
  */
 
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
@@ -116,7 +117,7 @@ export class HostPolicy {
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.isOfKubernetes) this.#mesh.readAll();
     this.#deps.kernel.watch((changed) => this.#restore(changed));
-    await this.#settle().catch(() => {});
+    await this.#settle().catch(() => ignoreError("policy-is-retried"));
     this.#hasBegun = true;
     await this.#recall();
   }
@@ -129,9 +130,9 @@ export class HostPolicy {
 
   /** Hosts shared these values. */
   update(names: Iterable<string>): void {
-    if (!this.isOfKubernetes && this.#mesh.read(names)) this.#settle().catch(() => {});
+    if (!this.isOfKubernetes && this.#mesh.read(names)) this.#settle().catch(() => ignoreError("policy-is-retried"));
     // At once, because a restart would lose labels that a copy of this host has withdrawn. The task retries.
-    if (this.#hasBegun) this.#recall().catch(() => {});
+    if (this.#hasBegun) this.#recall().catch(() => ignoreError("label-recall-is-retried"));
   }
 
   warnings(): readonly string[] {
@@ -139,7 +140,7 @@ export class HostPolicy {
   }
 
   ownersChanged(): void {
-    if (!this.isOfKubernetes && this.#mesh.review()) this.#settle().catch(() => {});
+    if (!this.isOfKubernetes && this.#mesh.review()) this.#settle().catch(() => ignoreError("policy-is-retried"));
   }
 
   /** Reports dropped packets, and retries after a failure. */
@@ -224,8 +225,8 @@ export class HostPolicy {
     // The next container with this address must not have the labels.
     const identity = identityOf(gone);
     const left = this.#mesh.isLabelled(identity) ? this.#here.addressesOf(identity) : [];
-    (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() => {});
-    this.#settle().catch(() => {});
+    (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() => ignoreError("labels-of-detached-container"));
+    this.#settle().catch(() => ignoreError("policy-is-retried"));
   }
 
   async status(): Promise<PolicyStatusView> {
@@ -336,7 +337,7 @@ export class HostPolicy {
     this.#cancelRest();
     this.#cancelAlign = this.#deps.clock.after(
       alignAfterMs,
-      () => void this.#kernel.enforcement.align().catch(() => {}),
+      () => void this.#kernel.enforcement.align().catch(() => ignoreError("policy-alignment-is-optional")),
     );
     this.#cancelRest = this.#deps.clock.after(restAfterMs, this.#options.rest);
   }

@@ -5,6 +5,7 @@
  * It never touches objects that no owner has named. So a router that starts adopts the state of the one before it, and no packet
  * is lost.
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -70,7 +71,7 @@ export class Reconciler implements Kernel {
     owner.hasRemovedAddress = false;
     // With an address the kernel removes others of its subnet, and with a device's last one all its routes.
     for (const [other, one] of this.#owners)
-      if (one.routing.doubt({ interfaces: false, routes: true })) await this.#reconcile(other, one).catch(() => {});
+      if (one.routing.doubt({ interfaces: false, routes: true })) await this.#reconcile(other, one).catch(() => ignoreError("kernel-state-is-retried"));
   }
 
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs = defaultPauseMs): void {
@@ -106,7 +107,7 @@ export class Reconciler implements Kernel {
       if (this.#isClosed || !owner.doubt(changed)) continue;
       const { changes } = owner;
       const restored = () => owner.changes > changes && this.#report(event("warn", "kernel-restored", { owner: name }));
-      await this.#reconcile(name, owner).then(restored, () => {});
+      await this.#reconcile(name, owner).then(restored, () => ignoreError("kernel-state-is-retried"));
     }
   }
 
@@ -125,7 +126,7 @@ export class Reconciler implements Kernel {
 
   #retry(name: string, owner: Owner): void {
     owner.retry = undefined;
-    if (!this.#isClosed && owner.failure !== undefined) this.#reconcile(name, owner).catch(() => {});
+    if (!this.#isClosed && owner.failure !== undefined) this.#reconcile(name, owner).catch(() => ignoreError("kernel-state-is-retried"));
   }
 }
 

@@ -2,6 +2,7 @@
  * The controller: the only admin of a cluster's mesh. It admits the keys that agents wrote on their Nodes, and ejects members
  * whose Node is gone. Their addresses return to it as to any admin (ipam-crdt/ring-admin.ts).
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { setTimeout as sleepFor } from "node:timers/promises";
 import { formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
@@ -179,7 +180,7 @@ export class Controller {
     this.#waitsFor = what;
   }
 
-  readonly #sleep = (ms: Millis) => sleepFor(ms, undefined, { signal: this.#ended.signal }).catch(() => {});
+  readonly #sleep = (ms: Millis) => sleepFor(ms, undefined, { signal: this.#ended.signal }).catch(() => ignoreError("sleep-ended-by-shutdown"));
 
   /** Reports an error that may pass, and throws all others. */
   readonly #failed = (error: unknown): void => {

@@ -1,4 +1,5 @@
 /** Options that matter only at a mesh's first boot: whether the range is free on this host, and warnings when the mesh has others. */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { existsSync } from "node:fs";
 import { invalidSetting } from "../../api/config-file.ts";
 import { apiError } from "../../api/error.ts";
@@ -85,7 +86,7 @@ export function rangeOverlapFeature(config: RouterConfig, meshRange: () => Cidr 
       return check();
     },
     // After a failure, the next change checks again.
-    ownersChanged: () => void check().catch(() => {}),
+    ownersChanged: () => void check().catch(() => ignoreError("option-check-is-retried")),
     warnings: () =>
       found.routes === ""
         ? []

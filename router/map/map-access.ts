@@ -4,6 +4,7 @@
  * every port of a host; and a word that the page keeps for its own port. Each contains the session's end, authenticated
  * with a key that stays on the host, so sessions survive a restart of the router.
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 
@@ -75,6 +76,7 @@ export function mapKeyIn(file: string): Uint8Array {
     if (key.length === secretBytes) return key;
   } catch {
     // The first map since the host started.
+ignoreError("map-key-is-created");
   }
   const key = randomBytes(secretBytes);
   writeFileSync(file, key, { mode: 0o600 });

@@ -5,6 +5,7 @@
  *
  * Limits: `connectionsMax` at a time, a request within `requestMs`.
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { statSync, utimesSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
@@ -82,7 +83,7 @@ export class MapServer {
   async resume(): Promise<void> {
     const linkedAt = statSync(this.#options.keyFile, { throwIfNoEntry: false })?.mtimeMs;
     const leftMs = linkedAt === undefined ? 0 : Math.min(servedMs, linkedAt + servedMs - Date.now());
-    if (leftMs > 0) await this.#serveFor(leftMs).catch(() => {});
+    if (leftMs > 0) await this.#serveFor(leftMs).catch(() => ignoreError("map-is-served-at-next-link"));
   }
 
   /** @throws MAP_NOT_SERVED */

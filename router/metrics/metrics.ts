@@ -77,6 +77,9 @@ export const metrics: readonly Metric<Reading>[] = [
   counter("events_total", "Events by name, as in weave report.", ["event"], ({ events }) =>
     Object.entries(events).map(([event, count]) => [count, { event }]),
   ),
+  counter("ignored_errors_total", "Errors that needed no handling, by reason.", ["reason"], ({ ignoredErrors }) =>
+    Array.from(ignoredErrors, ([reason, count]) => [count, { reason }]),
+  ),
   gauge(
     "targets",
     "Addresses that this host is configured to connect to.",

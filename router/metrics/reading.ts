@@ -10,6 +10,7 @@ export interface Reading {
   readonly ready: ReadyView;
   readonly features: readonly Metric<void>[];
   readonly events: Readonly<Record<string, number>>;
+  readonly ignoredErrors: ReadonlyMap<string, number>;
   readonly times: TimesRead;
   readonly residentBytes: number;
   readonly cpuSeconds: number;

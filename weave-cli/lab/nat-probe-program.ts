@@ -3,6 +3,7 @@
  * the sender's address; the request names which socket must answer. `ask A B` runs on the host behind the NAT: it sends
  * the requests, and prints its observations as JSON.
  */
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
@@ -63,7 +64,7 @@ async function serve(own: readonly string[]): Promise<void> {
     });
   }
   // Listen last: a client that connects finds everything else ready.
-  createServer((connection) => connection.on("error", () => {}).end("ready")).listen(ports[0], own[0]);
+  createServer((connection) => connection.on("error", () => ignoreError("probe-client-has-left")).end("ready")).listen(ports[0], own[0]);
 }
 
 async function ask(server: readonly string[]): Promise<Observations> {
