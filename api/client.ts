@@ -79,7 +79,7 @@ function callOf(name: RouteName, fields: object, timeoutMs: number): Call {
 }
 
 /** Calls `take` with each event. Returns when the router ends. @throws API_UNREACHABLE, API_FORBIDDEN, API_ANSWER_INVALID */
-export function followEvents(take: (event: EventView) => void): Promise<void> {
+export function watchEvents(take: (event: EventView) => void): Promise<void> {
   const socketPath = runPaths(process.env).socket;
   return new Promise((resolve, reject) => {
     const options = { socketPath, path: "/v1/events", headers: { host: "weave", accept: "text/event-stream" } };

@@ -3,7 +3,7 @@
  * write-ahead log that never shrinks. So writes stay durable on a full disk (decision 0085). That does not hold on file systems
  * that copy on write.
  */
-import { ignoreError } from "./ignored-errors.ts";
+
 import {
   closeSync,
   existsSync,
@@ -18,6 +18,7 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { ignoreError } from "./ignored-errors.ts";
 
 /** In each of the two files. The last half is for writes that can neither wait nor be refused. */
 const reserveBytes = 1_048_576;
@@ -56,7 +57,7 @@ export class StoreReserve {
       this.rewindLog();
     } catch {
       // The store works without a reserve, and the next write tries again.
-ignoreError("store-reserve-is-retried");
+      ignoreError("store-reserve-is-retried");
     }
   }
 
@@ -74,6 +75,7 @@ ignoreError("store-reserve-is-retried");
       renameSync(kept, log);
     } catch {
       // The next launch makes a new log.
+      ignoreError("store-log-is-recreated");
       if (this.#database.isOpen) this.#database.close();
     } finally {
       rmSync(kept, { force: true });

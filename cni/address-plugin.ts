@@ -4,8 +4,8 @@
  * whether the container still exists.
  */
 
-import { ignoreError } from "../base/ignored-errors.ts";
 import { formatCidr, formatIpv4, subnetOf } from "../base/address.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { ipOf } from "../base/ip.ts";
 import type { DualAddress, Overlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";

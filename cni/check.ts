@@ -6,7 +6,7 @@
 import type { CniRequest } from "../api/containers.ts";
 import type { Overlay } from "../features/containers/overlay.ts";
 import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
-import { lookInside, sameAddress } from "../host/inside.ts";
+import { inspectInside, sameAddress } from "../host/inside.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { namespaceOf } from "./namespace.ts";
@@ -20,7 +20,7 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
   const previous = expected(previousResultOf(invocation));
   const at = previous.interfaces.findIndex((one) => one.name === name && (one.sandbox ?? "") !== "");
   if (at < 0) throw cniError("CNI_CONFIG_INVALID", `prevResult has no interface ${name} in the container`);
-  const inside = await lookInside(await namespaceOf(call), name);
+  const inside = await inspectInside(await namespaceOf(call), name);
   if (inside === undefined) throw fail(`the interface ${name} is gone`);
   if (!inside.isUp) throw fail(`the interface ${name} is down`);
   const { mac } = previous.interfaces[at] ?? {};

@@ -24,14 +24,14 @@ export class Delegations {
     this.#all.set(nameOf(network, owner), { network, owner });
   }
 
-  settle(network: string, owner: AddressOwner): void {
+  remove(network: string, owner: AddressOwner): void {
     this.#all.delete(nameOf(network, owner));
   }
 
-  /** The next one of a network that is not valid any more, which is settled by that; undefined: there is none. */
+  /** Removes and returns the next delegation of a network that is not valid any more; undefined: there is none. */
   takeStale(network: string, valid: { has(owner: AddressOwner): boolean }): AddressOwner | undefined {
     const stale = [...this.#all.values()].find((one) => one.network === network && !valid.has(one.owner));
-    if (stale !== undefined) this.settle(network, stale.owner);
+    if (stale !== undefined) this.remove(network, stale.owner);
     return stale?.owner;
   }
 }

@@ -1,10 +1,10 @@
 /** `weave-net`: gives a container an interface on the mesh. Everything that it creates is keyed by (container id, interface). */
 
-import { ignoreError } from "../base/ignored-errors.ts";
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
 import { type Cidr, formatCidr, formatIpv4, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
 import { WeaveError } from "../base/error.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { familyOf, ipOf } from "../base/ip.ts";
 import type { Joining } from "../features/containers/attach.ts";
 import type { DualAddress } from "../features/containers/overlay.ts";
@@ -43,7 +43,7 @@ export async function answerInterface(
       return add(invocation, call, overlay, signal);
     case "DEL": {
       const answer = await alsoDelegated(invocation, call, { isThorough: true }, () => overlay.leave(owner));
-      if (answer.kind === "done") overlay.delegations.settle(invocation.network, owner);
+      if (answer.kind === "done") overlay.delegations.remove(invocation.network, owner);
       return answer;
     }
     case "CHECK":

@@ -144,13 +144,13 @@ export class ControlPeer {
     if (counters.heardMs >= 0) this.liveness.heard(now - counters.heardMs);
     if (counters.path === "alive") this.liveness.well(now);
     if (counters.path === "dead") this.liveness.foundDead(now);
-    this.#mindSilence(now, sent, received);
-    this.#mindDeafness(now);
+    this.#checkSilence(now, sent, received);
+    this.#checkDeafness(now);
     const own = this.sessions.own;
     if (own && counters.bytesOut - own.bytesOutBefore >= rekeyAfterBytes) this.plan(now);
   }
 
-  #mindSilence(now: Millis, sent: boolean, received: boolean): void {
+  #checkSilence(now: Millis, sent: boolean, received: boolean): void {
     // We hear the peer on an older session only: its clone may have answered our last handshake.
     const lacksOurKeys = this.liveness.isDeaf && this.sessions.own?.confirmed === false;
     if ((received || this.liveness.alive) && !lacksOurKeys) {
@@ -169,7 +169,7 @@ export class ControlPeer {
   }
 
   /** Acts once for each failure of the path: if one direction is cut, a new session does not help. */
-  #mindDeafness(now: Millis): void {
+  #checkDeafness(now: Millis): void {
     const { isDeaf } = this.liveness;
     if (isDeaf && !this.#wasDeaf) this.plan(now);
     this.#wasDeaf = isDeaf;

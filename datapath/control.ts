@@ -86,7 +86,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (now - this.wakeAt() > lateMs) for (const peer of this.#busyPeers()) peer.liveness.pardon(now);
     this.#take(input);
     if (this.#fastPath.wakeAt() <= now) this.#fast({ kind: "wake" });
-    if (this.#tables.settlesAt <= now) this.#settle();
+    if (this.#tables.settlesAt <= now) this.#endGracePeriod();
     if (this.#peersWakeAt <= now) this.#advanceAll();
     if (this.#shown && this.#hasLostHeld()) this.#overlayReceived(this.#shown);
     // Sessions and tables go first, so that a session exists before a unicast announces it.
@@ -340,8 +340,8 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   /** The grace period is over: removes inherited entries and sessions that the overlay does not confirm. */
-  #settle(): void {
-    this.#tables.settle();
+  #endGracePeriod(): void {
+    this.#tables.dropInherited();
     for (const { localIndex } of this.#orphans) this.#tables.removeSession(localIndex);
     this.#orphans = [];
   }

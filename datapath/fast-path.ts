@@ -58,8 +58,8 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
   /** Used only in a mesh that routes. */
   #routes: ReadonlyMap<HostId, RouteState> = new Map();
   #ejected: ReadonlySet<string> = new Set();
-  #settlesAt: Millis = never;
-  #settled = false;
+  #graceEndsAt: Millis = never;
+  #isGraceOver = false;
   #isDirty = false;
   #notBefore: Millis = 0;
   #busyChangesAt: Millis = never;
@@ -79,9 +79,9 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
   step(now: Millis, input: FastPathInput): readonly FastPathOutput[] {
     // There is nothing to do: at launch the router removed the kernel's entries.
     if (this.#options.policy.kind === "never") return [];
-    if (this.#settlesAt === never && !this.#settled) this.#settlesAt = now + settleMs;
+    if (this.#graceEndsAt === never && !this.#isGraceOver) this.#graceEndsAt = now + settleMs;
     this.#take(now, input);
-    if (this.#settlesAt <= now) this.#settle();
+    if (this.#graceEndsAt <= now) this.#endGracePeriod();
     if (this.#busyChangesAt <= now) this.#tellProcess(now);
     this.#tellKernel(now);
     const outputs = this.#outputs;
@@ -91,7 +91,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
 
   wakeAt(): Millis {
     const kernelAt = this.#isDirty && this.#kernel?.unusable === undefined && this.#kernel ? this.#notBefore : never;
-    return Math.min(this.#settlesAt, this.#busyChangesAt, kernelAt);
+    return Math.min(this.#graceEndsAt, this.#busyChangesAt, kernelAt);
   }
 
   status(): void {}
@@ -141,7 +141,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
         break;
       case "ejected":
         this.#ejected = input.names;
-        this.#isDirty ||= !this.#settled && input.names.size > 0;
+        this.#isDirty ||= !this.#isGraceOver && input.names.size > 0;
         break;
       case "routes":
         this.#routes = input.routes;
@@ -235,8 +235,8 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const change = this.#macs.seen(mac, shortId);
     if (change === undefined) return;
     const isSteered = (owner: number | undefined) => this.#byShortId.get(owner ?? 0)?.told !== undefined;
-    this.#isDirty ||= isSteered(change.before) || isSteered(shortId) || !this.#settled;
-    if (this.#settled && shortId === 0) this.#macs.forgetOurs(mac);
+    this.#isDirty ||= isSteered(change.before) || isSteered(shortId) || !this.#isGraceOver;
+    if (this.#isGraceOver && shortId === 0) this.#macs.forgetOurs(mac);
     if (!change.metLimit) return;
     this.#outputs.push(event("warn", "fast-path-macs-full", { peer: shortId, limit: fastMacsPerPeerMax }));
   }
@@ -246,7 +246,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
       const peer = this.#byShortId.get(shortId);
       if (!peer) continue;
       peer.counters = fast;
-      if (fast !== undefined && !peer.told && this.#settled) this.#send([], [shortId]);
+      if (fast !== undefined && !peer.told && this.#isGraceOver) this.#send([], [shortId]);
     }
   }
 
@@ -257,9 +257,9 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     this.#outputs.push(event("info", live ? "fast-path-taken" : "fast-path-left", { peer: peer.peer.id }));
   }
 
-  #settle(): void {
-    this.#settlesAt = never;
-    this.#settled = true;
+  #endGracePeriod(): void {
+    this.#graceEndsAt = never;
+    this.#isGraceOver = true;
     this.#isDirty = true;
     this.#macs.forgetStrangers((shortId) => this.#byShortId.has(shortId));
     this.#macs.forgetOurs();
@@ -270,7 +270,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
     const refused = (why: string, final = true): Verdict => ({ agreed: false, final, state: "unavailable", why });
     // After a restart the view of the mesh is incomplete for a while, so a missing peer or address is not final.
     const objection = this.#objection(peer);
-    if (objection !== undefined) return refused(objection.why, objection.final || this.#settled);
+    if (objection !== undefined) return refused(objection.why, objection.final || this.#isGraceOver);
     const { offer } = peer;
     if (offer === undefined) {
       return { agreed: false, final: false, state: "idle", why: "no session, so nothing is agreed with the peer" };
@@ -329,7 +329,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
         peer.told = undefined;
         peer.counters = undefined;
         remove.push(shortId);
-      } else if (!verdict.agreed && verdict.final) this.#isDirty ||= !this.#settled;
+      } else if (!verdict.agreed && verdict.final) this.#isDirty ||= !this.#isGraceOver;
     }
     if (devices && this.#kernel) this.#send(set, remove, this.#kernel.devices);
     else if (set.length + remove.length > 0) this.#send(set, remove);
@@ -359,7 +359,7 @@ export class FastPath implements Machine<FastPathInput, FastPathOutput, void> {
       hostAddress: typeof offer === "object" ? offer.hostAddress : undefined,
       tunnelAddresses: typeof offer === "object" ? offer.tunnelAddresses : undefined,
     }));
-    const inherited = this.#settled ? undefined : this.#againstInherited();
+    const inherited = this.#isGraceOver ? undefined : this.#againstInherited();
     this.#outputs.push({ kind: "fast-path", kernel: { peers, macs, inherited } });
   }
 

@@ -3,13 +3,14 @@
  * outlives the router), connects, sends commands and receives events, as process-messages.ts describes them. A process
  * whose events are not valid is stopped, and the router starts another.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync, renameSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect, type Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { WeaveError } from "../base/error.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { type FromProcess, readEvent, type ToProcess } from "./process-messages.ts";
 import { encodeBatch, MessageReader } from "./process-stream.ts";
 
@@ -157,7 +158,7 @@ function rotate(logFile: string): void {
     if (statSync(logFile).size > logBytesKept) renameSync(logFile, `${logFile}.1`);
   } catch {
     // There is none yet, or it is a device.
-ignoreError("datapath-log-is-missing");
+    ignoreError("datapath-log-is-missing");
   }
 }
 

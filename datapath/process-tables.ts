@@ -93,7 +93,7 @@ export class ProcessTables {
   }
 
   /** Drops the inherited entries: from now on only our own overlay counts. */
-  settle(): void {
+  dropInherited(): void {
     this.#inherited = undefined;
     this.#settlesAt = never;
     this.#isDirty = true;

@@ -71,12 +71,15 @@ export interface AttachHooks {
     },
     signal: AbortSignal | undefined,
   ): Promise<void>;
-  /** Called after `weave attach`, with the DNS names that the user asked for. With `former` they are aliases, and replace those. Returns warnings for the user. */
+  /**
+   * Called after `weave attach`, with the DNS names that the user asked for. Returns warnings for the user.
+   * @param aliases if present, the names are aliases from the container's labels, and replace its `formerAliases`
+   */
   afterAttach(
     container: Container,
     attachment: Attachment,
     names: readonly string[] | undefined,
-    former?: readonly string[],
+    aliases?: { readonly formerAliases: readonly string[] },
   ): Promise<readonly string[]>;
   /** Called after an interface is gone, or could not be created. */
   afterDetach(container: Pick<Attachment, "containerId" | "interface">): void;

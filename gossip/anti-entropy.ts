@@ -38,8 +38,8 @@ export const retryMs: Millis = 250;
 export const lackingSpacingMs: Millis = 1_000;
 /** A channel is calm after this time without a broadcast. */
 export const calmMs: Millis = 500;
-/** A channel that differs but is not calm is checked again after `lookAgainMs`, and requested anyway after `patienceMs`. */
-export const lookAgainMs: Millis = 1_000;
+/** A channel that differs but is not calm is checked again after `recheckMs`, and requested anyway after `patienceMs`. */
+export const recheckMs: Millis = 1_000;
 export const patienceMs: Millis = 4_000;
 /** The patience grows with the mesh: more broadcasts are in flight, and they take longer. */
 export const patiencePerPeerMs: Millis = 20;
@@ -70,7 +70,7 @@ export class AntiEntropy {
   #roundAt: Millis = never;
   #retryAt: Millis = never;
   /** When to check again a difference that was probably a broadcast in flight. */
-  #lookAgainAt: Millis = never;
+  #recheckAt: Millis = never;
   /** When to request data that the owners of channels reported missing. */
   #lackingAt: Millis = never;
   #lackingNotBefore: Millis = 0;
@@ -84,7 +84,7 @@ export class AntiEntropy {
   }
 
   wakeAt(): Millis {
-    return Math.min(this.#roundAt, this.#retryAt, this.#newsAt, this.#lookAgainAt, this.#lackingAt);
+    return Math.min(this.#roundAt, this.#retryAt, this.#newsAt, this.#recheckAt, this.#lackingAt);
   }
 
   wake(now: Millis): void {
@@ -94,8 +94,8 @@ export class AntiEntropy {
     }
     if (now >= this.#newsAt) this.#spreadNews(now);
     if (now >= this.#lackingAt) this.#askForLacking(now);
-    if (now >= this.#lookAgainAt) {
-      this.#lookAgainAt = never;
+    if (now >= this.#recheckAt) {
+      this.#recheckAt = never;
       this.#round(now);
     }
     if (now >= this.#retryAt) this.#retry(now);
@@ -161,7 +161,7 @@ export class AntiEntropy {
     for (const { channel } of ours) neighbour.dirty.delete(channel);
     this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: ours, answer: true });
     for (const channel of differing)
-      if (!neighbour.slow && this.#isOnItsWay(now, neighbour, channel)) this.#lookAgainSoon(now);
+      if (!neighbour.slow && this.#isOnItsWay(now, neighbour, channel)) this.#recheckSoon(now);
       else this.#ask(now, neighbour, channel, firstQuestion(channel), 1);
   }
 
@@ -338,8 +338,8 @@ export class AntiEntropy {
     if (due.length > turn) this.#retryAt = now + this.#jittered(retryMs);
   }
 
-  #lookAgainSoon(now: Millis): void {
-    if (this.#lookAgainAt === never) this.#lookAgainAt = now + this.#jittered(lookAgainMs);
+  #recheckSoon(now: Millis): void {
+    if (this.#recheckAt === never) this.#recheckAt = now + this.#jittered(recheckMs);
   }
 
   #putOff(now: Millis, neighbour: Neighbour, channel: StateChannel): void {

@@ -13,9 +13,10 @@
  * Cost of a new record: one signature check and O(log n) comparisons; for one that may cover others also a scan of its
  * cover group. Known and older ones cost a hash.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { failed, type Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { roundRobin } from "../base/lists.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import type { Crypto } from "../crypto/crypto.ts";
@@ -314,7 +315,7 @@ export class RecordSet<T> {
       if (this.#kind.isSound?.(record) !== false) return true;
     } catch {
       // Refused like every other record that is not valid.
-ignoreError("unreadable-record-is-refused");
+      ignoreError("unreadable-record-is-refused");
     }
     this.#refuse(changes, "unsound", record.author);
     return false;

@@ -9,10 +9,11 @@
  * A value is read by the dependency `validate` before it is stored, in the same way as its users read it later. If that throws,
  * the value is refused, so no stored value can end a router or keep it from starting.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { bytesEqual, concatBytes, utf8Encode } from "../base/bytes.ts";
 import { failed, ok } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import {
   type DurableState,
   type EventOutput,
@@ -239,7 +240,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       passes = isShallow(named.value) && confinement(named.name, named.value);
     } catch {
       // Refused like a value that fails the test.
-ignoreError("unreadable-value-is-refused");
+      ignoreError("unreadable-value-is-refused");
     }
     this.#verdicts.set(named, { confinement, passes });
     return passes;

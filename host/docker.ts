@@ -65,7 +65,7 @@ export interface Subscription {
 }
 
 /** Passes Docker's events to `take`, from the moment at which it returns. Undefined: Docker does not answer. */
-export function followDocker(filters: object, take: (event: Fields) => void): Promise<Subscription | undefined> {
+export function watchDocker(filters: object, take: (event: Fields) => void): Promise<Subscription | undefined> {
   const path = `/events?filters=${encodeURIComponent(JSON.stringify(filters))}`;
   return new Promise((resolve) => {
     const asked = request({ socketPath: dockerSocket, path, agent: false }, (response) => {

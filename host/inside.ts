@@ -14,7 +14,7 @@ export interface InterfaceInside {
 }
 
 /** Undefined when there is no such interface. @throws HOST_NETLINK_REFUSED */
-export async function lookInside(netns: string, name: string): Promise<InterfaceInside | undefined> {
+export async function inspectInside(netns: string, name: string): Promise<InterfaceInside | undefined> {
   const link = await getLink(name, netns);
   if (link === undefined) return undefined;
   const addresses = (await listAddresses(name, netns)).flatMap(({ address, isLocal }) => (isLocal ? [] : address));

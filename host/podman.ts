@@ -33,7 +33,7 @@ export async function inspectPod(id: string): Promise<{ readonly name: string; r
 }
 
 /** Reports the events from `sinceMs` on, a Unix time, and returns a function that ends this. `onEnd` is called in either case. */
-export function followPodman(
+export function watchPodman(
   sinceMs: number,
   onEvent: (happened: PodmanEvent) => void,
   onEnd: (reason: string) => void,

@@ -6,11 +6,12 @@
  * A program is run inside another network namespace with `nsenter --net`, not with `ip netns exec`: the latter mounts a
  * new /sys, which hides the cgroups from container runtimes.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
 import { constants } from "node:os";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { hostError } from "./error.ts";
 import { installCommand } from "./packages.ts";
 

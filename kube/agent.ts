@@ -2,10 +2,11 @@
  * The Kubernetes agent. Each part runs after the events that concern it, and repeats only while it waits for a deadline.
  * A part that fails is retried with back-off and does not delay the others. While the API server is unreachable, nothing changes.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { randomInt } from "node:crypto";
 import { setTimeout as sleepFor } from "node:timers/promises";
 import type { WeaveError } from "../base/error.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { seededRandom } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import { type CniFolders, placePlugins } from "../host/cni-files.ts";
@@ -58,9 +59,9 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   /** Returns the function that makes the part run again. */
   const start = (name: keyof typeof pausesMs, work: () => Promise<Progress> | Promise<void>) => {
     const trigger = new Trigger();
-    const look = async () => ((await work()) === "waiting" ? trigger.fire() : undefined);
+    const reconcile = async () => ((await work()) === "waiting" ? trigger.fire() : undefined);
     const pause = () => sleep(pausesMs[name]).then(() => trigger.wait(signal));
-    void repeat({ name, look, pause }, surroundings, signal);
+    void repeat({ name, reconcile, pause }, surroundings, signal);
     return trigger.fire;
   };
 
@@ -81,10 +82,10 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     const network = new HostNetwork(parts, folders, () => pluginTrouble);
     await network.prepareFiles();
     const tell = start("condition", () => network.tell());
-    const look = start("network", () => network.look().finally(tell));
-    const readServices = start("services", () => network.followServices().finally(look));
+    const reconcile = start("network", () => network.reconcile().finally(tell));
+    const readServices = start("services", () => network.reconcileServices().finally(reconcile));
     nodes.onChange(tell);
-    network.watchFiles(look, signal);
+    network.watchFiles(reconcile, signal);
     // A cluster before Kubernetes 1.33 gains ServiceCIDRs by an upgrade, which reaches kubelet after the API server.
     const upgraded = new Trigger();
     let version: string | undefined;
@@ -96,19 +97,19 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
     const services = { paths: [serviceRangesPath], keep: () => {}, mayAppear: () => upgraded.wait(signal) };
     void follow(server, services, onAnyChange(readServices), surroundings, signal);
     void new Policies(parts, surroundings).run(signal);
-    return look;
+    return reconcile;
   }
 
   start("plugins", installPlugins);
   const hostChanged = options.isSecondary ? () => {} : await startPodNetwork();
   const [dialling, pods] = [new Dialling(parts), new Pods(parts)];
-  const meshParts = [start("targets", () => dialling.look()), start("enrolment", () => enrol(parts))];
+  const meshParts = [start("targets", () => dialling.reconcile()), start("enrolment", () => enrol(parts))];
   const meshChanged = () => {
     for (const run of meshParts) run();
   };
   nodes.onChange(meshChanged);
   void follow(server, { path: "/api/v1/nodes", keep: (node: Node) => node }, nodes, surroundings, signal);
-  void follow(server, pods.collection, onAnyChange(start("pods", () => pods.look())), surroundings, signal);
+  void follow(server, pods.collection, onAnyChange(start("pods", () => pods.reconcile())), surroundings, signal);
   return { meshChanged, hostChanged };
 }
 

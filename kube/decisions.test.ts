@@ -6,27 +6,27 @@ import { badAfterMs, goodAfterMs, Verdict } from "./verdict.ts";
 describe("the verdict on a host's network", () => {
   it("is good at the first good look, and undecided before", () => {
     const verdict = new Verdict();
-    expect(verdict.look(0, false)).toBeUndefined();
-    expect(verdict.look(1, true)).toBe(true);
+    expect(verdict.update(0, false)).toBeUndefined();
+    expect(verdict.update(1, true)).toBe(true);
   });
 
   it("outlives a short trouble, however often it comes", () => {
     const verdict = new Verdict();
-    verdict.look(0, true);
+    verdict.update(0, true);
     for (let now = 1; now < 10 * badAfterMs; now += badAfterMs / 2) {
-      expect(verdict.look(now, false)).toBe(true);
-      expect(verdict.look(now + badAfterMs / 4, true)).toBe(true);
+      expect(verdict.update(now, false)).toBe(true);
+      expect(verdict.update(now + badAfterMs / 4, true)).toBe(true);
     }
   });
 
   it("turns bad when trouble stays, and good again when it is over for a while", () => {
     const verdict = new Verdict();
-    verdict.look(0, true);
-    verdict.look(1, false);
-    expect(verdict.look(badAfterMs, false)).toBe(true);
-    expect(verdict.look(badAfterMs + 1, false)).toBe(false);
-    expect(verdict.look(badAfterMs + 2, true)).toBe(false);
-    expect(verdict.look(badAfterMs + 2 + goodAfterMs, true)).toBe(true);
+    verdict.update(0, true);
+    verdict.update(1, false);
+    expect(verdict.update(badAfterMs, false)).toBe(true);
+    expect(verdict.update(badAfterMs + 1, false)).toBe(false);
+    expect(verdict.update(badAfterMs + 2, true)).toBe(false);
+    expect(verdict.update(badAfterMs + 2 + goodAfterMs, true)).toBe(true);
   });
 });
 
@@ -37,17 +37,17 @@ describe("containers whose pods are gone", () => {
 
   it("are taken off the mesh when that has been so for long, also those whose pods were never seen", () => {
     const orphans = new Orphans();
-    expect(orphans.look(0, both, new Set(["p2"]))).toEqual([]);
-    expect(orphans.look(orphanedAfterMs - 1, both, new Set(["p2"]))).toEqual([]);
-    expect(orphans.look(orphanedAfterMs, both, new Set(["p2"]))).toEqual([one]);
+    expect(orphans.update(0, both, new Set(["p2"]))).toEqual([]);
+    expect(orphans.update(orphanedAfterMs - 1, both, new Set(["p2"]))).toEqual([]);
+    expect(orphans.update(orphanedAfterMs, both, new Set(["p2"]))).toEqual([one]);
   });
 
   it("stay while the node is not ready, and when a pod exists again", () => {
     const orphans = new Orphans();
-    orphans.look(0, both, new Set());
-    orphans.look(1, both, new Set(["p2"]));
-    expect(orphans.look(orphanedAfterMs, both, new Set())).toEqual([one]);
+    orphans.update(0, both, new Set());
+    orphans.update(1, both, new Set(["p2"]));
+    expect(orphans.update(orphanedAfterMs, both, new Set())).toEqual([one]);
     orphans.pause();
-    expect(orphans.look(2 * orphanedAfterMs, both, new Set())).toEqual([]);
+    expect(orphans.update(2 * orphanedAfterMs, both, new Set())).toEqual([]);
   });
 });

@@ -19,12 +19,12 @@ export class Dialling {
     this.#ours = readTargets(this.#file);
   }
 
-  async look(): Promise<Progress> {
+  async reconcile(): Promise<Progress> {
     const { router, nodes, node, now } = this.#parts;
     if (!nodes.isKnown) return "settled";
     const view = viewOf(await router.call("GET /v1/status"));
     const time = now();
-    const wanted = this.#targets.look(time, dialledBy(node, nodes.all()), view, nodes.get(node)?.underlay);
+    const wanted = this.#targets.update(time, dialledBy(node, nodes.all()), view, nodes.get(node)?.underlay);
     const missing = wanted.filter((address) => !view.targets.has(address));
     const left = this.#ours.filter((address) => !wanted.includes(address));
     if (missing.length === 0 && left.length === 0) return this.#targets.isWaiting(time) ? "waiting" : "settled";

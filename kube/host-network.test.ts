@@ -29,7 +29,7 @@ async function look(): Promise<readonly string[]> {
     now: () => 0,
     say: (_level: string, event: string) => void said.push(event),
   };
-  await new HostNetwork(parts, { binDir: folder, confDir: folder }).look();
+  await new HostNetwork(parts, { binDir: folder, confDir: folder }).reconcile();
   return said;
 }
 

@@ -59,7 +59,7 @@ export class HostNetwork {
     return this.#place(networkFile(this.#folders));
   }
 
-  /** On a node that has used up its inotify instances, `look` never settles instead. */
+  /** On a node that has used up its inotify instances, `reconcile` never settles instead. */
   watchFiles(changed: () => void, signal: AbortSignal): void {
     const failed = ({ message }: Error) => {
       this.#parts.say("warn", "cni-folder-not-watched", { reason: message });
@@ -74,14 +74,14 @@ export class HostNetwork {
     }
   }
 
-  async look(): Promise<Progress> {
+  async reconcile(): Promise<Progress> {
     const file = networkFile(this.#folders);
     const fileTrouble = await this.prepareFiles();
     const knowsServices = this.#services !== undefined;
     this.#trouble = (await this.#troubleNow()) || fileTrouble;
     // The first pods would keep addresses of a family that the cluster does not have.
     if (!knowsServices && !existsSync(file)) this.#trouble ||= "the cluster's ServiceCIDRs are not known yet";
-    const works = this.#verdict.look(this.#parts.now(), this.#trouble === "");
+    const works = this.#verdict.update(this.#parts.now(), this.#trouble === "");
     this.#tellEarlier(file);
     const isThere = existsSync(file);
     const unplaced = works === true && !isThere ? await this.#place(file) : "";
@@ -95,7 +95,7 @@ export class HostNetwork {
   }
 
   /** Reads the Service ranges. A cluster can gain a range, and with it an IP family, while it runs. */
-  async followServices(): Promise<void> {
+  async reconcileServices(): Promise<void> {
     this.#services = await serviceRanges(this.#parts.server);
     if (this.#refusal === "") this.#refusal = undefined;
     this.#writeFamily();

@@ -18,7 +18,7 @@ export class Orphans {
   readonly #since = new Map<string, Millis>();
 
   /** `pods`: all of this node. @returns the containers to be taken off the mesh */
-  look<Container extends PodContainer>(
+  update<Container extends PodContainer>(
     now: Millis,
     containers: readonly Container[],
     pods: ReadonlySet<string>,

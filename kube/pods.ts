@@ -21,7 +21,7 @@ export class Pods {
     this.collection = { path: "/api/v1/pods", query, keep: ({ metadata }) => recordTag(metadata.uid) };
   }
 
-  async look(): Promise<Progress> {
+  async reconcile(): Promise<Progress> {
     const { server, router, node, nodes, now, say } = this.#parts;
     if (nodes.get(node)?.isReady !== true) {
       this.#orphans.pause();
@@ -31,7 +31,7 @@ export class Pods {
     const attached = await listAttached();
     const containers = attached.flatMap((one) => (one.pod === undefined ? [] : [{ ...one, pod: one.pod }]));
     const pods = new Set((await listAll(server, this.collection)).items);
-    for (const { containerId, interface: name, addresses } of this.#orphans.look(now(), containers, pods)) {
+    for (const { containerId, interface: name, addresses } of this.#orphans.update(now(), containers, pods)) {
       await router.call("DELETE /v1/containers/{container}", { container: containerId, interface: name });
       say("warn", "orphan-detached", { container: containerId, addresses: addresses.map(formatCidr).join(" ") });
     }

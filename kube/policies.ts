@@ -57,7 +57,7 @@ export class Policies {
     };
     const watching = { sleep, random, failed };
     const policiesPath = "/apis/networking.k8s.io/v1/networkpolicies";
-    const part = { name: "policy", look: () => this.#tell(), pause: () => this.#news(signal) };
+    const part = { name: "policy", reconcile: () => this.#tell(), pause: () => this.#news(signal) };
     const telling = { sleep: (ms: Millis) => sleep(Math.min(ms, retryMsMax)), random, say };
     const defined = new Trigger();
     let isAbsent = false;

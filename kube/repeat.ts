@@ -17,7 +17,7 @@ export class Trigger {
 
 interface Part {
   readonly name: string;
-  readonly look: () => Promise<void>;
+  readonly reconcile: () => Promise<void>;
   /** The wait after a successful run. */
   readonly pause: () => Promise<unknown>;
 }
@@ -31,7 +31,7 @@ export async function repeat(part: Part, { sleep, random, say }: Surroundings, s
   let said = "";
   for (let failures = 0; !signal.aborted; ) {
     try {
-      await part.look();
+      await part.reconcile();
       if (said !== "") say("info", "works-again", { part: part.name });
       [said, failures] = ["", 0];
       await part.pause();

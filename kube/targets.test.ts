@@ -71,9 +71,9 @@ describe("the addresses that a router dials", () => {
   function router(stored: readonly string[] = [], own: readonly string[] = []) {
     const targets = new Targets();
     let told = stored;
-    return (now: number, seen: Partial<MeshView> = {}, nodes: Parameters<Targets["look"]>[1] = [server]) => {
+    return (now: number, seen: Partial<MeshView> = {}, nodes: Parameters<Targets["update"]>[1] = [server]) => {
       const nothing = { connected: new Map(), reachable: new Set<string>(), refused: new Set<string>() };
-      told = targets.look(now, nodes, { ...nothing, targets: new Set(told), ...seen }, own);
+      told = targets.update(now, nodes, { ...nothing, targets: new Set(told), ...seen }, own);
       return told;
     };
   }

@@ -62,7 +62,7 @@ export class Targets {
   }
 
   /** `own`: the addresses of the dialling router's node, which a node of another site may have too. */
-  look(now: Millis, nodes: readonly Dialled[], view: MeshView, own: readonly string[] = []): readonly string[] {
+  update(now: Millis, nodes: readonly Dialled[], view: MeshView, own: readonly string[] = []): readonly string[] {
     const attempts = new Map<string, Attempt>();
     const targets = nodes.flatMap(({ name, key, internal, external }) => {
       const addresses = [...internal, ...external].filter((address) => !own.includes(address));

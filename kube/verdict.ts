@@ -14,7 +14,7 @@ export class Verdict {
   #otherwiseSince: Millis | undefined;
 
   /** @returns the verdict after this check; undefined if the network has never worked and has not failed for long yet */
-  look(now: Millis, works: boolean): boolean | undefined {
+  update(now: Millis, works: boolean): boolean | undefined {
     if (works === this.#works) this.#otherwiseSince = undefined;
     else {
       this.#otherwiseSince ??= now;

@@ -303,7 +303,7 @@ export class KnownMesh {
       this.#deps.emit(event("info", "peer-collected", { peer }));
     }
     if (Array.from(this.#introduce).every((peer) => this.reachesWithout(peer))) this.own.othersLeadThere();
-    if (this.own.settleShortId(this.topology.records)) this.#deps.count("short-id-changed");
+    if (this.own.resolveShortIdConflict(this.topology.records)) this.#deps.count("short-id-changed");
     this.#view = this.#deriveView();
     this.#deps.emit({ kind: "topology-changed", view: this.#view });
     this.#publish();

@@ -190,7 +190,7 @@ export class OwnRecord {
   }
 
   /** If two peers have the same short id, the one with the larger key picks again. */
-  settleShortId(records: ReadonlyMap<PeerKey, PeerRecord>): boolean {
+  resolveShortIdConflict(records: ReadonlyMap<PeerKey, PeerRecord>): boolean {
     const own = this.#options.identity.key;
     const others = [...records.values()].filter((record) => record.key !== own && !record.withdrawn);
     if (!others.some((record) => record.shortId === this.#shortId && record.key < own)) return false;

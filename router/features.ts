@@ -6,7 +6,7 @@ import { containersOf } from "../features/containers/attach.ts";
 import { Entrances } from "../features/containers/entrances.ts";
 import { exposureOf } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
-import { containersHandlers, followName } from "../features/containers/handlers.ts";
+import { containersHandlers, reconcileName } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
@@ -79,7 +79,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
     exposure,
     reversePathFeature(context, networks),
-    { name: "host's name", begin: () => followName(context, names, config.name) },
+    { name: "host's name", begin: () => reconcileName(context, names, config.name) },
     routes,
     docker,
     multicastFeature(context, networks),

@@ -15,12 +15,12 @@ export interface Heap {
 
 export interface HeapKeeper {
   /** Call it regularly. */
-  readonly look: () => void;
+  readonly check: () => void;
   /** Call this after work for a caller, before the next. */
   readonly rest: () => void;
 }
 
-const lookEveryMs: Millis = 60_000;
+const checkEveryMs: Millis = 60_000;
 const garbageBytesMin = 3 << 20;
 const smallBytesMax = 64 << 20;
 const workBytesMin = 16 << 20;
@@ -35,7 +35,7 @@ const keeper =
 
 /** Needs Node's `--expose-gc`; does nothing without. */
 export function keepHeapSmall(): void {
-  if (keeper !== undefined) setInterval(keeper.look, lookEveryMs).unref();
+  if (keeper !== undefined) setInterval(keeper.check, checkEveryMs).unref();
 }
 
 /** Collects garbage while no caller waits. In the middle of the next work it would take twice as long. */
@@ -53,7 +53,7 @@ export function heapKeeper(heap: Heap): HeapKeeper {
     kept = heap.used();
   };
   return {
-    look: () => collectFrom(garbageBytesMin, smallBytesMax),
+    check: () => collectFrom(garbageBytesMin, smallBytesMax),
     rest: () => collectFrom(workBytesMin, Number.POSITIVE_INFINITY),
   };
 }

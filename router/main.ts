@@ -5,7 +5,6 @@
  * (the last inputs are dumped next to the log), 73 the state directory, 78 the identity.
  */
 
-import { ignoreError } from "../base/ignored-errors.ts";
 import { rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { apiError } from "../api/error.ts";
@@ -14,6 +13,7 @@ import { runPaths } from "../api/paths.ts";
 import { version } from "../api/version.ts";
 import { toHex } from "../base/bytes.ts";
 import { WeaveError } from "../base/error.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { escapeLines } from "../base/printable.ts";
 import { proxyVariables } from "../base/proxy.ts";
 import { sourceStack } from "../host/source-stack.ts";

@@ -157,11 +157,11 @@ export class HostNetwork {
       if (nftables || needs !== served || (interfaces && (await usesLegacyTables()))) await this.allowForwarding();
       served = needs;
     }, firewallsPauseMs);
-    kernelOf().watch(({ rules }) => (rules ? this.#followFirewalls() : undefined));
+    kernelOf().watch(({ rules }) => (rules ? this.#reconcileFirewalls() : undefined));
   }
 
   /** After `ufw reload` or the first start of firewalld, containers cannot wait for `firewallsPauseMs`. */
-  async #followFirewalls(): Promise<void> {
+  async #reconcileFirewalls(): Promise<void> {
     const revision = await firewallsRevision();
     if (revision !== this.#firewallsRevision) await this.allowForwarding();
     this.#firewallsRevision = revision;

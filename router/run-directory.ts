@@ -2,11 +2,12 @@
  * The files that a router leaves in the run directory for the command: its process id, and why the last start failed.
  * Both are only hints; its socket shows whether a router runs.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { problemOf } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
 import type { WeaveError } from "../base/error.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { tapSocketOf } from "../datapath/process-client.ts";
 
 export function announce(paths: RunPaths): void {
@@ -57,6 +58,6 @@ export function announceFailure(paths: RunPaths, error: WeaveError): void {
     writeFileSync(paths.failure, `${JSON.stringify(problemOf(error, 500))}\n`);
   } catch {
     // Standard error and exit status remain.
-ignoreError("launch-failure-is-on-stderr");
+    ignoreError("launch-failure-is-on-stderr");
   }
 }

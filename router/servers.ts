@@ -5,7 +5,6 @@
 
 import type { Server } from "node:http";
 import type { WeaveClient } from "../api/client.ts";
-import { ignoredErrors } from "../base/ignored-errors.ts";
 import { defaultMapPort } from "../api/defaults.ts";
 import { apiError } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
@@ -13,6 +12,7 @@ import { type Handlers, type Route, routes } from "../api/routes.ts";
 import { createApiServer, listenOn } from "../api/server/http.ts";
 import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
+import { ignoredErrors } from "../base/ignored-errors.ts";
 import { sourceStack } from "../host/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterLog } from "./log.ts";

@@ -4,8 +4,9 @@
  * ends, as for an upgrade; the datapath process goes on and peers keep us as stale. Whatever happens, the process is
  * gone `endMsMax` later at most.
  */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import type { RunPaths } from "../api/paths.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { removeFloodFilter } from "../datapath/flood-filter/flood-filter.ts";
 import { stopProcess } from "../datapath/process-client.ts";
 import type { DatapathSupervision } from "./datapath-supervision.ts";

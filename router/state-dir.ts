@@ -5,12 +5,12 @@
  * refused until the user declares whether the host moved or was cloned.
  */
 
-import { ignoreError } from "../base/ignored-errors.ts";
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { apiError } from "../api/error.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { newIdentityRemedy } from "../base/remedies.ts";
 import { takeFileLock } from "../host/file-lock.ts";
 import { placeFile } from "../host/place-file.ts";
@@ -200,7 +200,7 @@ function takeLock(path: string): Disposable {
       writeFileSync(`${path}/${lockPidFile}`, `${process.pid}\n`, { mode: 0o600 });
     } catch {
       // Only an error message needs it, and the disk may be full.
-ignoreError("lock-pid-is-optional");
+      ignoreError("lock-pid-is-optional");
     }
     return lock;
   });

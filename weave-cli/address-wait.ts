@@ -1,6 +1,7 @@
 /** Progress of a command that needs an address: the router may wait for other hosts for a minute. */
-import { ignoreError } from "../base/ignored-errors.ts";
+
 import { WeaveClient } from "../api/client.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import { note } from "./output.ts";
 
 /** Longer than the router takes to fail a request that cannot succeed. */

@@ -1,12 +1,12 @@
 /** `weave events`: prints the router's events as they happen. */
-import { followEvents } from "../api/client.ts";
+import { watchEvents } from "../api/client.ts";
 import { formatLogLine, logLevels } from "../api/log-line.ts";
 import type { EventView } from "../api/mesh-map.ts";
 import { printLines } from "./output.ts";
 
 /** Until the router ends or standard output is closed. `names`: only events whose name contains one of these. */
 export async function events(names: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
-  await followEvents((event) => {
+  await watchEvents((event) => {
     if (names.length > 0 && !names.some((name) => event.name.includes(name))) return;
     printLines(json ? JSON.stringify(event) : textOf(event));
   });

@@ -1,8 +1,8 @@
 /** Shared code of the servers that listen on TCP loopback, where every local user and web page can send requests. */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Server } from "node:http";
 import type { Endpoint } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
 
 /**

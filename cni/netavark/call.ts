@@ -1,9 +1,9 @@
 /** Reads the JSON that podman and netavark give a plugin. Refuses the options that weave does not support, by podman's flags. */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Cidr, formatCidr, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { type Fields, fieldsAt, flagAt, isFields, listAt, shown, textAt, wrong } from "../../base/fields.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import type { AddressOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
@@ -48,7 +48,7 @@ export function inputOf(text: string): Fields {
     if (isFields(input)) return input;
   } catch {
     // The same error as for JSON that is not an object.
-ignoreError("invalid-json-is-refused");
+    ignoreError("invalid-json-is-refused");
   }
   throw wrong("standard input", text, "a JSON object");
 }

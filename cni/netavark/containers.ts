@@ -2,15 +2,16 @@
  * Reads the labels and the health of podman's containers. netavark passes neither, and podman answers about a container only when it
  * has started. So a container starts with a closed port, which opens when podman has answered (decision 0078).
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { WeaveError } from "../../base/error.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Overlay } from "../../features/containers/overlay.ts";
 import type { HostNames } from "../../features/dns/host-names.ts";
 import { type Attachment, recordTag } from "../../host/attachment.ts";
 import { resolveContainer } from "../../host/container.ts";
-import { followPodman, inspectPod, type PodmanEvent } from "../../host/podman.ts";
+import { inspectPod, type PodmanEvent, watchPodman } from "../../host/podman.ts";
 import { writeSysctls } from "../../host/sysctl.ts";
 import { atMost, queuesByName } from "../../host/turns.ts";
 
@@ -34,7 +35,10 @@ export function speedUpArp(netns: string, name: string): Promise<void> {
 /** To the kernel's defaults. A request that is still unanswered would fail then, so it first gets the time for some more. */
 function restoreArpLater(netns: string, name: string): void {
   // The container may have ended.
-  setTimeout(() => void setArpRetries(netns, name, 1_000, 3).catch(() => ignoreError("arp-setting-of-ended-container")), 20 * fastArpMs).unref();
+  setTimeout(
+    () => void setArpRetries(netns, name, 1_000, 3).catch(() => ignoreError("arp-setting-of-ended-container")),
+    20 * fastArpMs,
+  ).unref();
 }
 
 function setArpRetries(netns: string, name: string, everyMs: Millis, count: number): Promise<void> {
@@ -63,7 +67,7 @@ export class PodmanContainers {
   readonly #watched = new Map<string, Watched>();
   readonly #retries = new Map<string, { readonly timer: NodeJS.Timeout; readonly trouble: string | undefined }>();
   /** Ends the subscription to podman's events; undefined: there is none. */
-  #unfollow: (() => void) | undefined;
+  #unsubscribe: (() => void) | undefined;
   /** From the end of a subscription to the next event. */
   #eventsTrouble: string | undefined;
   #isClosed = false;
@@ -89,7 +93,7 @@ export class PodmanContainers {
 
   close(): void {
     this.#isClosed = true;
-    this.#unfollow?.();
+    this.#unsubscribe?.();
   }
 
   /** Applies the container's labels and health in the background, and retries until that succeeds or the container is gone. */
@@ -147,23 +151,23 @@ export class PodmanContainers {
     const isNew = !this.#watched.has(id);
     if (isNew) this.#watched.set(id, { pod, statuses: new Map() });
     // An event of the last moment was not yet known to concern this container.
-    if (isNew && this.#unfollow !== undefined) this.reconcile(id);
-    if (this.#unfollow !== undefined || this.#isClosed) return;
+    if (isNew && this.#unsubscribe !== undefined) this.reconcile(id);
+    if (this.#unsubscribe !== undefined || this.#isClosed) return;
     const onEnd = (reason: string) => {
-      if (this.#unfollow !== unfollow) return;
-      this.#unfollow = undefined;
+      if (this.#unsubscribe !== unsubscribe) return;
+      this.#unsubscribe = undefined;
       this.#eventsTrouble = `names follow the health of podman's containers only every ${retryMsMax / 1_000} seconds, because podman events ${reason}. Check events_logger in containers.conf`;
       for (const one of this.#watched.keys()) this.#retry(one, retryMsMax, undefined);
     };
-    const unfollow = followPodman(sinceMs, (happened) => this.#onEvent(happened), onEnd);
-    this.#unfollow = unfollow;
+    const unsubscribe = watchPodman(sinceMs, (happened) => this.#onEvent(happened), onEnd);
+    this.#unsubscribe = unsubscribe;
   }
 
   #unwatch(id: string): void {
     this.#watched.delete(id);
     if (this.#watched.size > 0) return;
-    this.#unfollow?.();
-    this.#unfollow = undefined;
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
     this.#eventsTrouble = undefined;
   }
 

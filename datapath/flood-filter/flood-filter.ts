@@ -3,9 +3,9 @@
  * that cannot be written is removed, because an outdated one would treat peers as strangers.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import type { FloodFilterView } from "../../api/status.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -31,7 +31,7 @@ import {
 import { XdpFilter } from "./flood-filter-xdp.ts";
 
 /** The kernel does not announce that a counter has grown. */
-const lookEveryMs = 5_000;
+const checkEveryMs = 5_000;
 /** How long dropping continues after the last sign of a flood, so that one that returns is dropped at once. */
 const keepDroppingMs = 10 * 60_000;
 const owner = "flood filter";
@@ -41,18 +41,18 @@ const formerNeighboursMax = 1_024;
 export async function removeFloodFilter(): Promise<void> {
   await kernelOf()
     .set(owner, { tables: [{ ...floodTable, chains: [] }] })
-    .catch(() => ignoreError("flood-table-removal-is-retried"));
+    .catch(() => ignoreError("flood-rules-expire"));
 }
 
 export class FloodFilter {
   readonly name = "flood filter";
   readonly tasks: readonly Task[] = [
     {
-      everyMs: lookEveryMs,
+      everyMs: checkEveryMs,
       run: async ({ host }) => {
         if (this.#mode === "off") return;
         if (host) this.#own = undefined;
-        await this.#lookForFlood();
+        await this.#detectFlood();
         await this.#write();
       },
     },
@@ -160,7 +160,7 @@ export class FloodFilter {
     this.#closeXdp();
   }
 
-  async #lookForFlood(): Promise<void> {
+  async #detectFlood(): Promise<void> {
     const excess = (await listCounters(floodTable))?.get(floodCounters.excess)?.packets ?? 0;
     const now = performance.now();
     if (excess > 0 && excess !== this.#excess) {

@@ -4,9 +4,9 @@
  * for again and again; what fails is tried again a second later.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { HostId } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { overlayBridge } from "../../host/bridge.ts";
@@ -70,7 +70,7 @@ export class HostRoutes {
   }
 
   /** Call it often: it costs O(peers) while nothing changed. */
-  follow(now: number, ingredients: Ingredients): void {
+  reconcile(now: number, ingredients: Ingredients): void {
     const { ownership, hops, tunnelHops, direct, probes, ejected } = ingredients;
     const mayBeGone = now >= this.#returnedAt;
     const ways = JSON.stringify([[...hops], tunnelHops, [...direct], [...probes], [...ejected], mayBeGone]);

@@ -4,8 +4,9 @@
  *
  *   "WR", version 1, kind (1 probe, 2 answer), nonce (8 bytes), padding
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { createSocket, type Socket } from "node:dgram";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Probe } from "./route-probes.ts";
 
 const magic = Buffer.from("WR\x01", "latin1");

@@ -10,7 +10,7 @@ function world() {
   let nonces = 0;
   const probes = new RouteProbes(() => `${++nonces}`);
   let now = 0;
-  probes.follow(now, new Map([[peer, "10.32.0.1"]]));
+  probes.reconcile(now, new Map([[peer, "10.32.0.1"]]));
   const sent: Probe[] = [];
   return {
     probes,
@@ -89,7 +89,7 @@ test("one lost answer changes nothing, nor does a stall of our own; and a forged
   const last = sent.at(-1) as Probe;
   probes.answered(0, last);
   expect(probes.isAlive(peer)).toBe(true);
-  probes.follow(0, new Map());
+  probes.reconcile(0, new Map());
   expect(probes.isAlive(peer)).toBe(false);
 });
 
@@ -130,7 +130,7 @@ test("a thousand ways cost no more than a hundred, and one that dies is noticed 
   const addresses = Array.from({ length: 1_000 }, (_, i) => `10.32.${i >> 8}.${i & 255}`);
   const peers = new Map(addresses.map((address) => [`name-${address}` as HostId, address]));
   const probes = new RouteProbes(() => `${++nonces}`);
-  probes.follow(now, peers);
+  probes.reconcile(now, peers);
   const look = (ms: number, done = () => false) => {
     for (const end = now + ms; now < end && !done(); now += lookMs) {
       probes.noteUse(now);

@@ -73,7 +73,7 @@ export class RouteProbes {
   }
 
   /** Sets the ways to probe, by any name, with the address at the end of each. Other ways are forgotten. */
-  follow(now: Millis, ways: ReadonlyMap<string, string>): void {
+  reconcile(now: Millis, ways: ReadonlyMap<string, string>): void {
     for (const [name, way] of this.#ways) if (ways.get(name) !== way.address) this.#ways.delete(name);
     for (const [name, address] of ways) {
       if (this.#ways.has(name)) continue;

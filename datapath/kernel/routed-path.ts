@@ -1,7 +1,7 @@
 /**
  * The shell of a mesh that routes: gives this host its address in the range, which the others learn in the signed
  * handshake of sessions, probes the direct ways to those that agree, and supplies the inputs of the host's routes
- * (host-routes.ts). It checks every `lookEveryMs`, so a dead way is left some 1.5 s after it died.
+ * (host-routes.ts). It checks every `reconcileEveryMs`, so a dead way is left some 1.5 s after it died.
  *
  * A peer has up to three ways: a plain route, IPIP and VXLAN. The best one that works carries its packets. Each way has
  * an address of its own in the range at both ends, so that a route selects the way of a probe.
@@ -43,7 +43,7 @@ import { type TunnelSettings, tunnels } from "./routed-tunnels.ts";
 import { type Segment, segmentsOf, troubleOf } from "./segment.ts";
 import type { KernelPathInput } from "./vxlan-path.ts";
 
-const lookEveryMs = 200;
+const reconcileEveryMs = 200;
 const retryMs = 5_000;
 const devices = { route: overlayTap, ...tunnelDevices } as const;
 
@@ -119,7 +119,7 @@ export class RoutedShell {
     const { settings, tunnels } = this.#parts;
     this.#routes = new HostRoutes((event) => this.#parts.event(event), settings.consentMs, tunnels.mtu);
     this.#offer();
-    this.#looking = setInterval(() => this.#look(), lookEveryMs).unref();
+    this.#looking = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
     kernelOf().watch((changed) => this.#mend(changed));
   }
 
@@ -253,7 +253,7 @@ export class RoutedShell {
     this.#packetsSent = packets;
   }
 
-  #look(): void {
+  #reconcile(): void {
     const ownership = this.#parts.ownership();
     if (ownership === undefined) return;
     if (this.#agreed.length > 0) void this.#noteTraffic();
@@ -263,7 +263,7 @@ export class RoutedShell {
     this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.id, this.#stateOf(now, peer, ways)])));
     const all = [...byPeer.values()].flat();
     const best = [...byPeer.values()].flatMap((ways) => ways.find(({ id }) => this.#probes.isAlive(id)) ?? []);
-    this.#routes?.follow(now, {
+    this.#routes?.reconcile(now, {
       ownership,
       hops: new Map(all.flatMap(({ host, carrier, hop }) => (carrier === "route" ? [[host, hop]] : []))),
       tunnelHops: all.flatMap(({ host, carrier, hop }) =>
@@ -310,7 +310,7 @@ export class RoutedShell {
       }
     }
     this.#targets = targets;
-    this.#probes.follow(now, probed);
+    this.#probes.reconcile(now, probed);
     for (const probe of this.#probes.due(now)) this.#sockets.get(targets.get(probe.address) as Carrier)?.probe(probe);
   }
 

@@ -3,10 +3,10 @@
  * which must be known before any address is taken.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { type AddressRequest, parseAddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
 import type { RequestIpam } from "../feature.ts";
 
@@ -84,7 +84,8 @@ export async function heldBy(request: RequestIpam, owner: AddressOwner): Promise
 
 /** Releases addresses after a failure. Errors are ignored: the first failure is reported, and reconciliation frees them later. */
 export async function giveBack(request: RequestIpam, owner: AddressOwner, addresses: readonly Cidr[]): Promise<void> {
-  for (const { address } of addresses) await request({ kind: "release", owner, address }).catch(() => ignoreError("release-is-left-to-sweep"));
+  for (const { address } of addresses)
+    await request({ kind: "release", owner, address }).catch(() => ignoreError("release-is-left-to-sweep"));
 }
 
 export function distinct(addresses: readonly Cidr[]): readonly Cidr[] {

@@ -36,22 +36,22 @@ test("what is refused is said once, and claimed again until it is the container'
   const { refuse, allocations, claims, events, adoption } = world();
   refuse.set("a", "it belongs to h9, which is not reachable");
   const attached = [bears("a", "10.32.0.5/12"), bears("b", "10.32.0.6/12", "192.168.1.1/24")];
-  adoption.look(attached);
+  adoption.reconcile(attached);
   await settled();
   expect(adoption.warnings()).toEqual([
     "container a uses 10.32.0.5, which this host has not assigned to it: it belongs to h9, which is not reachable",
   ]);
   expect(allocations.length).toBe(2);
-  adoption.look(attached);
+  adoption.reconcile(attached);
   await settled();
   expect(claims.toSorted()).toEqual(["a", "a", "b", "b"]);
   expect(events.length).toBe(1);
   refuse.clear();
-  adoption.look(attached);
+  adoption.reconcile(attached);
   await settled();
   expect(adoption.warnings()).toEqual([]);
   expect(allocations.length).toBe(3);
-  adoption.look(attached);
+  adoption.reconcile(attached);
   await settled();
   expect(claims.length).toBe(5);
 });
@@ -66,7 +66,7 @@ test("what is detached while its claim waits is not claimed afterwards", async (
     ipam: () => ({ allocations: [] }),
     event: () => expect.unreachable(),
   } as unknown as AdoptionDeps);
-  adoption.look([bears("a", "10.32.0.5/12"), bears("b", "10.32.0.6/12")]);
+  adoption.reconcile([bears("a", "10.32.0.5/12"), bears("b", "10.32.0.6/12")]);
   expect(signals.length, "one does not wait for the other").toBe(2);
   adoption.forget({ container: "a", interface: "ethwe" });
   await settled();
@@ -78,12 +78,12 @@ test("many are said in a few sentences, and a container that is gone is forgotte
   const { refuse, adoption } = world();
   const attached = Array.from({ length: 200 }, (_, i) => bears(`c${i}`, `10.32.1.${i}/12`));
   for (const { containerId } of attached) refuse.set(containerId, "no");
-  adoption.look(attached);
+  adoption.reconcile(attached);
   await settled();
   await settled();
   expect(adoption.warnings().length).toBe(4);
   expect(adoption.warnings()[3]).toMatch(/^197 more/);
-  adoption.look([]);
+  adoption.reconcile([]);
   expect(adoption.warnings()).toEqual([]);
 });
 

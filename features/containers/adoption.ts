@@ -8,8 +8,8 @@
  * At most `claimsAtOnce` claims run at a time, to leave room for other callers. Cost: O(addresses) a reconciliation.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Cidr, formatCidr, formatIpv4 } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/attachment.ts";
@@ -24,7 +24,7 @@ export interface AdoptionDeps {
 
 export interface Adoption {
   /** Claims the addresses that these use but do not hold. Does not wait for the claims, which may need a ring. */
-  look(attached: readonly Attachment[]): void;
+  reconcile(attached: readonly Attachment[]): void;
   /** Call it on a detach, so that the owner's waiting claims no longer succeed. */
   forget(owner: AddressOwner): void;
   /** The reasons for refused claims, summarized in a few sentences. */
@@ -76,7 +76,7 @@ export function adoptionOf(deps: AdoptionDeps): Adoption {
   }
 
   return {
-    look(attached) {
+    reconcile(attached) {
       const missing = missingIn(attached, deps.ipam().allocations);
       for (const [name, { isClaimed }] of wanted) if (!missing.has(name) && !isClaimed) wanted.delete(name);
       for (const [name, found] of missing) {
@@ -125,7 +125,9 @@ export async function claimBorne(
   const { addresses: held } = await request({ kind: "lookup", owner });
   for (const address of borne) {
     if (held.some((one) => one.address === address.address)) continue;
-    await request({ kind: "claim", owner, address }, undefined, signal).catch(() => ignoreError("claim-is-left-to-sweep"));
+    await request({ kind: "claim", owner, address }, undefined, signal).catch(() =>
+      ignoreError("claim-is-left-to-sweep"),
+    );
   }
 }
 

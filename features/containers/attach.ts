@@ -8,7 +8,6 @@
  * the API's callers).
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type {
   AttachRequest as ApiAttachRequest,
@@ -19,6 +18,7 @@ import type {
 import { apiError } from "../../api/error.ts";
 import type { LabelChange } from "../../api/policy-types.ts";
 import { formatCidr } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type AttachExtras, attachContainer, detachContainers } from "../../host/attach.ts";
@@ -129,6 +129,8 @@ const sweepEveryMs: Millis = 20_000;
 const changesAtOnce = 6;
 /** Each release is a request, and the router accepts 1,024 at a time. */
 const releasesAtOnce = 256;
+/** On a host where containers leave all the time, a sweep must still end. */
+const readsMax = 5;
 
 export function containersOf(deps: AttachDeps, options: AttachOptions): Containers {
   const oneAtATime = queuesByName();
@@ -236,7 +238,8 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
         return attachment;
       } catch (error) {
         if (existing === undefined) deps.hooks.afterDetach(name);
-        if (existing === undefined) await described.forget(owner).catch(() => ignoreError("cleanup-after-failed-attach"));
+        if (existing === undefined)
+          await described.forget(owner).catch(() => ignoreError("cleanup-after-failed-attach"));
         await giveBack(
           deps.request,
           owner,
@@ -312,9 +315,23 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
     const labelNames = request.names === undefined ? (settings.names ?? []) : [];
     const warnings = [
       ...(await deps.hooks.afterAttach(container, attachment, request.names)),
-      ...(labelNames.length === 0 ? [] : await deps.hooks.afterAttach(container, attachment, labelNames, [])),
+      ...(labelNames.length === 0
+        ? []
+        : await deps.hooks.afterAttach(container, attachment, labelNames, { formerAliases: [] })),
     ];
     return { attachment, warnings };
+  }
+
+  /**
+   * Reads the containers' interfaces into `swept`. If a container leaves during the read, the list may still contain it, and
+   * the sweep would claim its address again. So the read is repeated in that case.
+   */
+  async function readAttachments(): Promise<void> {
+    for (let attempt = 0; attempt < readsMax; attempt++) {
+      const departuresBefore = departures;
+      swept = await listAttached();
+      if (departures === departuresBefore) return;
+    }
   }
 
   function view(attachment: Attachment): ContainerView {
@@ -393,7 +410,7 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
 
     async begin(attached) {
       swept = attached;
-      adoption.look(attached);
+      adoption.reconcile(attached);
       const pending = attached.filter(({ isPending }) => isPending);
       await described.close(pending);
       for (const one of pending) if (isDockers(ownerBy(one))) await described.holdRoutes(one);
@@ -402,13 +419,9 @@ export function containersOf(deps: AttachDeps, options: AttachOptions): Containe
     warnings: () => [...adoption.warnings(), ...described.warnings()],
 
     async sweep(changed) {
-      // Read again if a container left meanwhile, or its address would be claimed for a container that is gone.
-      for (let seen = -1, left = 5; changed.interfaces && seen !== departures && left > 0; left--) {
-        seen = departures;
-        swept = await listAttached();
-      }
+      if (changed.interfaces) await readAttachments();
       const attached = swept;
-      adoption.look(attached);
+      adoption.reconcile(attached);
       const here = new Set(attached.map((one) => nameOf({ container: one.containerId, interface: one.interface })));
       for (const name of ipv6Tried.keys()) if (!here.has(name)) ipv6Tried.delete(name);
       const { ipv6Prefix, mode } = deps.ipam();

@@ -92,7 +92,8 @@ export class DescribedInterfaces {
       const state = before.isPending ? "is cut off from the mesh" : "does not have all of its settings";
       if (changes === undefined)
         this.#report(before, `container ${container.name} ${state}: ${(error as Error).message}`);
-      // It is not among the containers that the others wait for.
+      // `holdRoutes` blocked the routes of all stored descriptions, because this container could have been any of them.
+      // It has no stored description, so it is none of them, and the other containers must not stay blocked.
       if (descriptionOf(this.#deps.store, { containerId: container.id }) === undefined)
         await this.#closed.release(before.hostInterface);
       throw error;
@@ -136,7 +137,7 @@ export class DescribedInterfaces {
     const former = ((stored && settingsIn(stored).names) ?? []).filter((name) => !names.includes(name));
     const hasNames = names.length + former.length > 0;
     const warnings = [
-      ...(hasNames ? await hooks.afterAttach(container, attachment, names, former) : []),
+      ...(hasNames ? await hooks.afterAttach(container, attachment, names, { formerAliases: former }) : []),
       ...settingLabels
         .filter((key) => key in (description.fromLabels.ignored ?? {}))
         .map((key) => `its label ${key} has no effect, because its image has the same one`),

@@ -44,7 +44,7 @@ const protection = "the guard of its entrances to the mesh";
 
 export class Entrances {
   readonly name = "entrances";
-  readonly tasks: readonly Task[] = [{ everyMs: 2_000, run: () => this.#followKubernetes() }];
+  readonly tasks: readonly Task[] = [{ everyMs: 2_000, run: () => this.#reconcileKubernetes() }];
   readonly #deps: EntrancesDeps;
   /** `weave launch --expose-from`, for the default network. */
   readonly #origins: readonly string[];
@@ -75,7 +75,7 @@ export class Entrances {
   }
 
   /** Without `--kubernetes`, a host becomes a node when it gets a cluster's objects. */
-  async #followKubernetes(): Promise<void> {
+  async #reconcileKubernetes(): Promise<void> {
     if (this.#isNode !== this.#deps.policy.isOfKubernetes) await this.apply();
   }
 

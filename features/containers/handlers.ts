@@ -78,7 +78,7 @@ const nameKey = "expose/name";
 const firstLabel = (name = "") => name.split(".")[0] ?? "";
 
 /** Renames an exposed host whose name has changed. After a failure the next launch tries again. */
-export async function followName(context: FeatureContext, names: HostNames, current: string): Promise<void> {
+export async function reconcileName(context: FeatureContext, names: HostNames, current: string): Promise<void> {
   const [former, name] = [new TextDecoder().decode(context.store.get(nameKey)), firstLabel(current)];
   if (former === "" || former === name) return;
   try {

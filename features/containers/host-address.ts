@@ -3,7 +3,6 @@
  * use it as their next hop, and `weave expose` opens it. Until then entrance-rules.ts admits only replies.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { apiError } from "../../api/error.ts";
 import {
   type Cidr,
@@ -15,6 +14,7 @@ import {
   parseIpv4,
 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -181,7 +181,9 @@ export class HostAddress {
     const hasRing = this.#deps.ipam().range !== undefined;
     for (const address of hasRing ? [...former, ...free.slice(0, claimsMax)] : [])
       if (this.#held() === undefined)
-        await request({ kind: "claim", owner: hostOwner, address }, claimMs).catch(() => ignoreError("host-takes-another-address"));
+        await request({ kind: "claim", owner: hostOwner, address }, claimMs).catch(() =>
+          ignoreError("host-takes-another-address"),
+        );
     if (this.#held() === undefined) await request({ kind: "allocate", owner: hostOwner, subnet });
   });
 

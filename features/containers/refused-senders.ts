@@ -1,6 +1,6 @@
 /**
  * Containers that send from a MAC or an address that they were not given, which anti-spoofing drops (host/spoof.ts): a
- * floating address, another MAC, or an attack. The kernel is asked when status is, and every `lookMs` for the log.
+ * floating address, another MAC, or an attack. The kernel is asked when status is, and every `logEveryMs` for the log.
  */
 
 import { formatCidr } from "../../base/address.ts";
@@ -19,7 +19,7 @@ import type { FeatureContext } from "../feature.ts";
 import { containerName, type Description, descriptionOf } from "./descriptions.ts";
 
 /** Shorter than the kernel remembers them. */
-const lookMs: Millis = 60_000;
+const logEveryMs: Millis = 60_000;
 
 export interface Refusal {
   readonly container: string;
@@ -80,7 +80,7 @@ function remedy({ containerId, runtimeId, interface: name, tag, network }: Attac
 /** Logs each container and address once. */
 export class RefusedSenders {
   readonly name = "refused senders";
-  readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: () => this.#look() }];
+  readonly tasks: readonly Task[] = [{ everyMs: logEveryMs, run: () => this.#logRefusals() }];
   readonly #deps: Pick<FeatureContext, "event" | "store">;
   #told: ReadonlySet<string> = new Set();
 
@@ -89,7 +89,7 @@ export class RefusedSenders {
   }
 
   /** Only logs the refusals. */
-  async #look(): Promise<void> {
+  async #logRefusals(): Promise<void> {
     await this.refusals((await readPortDrops()).refused);
   }
 

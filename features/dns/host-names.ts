@@ -5,12 +5,12 @@
  * after the name, so names are checked again when owners, admins or approvals change.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -72,11 +72,11 @@ interface HostPages {
 /** The prefix of owners whose names stay without a container. */
 const hostsOwn = "weave:";
 /** A container that ends has no name after as long. */
-const lookMs: Millis = 2_000;
+const reconcileEveryMs: Millis = 2_000;
 
 export class HostNames {
   readonly name = "names";
-  readonly tasks: readonly Task[] = [{ everyMs: lookMs, run: (changed) => this.#look(changed) }];
+  readonly tasks: readonly Task[] = [{ everyMs: reconcileEveryMs, run: (changed) => this.#reconcile(changed) }];
   readonly #options: NamesOptions;
   readonly #deps: NamesDeps;
   readonly #service: NameService;
@@ -97,7 +97,7 @@ export class HostNames {
   readonly #toRecall = new Set<string>();
   /** Own pages as stored before this launch, until `recall` reads them: a copy of this host may withdraw them before that. */
   readonly #stored: Map<string, Uint8Array | undefined>;
-  #sharing: Promise<void> = Promise.resolve();
+  #sharing: Promise<unknown> = Promise.resolve();
   #failures = "";
   #started: Promise<void> | undefined;
 
@@ -127,7 +127,7 @@ export class HostNames {
     this.#review();
   }
 
-  async #look({ ports, host }: KernelChanges): Promise<void> {
+  async #reconcile({ ports, host }: KernelChanges): Promise<void> {
     this.#isHereStale ||= ports || host;
     if (this.#isHereStale && this.#needsHere()) {
       await this.#keepAttached();
@@ -208,18 +208,19 @@ export class HostNames {
     container: Container,
     attachment: Attachment,
     wanted: readonly string[] | undefined,
-    former?: readonly string[],
+    aliases?: { readonly formerAliases: readonly string[] },
   ): Promise<readonly string[]> {
     const names = wanted?.map((text) => this.whole(text)) ?? this.#namesOf(container);
     const addresses = addressesOn(attachment);
     const { containerId: owner, network } = attachment;
+    const former = aliases?.formerAliases ?? [];
     this.#fresh.add(owner);
     this.#saw(owner, addresses);
     await this.readClients();
-    await this.remove((one) => one.owner === owner && (former ?? []).some((text) => this.whole(text) === one.name));
+    await this.remove((one) => one.owner === owner && former.some((text) => this.whole(text) === one.name));
     for (const name of new Set(names)) {
       const registration = { owner, name, network, addresses, services: {} };
-      const isAlias = former !== undefined && (this.#own.get(registration) ?? { alias: true }).alias;
+      const isAlias = aliases !== undefined && (this.#own.get(registration) ?? { alias: true }).alias;
       await this.add({ ...registration, ...(isAlias && { alias: true }) });
     }
     const refusals = names.flatMap((name) => this.refusalOf({ name, addresses })?.message ?? []);

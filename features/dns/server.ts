@@ -1,9 +1,10 @@
 /** Receives queries by UDP and TCP on a changing set of addresses. An exception fails only the query that caused it. */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { ClientQuota } from "./client-quota.ts";

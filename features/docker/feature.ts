@@ -1,7 +1,7 @@
 /** The router as the network and address plugin of this host's Docker. */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { formatCidr } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event as eventOf } from "../../base/machine.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { listLinks } from "../../host/netlink/link.ts";

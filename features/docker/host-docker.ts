@@ -4,13 +4,13 @@
  * interruption.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt } from "../../base/fields.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, hasAttachments, listAttached, recordTag } from "../../host/attachment.ts";
-import { dockerPid, followDocker } from "../../host/docker.ts";
+import { dockerPid, watchDocker } from "../../host/docker.ts";
 import { removeDockerNetworks } from "../../host/docker-network.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { defaultNetwork } from "../../host/network-devices.ts";
@@ -55,7 +55,7 @@ export interface DockerDeps {
 }
 
 /** `weave launch` waits for the network. Without Docker a check costs one system call. */
-const lookMs: Millis = 1_000;
+const reconcileEveryMs: Millis = 1_000;
 const sweepMs: Millis = 20_000;
 const followed = {
   type: ["container", "network"],
@@ -65,7 +65,7 @@ const followed = {
 export class HostDocker {
   readonly name = "docker";
   readonly tasks: readonly Task[] = [
-    { everyMs: lookMs, run: (changed) => this.#look(changed) },
+    { everyMs: reconcileEveryMs, run: (changed) => this.#reconcile(changed) },
     { everyMs: sweepMs, run: (changed) => this.#sweep(changed) },
   ];
   readonly networks: DockerNetworkNames;
@@ -79,7 +79,7 @@ export class HostDocker {
   /** Ids of containers whose ports are still closed. The next check tries again. */
   readonly #undescribed = new Set<string>();
   /** Ends the subscription to Docker's events; undefined: there is none. */
-  #unfollow: (() => void) | undefined;
+  #unsubscribe: (() => void) | undefined;
   /** When a container was last known to need the redirection of Docker's questions on the host. Undefined: there is none. */
   #usedAt: Millis | undefined;
   /** The redirection in force, as JSON. */
@@ -111,7 +111,7 @@ export class HostDocker {
   }
 
   get isFollowed(): boolean {
-    return this.#unfollow !== undefined;
+    return this.#unsubscribe !== undefined;
   }
 
   warnings(): readonly string[] {
@@ -126,13 +126,13 @@ export class HostDocker {
 
   close(): void {
     this.#isClosed = true;
-    this.#unfollow?.();
+    this.#unsubscribe?.();
   }
 
-  async #look({ interfaces, ports }: KernelChanges): Promise<void> {
+  async #reconcile({ interfaces, ports }: KernelChanges): Promise<void> {
     if (this.#isClosed) return;
     await this.#resolvers?.reconcile(interfaces || ports);
-    if (this.#unfollow === undefined && !(await this.#follow())) return;
+    if (this.#unsubscribe === undefined && !(await this.#subscribe())) return;
     for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#deps.subnet();
     const before = this.#network.trouble;
@@ -144,13 +144,13 @@ export class HostDocker {
   }
 
   /** False: no Docker answers. */
-  async #follow(): Promise<boolean> {
+  async #subscribe(): Promise<boolean> {
     if (dockerPid() === undefined) return false;
-    const subscription = await followDocker(followed, (happened) => this.#take(happened));
+    const subscription = await watchDocker(followed, (happened) => this.#take(happened));
     if (subscription === undefined) return false;
-    this.#unfollow = subscription.end;
+    this.#unsubscribe = subscription.end;
     void subscription.ended.then(() => {
-      this.#unfollow = undefined;
+      this.#unsubscribe = undefined;
     });
     this.#network.doubt();
     void this.#retrying(async () => {
@@ -202,7 +202,7 @@ export class HostDocker {
       await work();
     } catch (error) {
       this.#deps.event(event("warn", "docker-names-missing", { reason: (error as Error).message }));
-      setTimeout(this.#unfollow ?? (() => {}), sweepMs).unref();
+      setTimeout(this.#unsubscribe ?? (() => {}), sweepMs).unref();
     }
   }
 

@@ -14,7 +14,7 @@ import { FlowTable } from "./flow-table.ts";
 import { type FlowFacts, flowsView } from "./flow-view.ts";
 
 /** Well within the time for which the kernel remembers a flow. */
-const lookMs: Millis = 60_000;
+const readEveryMs: Millis = 60_000;
 const paceMs: Millis = 2_000;
 const freshMs: Millis = 1_000;
 /** Counting every packet at this rate takes one percent of a processor. */
@@ -25,7 +25,7 @@ const sampleMs: Millis = 150;
 export class HostFlows {
   readonly name = "flows";
   readonly tasks: readonly Task[] = [
-    { everyMs: lookMs, run: () => this.#look() },
+    { everyMs: readEveryMs, run: () => this.#readIfCounting() },
     { everyMs: paceMs, run: () => this.#pace() },
   ];
   readonly #isCounting: boolean;
@@ -54,7 +54,7 @@ export class HostFlows {
     await (this.#isCounting ? this.#begin() : endCountingFlows());
   }
 
-  async #look(): Promise<void> {
+  async #readIfCounting(): Promise<void> {
     if (this.#isCounting) await this.#read();
   }
 
@@ -74,7 +74,7 @@ export class HostFlows {
 
   /** The flows of the last hour, or the `limit` busiest. @throws FLOWS_NOT_COUNTED */
   async view(known: Pick<FlowFacts, "endOf" | "judge">, limit?: number): Promise<FlowsView> {
-    await this.#look();
+    await this.#readIfCounting();
     if (this.#trouble !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${this.#trouble}`);
     const now = performance.now();
     return flowsView(this.#table.list(now).slice(0, limit), { ...known, now, missed: this.#table.missed });
@@ -82,7 +82,7 @@ export class HostFlows {
 
   /** Within the last hour; undefined where nothing is counted. */
   async exchanged(parts: readonly RingPart[]): Promise<Exchanged | undefined> {
-    await this.#look();
+    await this.#readIfCounting();
     return this.#trouble === "" ? exchangedIn(this.#table.list(performance.now()), parts) : undefined;
   }
 

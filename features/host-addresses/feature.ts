@@ -1,5 +1,5 @@
 /** Shares the addresses that this host's user gave, and hands those of other members to the mesh (decision 0092). */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import * as v from "valibot";
 import type { SharedAddressView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
@@ -7,6 +7,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { formatTarget, parseTarget } from "../../base/dial-target.ts";
 import { jsonIn } from "../../base/fields.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
 import type { MeshInput } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";

@@ -56,7 +56,7 @@ export class HostLan {
     await this.#parts.machine.releaseLanPorts(this.#settings.map(({ port }) => port));
     this.#hasBegun = true;
     await this.#inTurn(() => this.#readSettings());
-    this.#parts.kernel.watch(() => this.#inTurn(() => this.#look(true)), pauseMs);
+    this.#parts.kernel.watch(() => this.#inTurn(() => this.#reconcile(true)), pauseMs);
     this.#parts.kernel.watch(({ host }) => (host ? this.#inTurn(() => this.#shareEnds()) : undefined), pauseMs);
     this.#inBackground(() => this.#shareEnds());
   }
@@ -67,7 +67,7 @@ export class HostLan {
 
   /** The filter depends on the ring's range. */
   ownersChanged(): void {
-    this.#inBackground(() => this.#look(false));
+    this.#inBackground(() => this.#reconcile(false));
   }
 
   update(names: ReadonlySet<string>): void {
@@ -77,7 +77,7 @@ export class HostLan {
     // After a host's disk was put back to an earlier day, the mesh returns the settings that the host stored since.
     if (changedPorts.some(({ host }) => host === this.#parts.self)) this.#inBackground(() => this.#readSettings());
     if (changedPorts.length > 0) this.#inBackground(() => this.#shareEnds());
-    if (haveEndsChanged) this.#inBackground(() => this.#look(false));
+    if (haveEndsChanged) this.#inBackground(() => this.#reconcile(false));
   }
 
   async #readSettings(): Promise<void> {
@@ -87,7 +87,7 @@ export class HostLan {
         await this.#release(port);
     this.#settings = stored;
     this.beforeConnect();
-    await this.#look(true);
+    await this.#reconcile(true);
   }
 
   #inBackground(work: () => Promise<void>): void {
@@ -169,12 +169,12 @@ export class HostLan {
     if (before !== undefined && before.network !== network)
       throw refused(`it is on the network ${before.network}. Run weave lan rm ${port} first`);
     if (others.length >= lanPortsMax) throw refused(`a host has at most ${lanPortsMax} LAN ports`);
-    const reason = await this.#follow(setting);
+    const reason = await this.#reconcilePort(setting);
     if (reason !== undefined) throw refused(reason);
     try {
       await this.#store([...others, setting]);
     } catch (error) {
-      await (before === undefined ? this.#release(port) : this.#follow(before));
+      await (before === undefined ? this.#release(port) : this.#reconcilePort(before));
       throw error;
     }
   }
@@ -195,13 +195,13 @@ export class HostLan {
     this.beforeConnect();
   }
 
-  async #look(hasKernelChanged: boolean): Promise<void> {
+  async #reconcile(hasKernelChanged: boolean): Promise<void> {
     for (const setting of this.#settings) {
       const { port } = setting;
       const written = this.#written.get(port);
       const isOutdated = written !== undefined && written !== JSON.stringify(this.#filterOf(setting));
       if (this.#isClosed || !(hasKernelChanged || isOutdated)) continue;
-      const reason = await this.#follow(setting);
+      const reason = await this.#reconcilePort(setting);
       if (reason === undefined || reason === this.#unusable.get(port)) continue;
       this.#unusable.set(port, reason);
       this.#parts.event(event("warn", "lan-port-unusable", { port, reason }));
@@ -209,7 +209,7 @@ export class HostLan {
   }
 
   /** Puts the port to work, or releases it and returns why. */
-  async #follow(setting: PortSetting): Promise<string | undefined> {
+  async #reconcilePort(setting: PortSetting): Promise<string | undefined> {
     const { port } = setting;
     const reason = await this.#ensure(setting).catch((error: Error) => {
       // A single failure must not cut a LAN off.

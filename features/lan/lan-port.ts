@@ -120,7 +120,7 @@ export class LanPort {
     const isSent = this.#socket.send(encodeHello(crypto, identity, address, hello));
     // A claim that did not leave does not count. The rules drop the hello of a forwarder that they blocked.
     if (!isSent && role !== "standby" && !(await this.#parts.machine.isOpen(port))) this.#election.restart(now);
-    else await this.#follow(now, role);
+    else await this.#applyRole(now, role);
   }
 
   #receive(now: Millis): void {
@@ -140,7 +140,7 @@ export class LanPort {
     }
   }
 
-  async #follow(now: Millis, role: LanRole): Promise<void> {
+  async #applyRole(now: Millis, role: LanRole): Promise<void> {
     const port = this.link.name;
     const [before, tap] = [this.#role, tapOf(this.network)];
     this.#role = role;

@@ -2,7 +2,7 @@
 import type { Clock, Millis } from "../../base/time.ts";
 
 /** How often waiting callers check the other conditions that end the wait. */
-const lookMs: Millis = 1_000;
+const checkEveryMs: Millis = 1_000;
 
 export class Arrivals {
   readonly #waiting = new Set<() => void>();
@@ -22,7 +22,7 @@ export class Arrivals {
     for (const deadline = this.#clock.now() + patienceMs; !isThere(); ) {
       const left = deadline - this.#clock.now();
       if (left <= 0 || signal?.aborted === true) return false;
-      await this.#next(Math.min(left, lookMs));
+      await this.#next(Math.min(left, checkEveryMs));
     }
     return true;
   }

@@ -3,7 +3,6 @@
  * its rules are in force. While the router is down the rules stay in the kernel, and the objects in a file.
  */
 
-import { ignoreError } from "../../base/ignored-errors.ts";
 import { apiError } from "../../api/error.ts";
 import type {
   PolicyAppliedView,
@@ -16,6 +15,7 @@ import type {
 import { type LabelChange, type PolicyChanges, type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, hostInterfaceName, identityOf } from "../../host/attachment.ts";
@@ -68,7 +68,7 @@ export type PolicyKernel = ReturnType<typeof realKernel>;
 
 /** As long as a pod's ADD waits for the pod's labels; kubelet then tries again. */
 const podPatienceMs: Millis = 10_000;
-const lookMs: Millis = 1_000;
+const reportEveryMs: Millis = 1_000;
 const recallMs: Millis = 2_000;
 const alignAfterMs: Millis = 100;
 /** Collecting the garbage of changes takes as long as applying one, so it waits for a pause. */
@@ -77,7 +77,7 @@ const restAfterMs: Millis = 2_000;
 export class HostPolicy {
   readonly name = "policy";
   readonly tasks: readonly Task[] = [
-    { everyMs: lookMs, run: () => this.#look() },
+    { everyMs: reportEveryMs, run: () => this.#reportAndRetry() },
     { everyMs: recallMs, run: () => this.#recall() },
   ];
   readonly #options: PolicyOptions;
@@ -92,7 +92,7 @@ export class HostPolicy {
   readonly #log: DropLog | undefined;
   readonly #here = new PlacedInterfaces();
   readonly #arrivals: Arrivals;
-  readonly #settle = sharedTurns(() => this.#enforce());
+  readonly #reconcile = sharedTurns(() => this.#enforce());
   #isHandedIn = false;
   #hasBegun = false;
   #compiled: Compiled | undefined;
@@ -117,7 +117,7 @@ export class HostPolicy {
     this.#isHandedIn = (attached.length > 0 || !this.#options.isExpected) && this.#kubernetes.recall();
     if (!this.isOfKubernetes) this.#mesh.readAll();
     this.#deps.kernel.watch((changed) => this.#restore(changed));
-    await this.#settle().catch(() => ignoreError("policy-is-retried"));
+    await this.#reconcile().catch(() => ignoreError("policy-is-retried"));
     this.#hasBegun = true;
     await this.#recall();
   }
@@ -130,7 +130,7 @@ export class HostPolicy {
 
   /** Hosts shared these values. */
   update(names: Iterable<string>): void {
-    if (!this.isOfKubernetes && this.#mesh.read(names)) this.#settle().catch(() => ignoreError("policy-is-retried"));
+    if (!this.isOfKubernetes && this.#mesh.read(names)) this.#reconcile().catch(() => ignoreError("policy-is-retried"));
     // At once, because a restart would lose labels that a copy of this host has withdrawn. The task retries.
     if (this.#hasBegun) this.#recall().catch(() => ignoreError("label-recall-is-retried"));
   }
@@ -140,16 +140,16 @@ export class HostPolicy {
   }
 
   ownersChanged(): void {
-    if (!this.isOfKubernetes && this.#mesh.review()) this.#settle().catch(() => ignoreError("policy-is-retried"));
+    if (!this.isOfKubernetes && this.#mesh.review()) this.#reconcile().catch(() => ignoreError("policy-is-retried"));
   }
 
   /** Reports dropped packets, and retries after a failure. */
-  async #look(): Promise<void> {
+  async #reportAndRetry(): Promise<void> {
     for (const packet of this.#log?.take() ?? [])
       this.#deps.event(event("info", "policy-dropped", droppedFacts(this.#objects, packet)));
     this.ownersChanged();
     try {
-      if (this.#trouble !== undefined) await this.#settle();
+      if (this.#trouble !== undefined) await this.#reconcile();
       await this.#filterBridgedFrames();
     } catch (error) {
       this.#fails(error as Error);
@@ -159,7 +159,7 @@ export class HostPolicy {
   async #restore(changed: KernelChanges): Promise<void> {
     if (!changed.table(policyTable.name)) return;
     await this.#kernel.enforcement.doubt();
-    await this.#settle();
+    await this.#reconcile();
     if (this.#isFiltering) this.#deps.event(event("warn", "kernel-restored", { owner: this.name }));
   }
 
@@ -179,7 +179,7 @@ export class HostPolicy {
   async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView> {
     this.#assertOfMesh();
     const applied = await this.#mesh.apply(manifests);
-    await this.#settle();
+    await this.#reconcile();
     return policyAppliedView(this.#objects, applied);
   }
 
@@ -190,7 +190,7 @@ export class HostPolicy {
       throw apiError("POLICY_UNKNOWN", `unknown policy ${policyIdOf(policy)}; weave policy ls shows all`, {
         ...policy,
       });
-    await this.#settle();
+    await this.#reconcile();
   }
 
   #assertOfMesh(): void {
@@ -214,7 +214,7 @@ export class HostPolicy {
     if (pod !== undefined && this.isOfKubernetes) await this.#objectOf(pod, signal);
     this.#here.set(container);
     const isLabelled = await this.#mesh.label(identity, labelled, this.#here.addressesOf(identity));
-    if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#settle();
+    if (pod !== undefined || isLabelled || this.#trouble !== undefined) await this.#reconcile();
   }
 
   /** Call it after an interface is gone, or was not made. Its address rests before reuse, so the caller need not wait. */
@@ -225,8 +225,10 @@ export class HostPolicy {
     // The next container with this address must not have the labels.
     const identity = identityOf(gone);
     const left = this.#mesh.isLabelled(identity) ? this.#here.addressesOf(identity) : [];
-    (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() => ignoreError("labels-of-detached-container"));
-    this.#settle().catch(() => ignoreError("policy-is-retried"));
+    (left.length === 0 ? this.#mesh.forget(identity) : this.#mesh.label(identity, undefined, left)).catch(() =>
+      ignoreError("labels-of-detached-container"),
+    );
+    this.#reconcile().catch(() => ignoreError("policy-is-retried"));
   }
 
   async status(): Promise<PolicyStatusView> {
@@ -274,7 +276,7 @@ export class HostPolicy {
   async #took(answer: PolicyRefusalsView): Promise<PolicyRefusalsView> {
     this.#isHandedIn = true;
     this.#arrivals.came();
-    await this.#settle();
+    await this.#reconcile();
     return answer;
   }
 

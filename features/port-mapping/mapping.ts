@@ -1,7 +1,8 @@
 /** One external port for both TCP and UDP, by the first protocol that grants it. */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { randomInt } from "node:crypto";
 import { cidrContains, parseAddressWithPrefix } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { printable } from "../../base/printable.ts";
 import { notPublic } from "../subnet-routes/destinations.ts";
 import type { Gateway, Granted, Way } from "./gateway.ts";
@@ -45,7 +46,8 @@ export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): P
       if (isComplete) return { way, gateway, external };
     } finally {
       // Some gateways keep a mapping for ever.
-      if (!isComplete) await gateway.unmap("TCP", external.port).catch(() => ignoreError("unused-port-mapping-remains"));
+      if (!isComplete)
+        await gateway.unmap("TCP", external.port).catch(() => ignoreError("unused-port-mapping-remains"));
     }
   }
   throw new Error(`refused ${portsTriedMax} ports as taken or not permitted`);
@@ -60,7 +62,8 @@ async function mapUdpBeside({ host, port }: Granted, way: Way, gateway: Gateway)
   // Gateways like to offer the next port, but peers let only VXLAN leave for the two after weave's own.
   if ([1, 2].includes(port - way.port)) return false;
   const udp = await gateway.map("UDP", port);
-  if (udp && udp.port !== port) await gateway.unmap("UDP", udp.port).catch(() => ignoreError("unused-port-mapping-remains"));
+  if (udp && udp.port !== port)
+    await gateway.unmap("UDP", udp.port).catch(() => ignoreError("unused-port-mapping-remains"));
   return udp?.port === port;
 }
 

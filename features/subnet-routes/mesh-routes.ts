@@ -60,7 +60,7 @@ export class MeshRoutes {
       everyMs: peersEveryMs,
       run: async () => {
         this.#peers = undefined;
-        if (this.#isUsed !== false) await this.follow();
+        if (this.#isUsed !== false) await this.reconcile();
       },
     },
   ];
@@ -101,7 +101,7 @@ export class MeshRoutes {
   });
 
   /** The same, but reports a failure. The task tries again. */
-  follow(): Promise<void> {
+  reconcile(): Promise<void> {
     return this.apply().catch(({ message }: Error) => {
       if (message !== this.#failure) this.#deps.event(event("warn", "routes-not-applied", { reason: message }));
       this.#failure = message;
@@ -113,7 +113,7 @@ export class MeshRoutes {
   begin(attached: readonly Attachment[]): void {
     for (const container of attached) this.#note(container);
     this.#isRunning = true;
-    void this.follow();
+    void this.reconcile();
     this.#deps.kernel.watch((changed) => this.#hostChanged(changed));
   }
 
@@ -122,15 +122,15 @@ export class MeshRoutes {
     if (this.#isUsed === false || !(host || rules)) return;
     this.#applied = undefined;
     this.#networks = undefined;
-    await this.follow();
+    await this.reconcile();
   }
 
   update(names: ReadonlySet<string>): void {
-    if (this.announcements.update(names)) void this.follow();
+    if (this.announcements.update(names)) void this.reconcile();
   }
 
   ownersChanged(): void {
-    void this.follow();
+    void this.reconcile();
   }
 
   /** Call it before a container gets its interface, so that no packet takes another way. @throws as `apply` */
@@ -139,7 +139,7 @@ export class MeshRoutes {
   }
 
   afterDetach(container: Container): void {
-    if (this.#containers.delete(keyOf(container))) void this.follow();
+    if (this.#containers.delete(keyOf(container))) void this.reconcile();
   }
 
   warnings(): readonly string[] {
@@ -295,7 +295,7 @@ export class MeshRoutes {
     if (gateways.size === 0) return;
     const elections = contested();
     if (elections.some(({ network, gateway }) => this.#gateways.get(destinationText(network)) !== gateway.host))
-      void this.follow();
+      void this.reconcile();
     this.#claim(elections);
     this.#probeLater();
   }

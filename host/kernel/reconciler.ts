@@ -5,8 +5,9 @@
  * It never touches objects that no owner has named. So a router that starts adopts the state of the one before it, and no packet
  * is lost.
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { recordProtection } from "../protections.ts";
@@ -71,7 +72,8 @@ export class Reconciler implements Kernel {
     owner.hasRemovedAddress = false;
     // With an address the kernel removes others of its subnet, and with a device's last one all its routes.
     for (const [other, one] of this.#owners)
-      if (one.routing.doubt({ interfaces: false, routes: true })) await this.#reconcile(other, one).catch(() => ignoreError("kernel-state-is-retried"));
+      if (one.routing.doubt({ interfaces: false, routes: true }))
+        await this.#reconcile(other, one).catch(() => ignoreError("kernel-state-is-retried"));
   }
 
   watch(reconcile: (changed: KernelChanges) => void | Promise<void>, pauseMs = defaultPauseMs): void {
@@ -126,7 +128,8 @@ export class Reconciler implements Kernel {
 
   #retry(name: string, owner: Owner): void {
     owner.retry = undefined;
-    if (!this.#isClosed && owner.failure !== undefined) this.#reconcile(name, owner).catch(() => ignoreError("kernel-state-is-retried"));
+    if (!this.#isClosed && owner.failure !== undefined)
+      this.#reconcile(name, owner).catch(() => ignoreError("kernel-state-is-retried"));
   }
 }
 

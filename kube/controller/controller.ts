@@ -2,11 +2,12 @@
  * The controller: the only admin of a cluster's mesh. It admits the keys that agents wrote on their Nodes, and ejects members
  * whose Node is gone. Their addresses return to it as to any admin (ipam-crdt/ring-admin.ts).
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { setTimeout as sleepFor } from "node:timers/promises";
 import { formatEndpoint, parseHostPort } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { systemRandom } from "../../crypto/primitives.ts";
@@ -32,7 +33,7 @@ export interface ControllerOptions extends AdminPeerOptions {
 }
 
 const nodesPath = "/api/v1/nodes";
-const lookEveryMs: Millis = 1_000;
+const reconcileEveryMs: Millis = 1_000;
 const renewEveryMs: Millis = 2_000;
 /** Before founding a ring, wait this long for Nodes without a key. Agents check their Node every 5 s. */
 const silenceMs: Millis = 30_000;
@@ -87,7 +88,7 @@ export class Controller {
       const awaited = term ? this.#awaitedAgents() : "the Lease weave-controller";
       if (awaited === undefined) await this.#takePart(() => this.#lease.term === term);
       else this.#wait(awaited);
-      await this.#sleep(lookEveryMs);
+      await this.#sleep(reconcileEveryMs);
     }
   }
 
@@ -112,7 +113,7 @@ export class Controller {
     this.#firstKeyAt = undefined;
     while (!this.#ended.signal.aborted) {
       await this.#dial(peer, targets);
-      await this.#sleep(lookEveryMs);
+      await this.#sleep(reconcileEveryMs);
       if (!mayAct()) return this.#options.report(event("warn", "lease-lost"));
       if (peer.status().ipam.state === "ready") {
         if (!this.#isFull) await this.#admit(peer).catch(this.#admissionFailed);
@@ -136,7 +137,7 @@ export class Controller {
     ];
     const { config, now } = this.#options;
     const targets = choice
-      .look(now(), dialled, viewOf(mesh))
+      .update(now(), dialled, viewOf(mesh))
       .map((host) => formatEndpoint({ host, port: config.port }));
     if (targets.join() === this.#dialled) return;
     this.#dialled = targets.join();
@@ -164,7 +165,7 @@ export class Controller {
     // Without a connection it cannot see which routers run.
     const isAlone = !mesh.connections.some(({ state }) => state === "established");
     const mayRun = (key: PeerKey) => isAlone || mesh.peers.get(key)?.reachable === true;
-    const departed = (nodes: readonly NodeFacts[]) => departures.look(now(), nodes, members.hosts, mayRun);
+    const departed = (nodes: readonly NodeFacts[]) => departures.update(now(), nodes, members.hosts, mayRun);
     if (departed(this.#nodes.all()).length === 0) return;
     // The watch may have missed that a Node returned, and an ejection disconnects all its pods.
     const { items } = await listAll(this.#options.server, { path: nodesPath, keep: factsOf });
@@ -180,7 +181,8 @@ export class Controller {
     this.#waitsFor = what;
   }
 
-  readonly #sleep = (ms: Millis) => sleepFor(ms, undefined, { signal: this.#ended.signal }).catch(() => ignoreError("sleep-ended-by-shutdown"));
+  readonly #sleep = (ms: Millis) =>
+    sleepFor(ms, undefined, { signal: this.#ended.signal }).catch(() => ignoreError("sleep-ended-by-shutdown"));
 
   /** Reports an error that may pass, and throws all others. */
   readonly #failed = (error: unknown): void => {

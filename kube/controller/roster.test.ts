@@ -27,27 +27,27 @@ test.each(["a", "a".repeat(200)])("a node that keeps changing its key waits unti
 test("a member departs when its Node was gone at every look for long enough", () => {
   const departures = new Departures(100);
   const hosts = [host("a", "1"), host("controller", "0", "admin"), host("b", "2", "ejected")];
-  expect(departures.look(0, [], hosts)).toEqual([]);
-  expect(departures.look(50, [node("a", "1")], hosts)).toEqual([]);
-  expect(departures.look(100, [], hosts)).toEqual([]);
-  expect(departures.look(199, [], hosts)).toEqual([]);
-  expect(departures.look(200, [], hosts)).toEqual([{ name: "a", peer: "1" }]);
+  expect(departures.update(0, [], hosts)).toEqual([]);
+  expect(departures.update(50, [node("a", "1")], hosts)).toEqual([]);
+  expect(departures.update(100, [], hosts)).toEqual([]);
+  expect(departures.update(199, [], hosts)).toEqual([]);
+  expect(departures.update(200, [], hosts)).toEqual([{ name: "a", peer: "1" }]);
 });
 
 test("a Node with another key loses its former one, and a Node without a key keeps it", () => {
   const hosts = [host("a", "1"), host("b", "2")];
-  expect(new Departures(0).look(0, [node("a", "3"), node("b")], hosts)).toEqual([{ name: "a", peer: "1" }]);
+  expect(new Departures(0).update(0, [node("a", "3"), node("b")], hosts)).toEqual([{ name: "a", peer: "1" }]);
 });
 
 test("a node that named the key of another one first cannot have it ejected", () => {
-  expect(new Departures(0).look(0, [node("liar", "2"), node("victim", "1")], [host("liar", "1")])).toEqual([]);
+  expect(new Departures(0).update(0, [node("liar", "2"), node("victim", "1")], [host("liar", "1")])).toEqual([]);
 });
 
 test("routers that still run depart one at a time, the earliest first, and the others at once", () => {
   const departures = new Departures(100);
   const [a, b, c] = [host("a", "1"), host("b", "2"), host("c", "3")];
   const departed = (now: number, ...hosts: (typeof a)[]) =>
-    departures.look(now, [], hosts, (peer) => peer !== c.peer).map(({ name }) => name);
+    departures.update(now, [], hosts, (peer) => peer !== c.peer).map(({ name }) => name);
   departed(0, b);
   departed(10, a, b, c);
   expect(departed(110, a, b, c)).toEqual(["b", "c"]);

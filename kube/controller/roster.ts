@@ -42,7 +42,7 @@ export class Departures {
    * may still run, the one that waited longest: many of them mean that Nodes were deleted by mistake, or that etcd was
    * restored.
    */
-  look(
+  update(
     now: Millis,
     nodes: readonly Claim[],
     hosts: readonly Host[],

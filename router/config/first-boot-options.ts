@@ -1,9 +1,10 @@
 /** Options that matter only at a mesh's first boot: whether the range is free on this host, and warnings when the mesh has others. */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { existsSync } from "node:fs";
 import { invalidSetting } from "../../api/config-file.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr } from "../../base/address.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Feature } from "../../features/feature.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { routesOverlapping } from "../../host/route.ts";

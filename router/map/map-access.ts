@@ -4,9 +4,10 @@
  * every port of a host; and a word that the page keeps for its own port. Each contains the session's end, authenticated
  * with a key that stays on the host, so sessions survive a restart of the router.
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { ignoreError } from "../../base/ignored-errors.ts";
 
 /** Enough to open an ssh tunnel first. */
 const linkMs = 300_000;
@@ -76,7 +77,7 @@ export function mapKeyIn(file: string): Uint8Array {
     if (key.length === secretBytes) return key;
   } catch {
     // The first map since the host started.
-ignoreError("map-key-is-created");
+    ignoreError("map-key-is-created");
   }
   const key = randomBytes(secretBytes);
   writeFileSync(file, key, { mode: 0o600 });

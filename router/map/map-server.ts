@@ -5,7 +5,7 @@
  *
  * Limits: `connectionsMax` at a time, a request within `requestMs`.
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { statSync, utimesSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
@@ -16,6 +16,7 @@ import type { MapLinkView } from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { answererOf } from "../../api/server/http.ts";
 import { closeNow, isAskedByAddress, listenAt } from "../../api/server/loopback.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { installation } from "../../host/program.ts";
 import { oneAtATime } from "../../host/turns.ts";
 import { linkSeconds, MapAccess, mapKeyIn, sessionSeconds } from "./map-access.ts";

@@ -74,7 +74,16 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
   } as unknown as StatusView;
   const ready = { ready: true, checks: [{ name: "bridge", ok: true, detail: "" }] } as const;
   const times = new Times().read({ channels: [{ channel: "ring", lag }] } as unknown as GossipStatus);
-  return { status, ready, features: [], times, ignoredErrors: new Map([["policy-is-retried", 2]]), events: { "direct-path-died": 1 }, residentBytes: 1, cpuSeconds: 1 };
+  return {
+    status,
+    ready,
+    features: [],
+    times,
+    ignoredErrors: new Map([["policy-is-retried", 2]]),
+    events: { "direct-path-died": 1 },
+    residentBytes: 1,
+    cpuSeconds: 1,
+  };
 }
 
 const lag = { upTo: [[0.5, 2] as const, [1, 3] as const], count: 4, sum: 9.5 };

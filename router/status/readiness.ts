@@ -96,11 +96,11 @@ let looked: { readonly at: Millis; readonly trouble: Promise<string | undefined>
 /** Describes a problem with the bridge or the TAP device, if there is one. */
 export function bridgeTrouble(): Promise<string | undefined> {
   const now = performance.now();
-  if (looked === undefined || now - looked.at > freshMs) looked = { at: now, trouble: lookAtBridge() };
+  if (looked === undefined || now - looked.at > freshMs) looked = { at: now, trouble: checkBridge() };
   return looked.trouble;
 }
 
-async function lookAtBridge(): Promise<string | undefined> {
+async function checkBridge(): Promise<string | undefined> {
   try {
     const [bridge, tap] = await Promise.all([getLink(overlayBridge), getLink(overlayTap)]);
     for (const [name, link] of [

@@ -106,8 +106,8 @@ test("without inotify the agent keeps checking", async () => {
   writeFileSync(options.folders.confDir, "");
   network.watchFiles(() => {}, ending.signal);
   rmSync(options.folders.confDir);
-  await network.followServices();
-  expect(await network.look()).toBe("waiting");
+  await network.reconcileServices();
+  expect(await network.reconcile()).toBe("waiting");
   expect(existsSync(networkFile(options.folders))).toBe(true);
 });
 

@@ -57,32 +57,32 @@ test.each([
   [["fd96::/112", "10.96.0.0/16"], undefined],
 ])("with the ranges %s the family is %s, and no pod starts before it is known", async (cidrs, family) => {
   addRange("kubernetes", ...cidrs);
-  await network.look();
+  await network.reconcile();
   expect(existsSync(file())).toBe(false);
-  await network.followServices();
-  await network.look();
+  await network.reconcileServices();
+  await network.reconcile();
   expect(plugin().ipFamily).toBe(family);
 });
 
 test("a cluster that gains a family gets both, and other keys of the configuration stay", async () => {
   writeFileSync(file(), JSON.stringify({ name: "weave", plugins: [{ type: "weave-net", mtu: 1400 }] }));
   addRange("kubernetes", "10.96.0.0/16");
-  await network.followServices();
+  await network.reconcileServices();
   expect(plugin()).toEqual({ type: "weave-net", mtu: 1400, ipFamily: "IPv4" });
   addRange("second", "fd96::/112");
-  await network.followServices();
+  await network.reconcileServices();
   expect(plugin()).toEqual({ type: "weave-net", mtu: 1400 });
 });
 
 test("a failure of the API server changes nothing, and one without ServiceCIDRs means both families", async () => {
   addRange("kubernetes", "fd96::/112");
-  await network.followServices();
-  await network.look();
+  await network.reconcileServices();
+  await network.reconcile();
   refuseWith(503);
-  await expect(network.followServices()).rejects.toThrow(/503/);
+  await expect(network.reconcileServices()).rejects.toThrow(/503/);
   expect(plugin().ipFamily).toBe("IPv6");
   refuseWith(404);
-  await network.followServices();
+  await network.reconcileServices();
   expect(plugin().ipFamily).toBeUndefined();
 });
 
@@ -115,10 +115,10 @@ test("a ServiceCIDR that is added inside the range keeps new pods away until it 
   ipam = { range: "10.42.0.0/16", meshId: "1" };
   const node = addNode();
   const condition = async () => {
-    await network.followServices();
-    await network.look();
+    await network.reconcileServices();
+    await network.reconcile();
     now += 30_000;
-    await network.look();
+    await network.reconcile();
     await network.tell();
     return node();
   };

@@ -7,7 +7,7 @@ import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe
 import { possibleUnderlayAddresses } from "../../host/underlay-devices.ts";
 import { type Finding, fail, ok, warn } from "./finding.ts";
 import { isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
-import type { Way } from "./look-at-ways.ts";
+import type { Way } from "./probe-ways.ts";
 
 /** An address outside every site (RFC 5737). */
 export const outsideAddress = "192.0.2.67";

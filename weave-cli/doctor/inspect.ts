@@ -21,7 +21,7 @@ import { underlayDevices } from "../../host/underlay-devices.ts";
 import { cniFindings } from "./cni.ts";
 import type { Finding } from "./finding.ts";
 import { type KernelFacts, kernelFindings } from "./kernel.ts";
-import { lookAtWays, type Way } from "./look-at-ways.ts";
+import { probeWays, type Way } from "./probe-ways.ts";
 import { type ResourceFacts, resourceFindings } from "./resources.ts";
 import { type StateFacts, type StateRefusal, stateFindings } from "./state.ts";
 import { type Listener, underlayFindings } from "./underlay.ts";
@@ -56,7 +56,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
     routesOverlapping(range).catch(() => []),
     resourceFacts(options),
     stateFacts(options),
-    lookAtWays(ways, { packetBytes, seenAt }),
+    probeWays(ways, { packetBytes, seenAt }),
   ]);
   const weaves = weavesAmong(listeners);
   return [

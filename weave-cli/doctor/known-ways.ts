@@ -7,7 +7,7 @@ import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
 import { isTunnelLink } from "../../base/tunnel-link.ts";
 import { needsTunnel } from "../connection-troubles.ts";
-import type { Way } from "./look-at-ways.ts";
+import type { Way } from "./probe-ways.ts";
 
 /** Each address costs programs and time. */
 const waysMax = 64;

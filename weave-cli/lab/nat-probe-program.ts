@@ -3,11 +3,12 @@
  * the sender's address; the request names which socket must answer. `ask A B` runs on the host behind the NAT: it sends
  * the requests, and prints its observations as JSON.
  */
-import { ignoreError } from "../../base/ignored-errors.ts";
+
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
+import { ignoreError } from "../../base/ignored-errors.ts";
 
 /** The indexes of the server's address and port. It has two of each. */
 type ServerSocket = readonly [0 | 1, 0 | 1];
@@ -64,7 +65,10 @@ async function serve(own: readonly string[]): Promise<void> {
     });
   }
   // Listen last: a client that connects finds everything else ready.
-  createServer((connection) => connection.on("error", () => ignoreError("probe-client-has-left")).end("ready")).listen(ports[0], own[0]);
+  createServer((connection) => connection.on("error", () => ignoreError("probe-client-has-left")).end("ready")).listen(
+    ports[0],
+    own[0],
+  );
 }
 
 async function ask(server: readonly string[]): Promise<Observations> {

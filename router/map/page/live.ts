@@ -37,7 +37,7 @@ let changedAt = 0;
 export async function begin(): Promise<void> {
   await exchangeLink();
   void whileVisible(askMesh);
-  void whileVisible(followEvents);
+  void whileVisible(watchEvents);
 }
 
 /** The link's secret is in the fragment, which no server and no log sees; it is worth nothing once it was used. */
@@ -68,7 +68,7 @@ async function askMesh(hidden: AbortSignal): Promise<number> {
 }
 
 /** Any event may mean a change. Returns when the router ends. */
-async function followEvents(hidden: AbortSignal): Promise<number> {
+async function watchEvents(hidden: AbortSignal): Promise<number> {
   const stream = await answerTo("/v1/events", hidden);
   const reader = stream.body?.getReader();
   while (reader !== undefined && !(await reader.read()).done) {

@@ -35,7 +35,7 @@ const patienceSeconds = 1;
 const sizes = [1_492, 1_480, 1_460, 1_450, 1_420, 1_400, 1_350, 1_280];
 
 /** `seenAt`: this host's addresses, as others see them. */
-export async function lookAtWays(
+export async function probeWays(
   ways: readonly Way[],
   { packetBytes, seenAt }: { readonly packetBytes: number; readonly seenAt: readonly string[] },
 ): Promise<readonly WayFacts[]> {
