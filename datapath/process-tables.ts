@@ -16,7 +16,7 @@ export class ProcessTables {
   readonly #requireSealed: boolean;
   #connection: "down" | "asking" | "up" = "down";
   #asksAgainAt: Millis = never;
-  #settlesAt: Millis = never;
+  #graceEndsAt: Millis = never;
   #state: State | undefined;
   #known: Tables = emptyTables;
   #desired: Tables | undefined;
@@ -50,11 +50,11 @@ export class ProcessTables {
 
   /** When the inherited tables are given up; never when there are none. */
   get settlesAt(): Millis {
-    return this.#settlesAt;
+    return this.#graceEndsAt;
   }
 
   wakeAt(): Millis {
-    return Math.min(this.#asksAgainAt, this.#settlesAt);
+    return Math.min(this.#asksAgainAt, this.#graceEndsAt);
   }
 
   connected(now: Millis): void {
@@ -85,7 +85,7 @@ export class ProcessTables {
     };
     if (this.#isFirstState && (state.peers.length > 0 || state.sessions.length > 0)) {
       this.#inherited = this.#known;
-      this.#settlesAt = now + settleMs;
+      this.#graceEndsAt = now + settleMs;
     }
     this.#isFirstState = false;
     this.#isDirty = true;
@@ -95,7 +95,7 @@ export class ProcessTables {
   /** Drops the inherited entries: from now on only our own overlay counts. */
   dropInherited(): void {
     this.#inherited = undefined;
-    this.#settlesAt = never;
+    this.#graceEndsAt = never;
     this.#isDirty = true;
   }
 

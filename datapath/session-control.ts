@@ -98,7 +98,7 @@ export class SessionControl {
     else if (message.value.kind === "close") this.#closeReceived(peer, message.value);
     else if (message.value.kind === "init") {
       const index = this.#freeIndex();
-      this.#follow(
+      this.#applyStep(
         now,
         peer,
         peer.handshake.initReceived(
@@ -111,10 +111,10 @@ export class SessionControl {
         ),
       );
     } else if (message.value.kind === "refusal") {
-      this.#follow(now, peer, peer.handshake.refusalReceived(message.value));
+      this.#applyStep(now, peer, peer.handshake.refusalReceived(message.value));
     } else {
       const { initIndex, reply } = message.value;
-      this.#follow(now, peer, peer.handshake.replyReceived(initIndex, reply, this.#options.suites));
+      this.#applyStep(now, peer, peer.handshake.replyReceived(initIndex, reply, this.#options.suites));
     }
   }
 
@@ -185,7 +185,7 @@ export class SessionControl {
       if (peer.eager) this.#want(now, peer);
       if (peer.handshakeDue() <= now) this.#initiate(now, peer);
     }
-    this.#follow(now, peer, peer.handshake.wake(now));
+    this.#applyStep(now, peer, peer.handshake.wake(now));
   }
 
   /**
@@ -211,7 +211,11 @@ export class SessionControl {
     peer.handshakeAt = never;
     this.#counts.initiated++;
     const settings = this.#settingsFor(peer);
-    this.#follow(now, peer, peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, settings));
+    this.#applyStep(
+      now,
+      peer,
+      peer.handshake.start(now, this.#freeIndex(), this.#options.suites, this.#meshId, settings),
+    );
   }
 
   #settingsFor({ peer }: ControlPeer): Uint8Array {
@@ -238,7 +242,7 @@ export class SessionControl {
     this.#offers.received(peer.peer.key, agreed.theirSettings.fastPath);
   }
 
-  #follow(now: Millis, peer: ControlPeer, step: HandshakeStep | undefined): void {
+  #applyStep(now: Millis, peer: ControlPeer, step: HandshakeStep | undefined): void {
     if (step?.kind === "send") this.#unicast(peer, step.payload);
     else if (step?.kind === "dropped") this.drop(peer.peer.key, step.why);
     else if (step?.kind === "refused") this.#refusal(now, peer, step);

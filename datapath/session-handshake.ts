@@ -95,7 +95,7 @@ export class SessionHandshake {
   #yielded: Outgoing | undefined;
   /** Newest first. */
   #answered: readonly Answered[] = [];
-  #looksAgainAt = -never;
+  #nextInitAt = -never;
   /** Old inits have a limit of their own, so that they do not use up that of new ones. */
   #refusesOldAgainAt = -never;
   #ourSequence = 0;
@@ -155,8 +155,8 @@ export class SessionHandshake {
     const answered = this.#answered.find(({ ephemeral }) => bytesEqual(ephemeral, init.ephemeral));
     if (answered) return { kind: "send", payload: answered.reply };
     if (init.sequence <= this.#theirSequence) return this.#refuseOld(now, init);
-    if (now < this.#looksAgainAt) return dropped("too many inits");
-    this.#looksAgainAt = now + initIntervalMs;
+    if (now < this.#nextInitAt) return dropped("too many inits");
+    this.#nextInitAt = now + initIntervalMs;
     if (!isSameMesh(init.meshId, meshId)) return dropped("other mesh");
     const suite = agreedSuite(suites, init.suites);
     if (suite === undefined) return this.#refuse(init, suites);

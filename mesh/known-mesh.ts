@@ -33,7 +33,7 @@ import { decodeTopologyDelta, noPort } from "./wire.ts";
 /** Durable: the record of a peer, by its key. */
 export const rememberedPrefix = "mesh/peer/";
 /** Paces the derivation of routes and view. */
-const settlePacing = { leastMs: 50, mostMs: 200, mostPerPeerMs: 2 };
+const derivePacing = { leastMs: 50, mostMs: 200, mostPerPeerMs: 2 };
 const rememberMs = 5_000;
 /** Bounds of the delay before we announce a new neighbour that was unreachable until now. */
 const tellWithinMostMs = 500;
@@ -70,9 +70,9 @@ export class KnownMesh {
   #changed = true;
   /** The patch for our record that awaits publication. */
   #ownPatch: RecordPatch | undefined;
-  readonly #pacing = new Pacing(settlePacing);
+  readonly #pacing = new Pacing(derivePacing);
   /** A deadline that overrides the pacing, so that a new neighbour is announced soon. */
-  #settleBy: Millis = never;
+  #deriveBy: Millis = never;
   #rememberAt: Millis = never;
 
   /** The external endpoints of hosts with a port mapping. */
@@ -264,14 +264,14 @@ export class KnownMesh {
       this.#changed = true;
     }
     if (this.own.mayPublish(now)) this.publishOwn(now);
-    const settles = this.#settleAt() <= now;
-    if (settles) this.#settle(now);
+    const derives = this.#deriveAt() <= now;
+    if (derives) this.#derive(now);
     if (now >= this.#rememberAt) this.#remember();
-    return settles;
+    return derives;
   }
 
   wakeAt(): Millis {
-    return Math.min(this.own.wakeAt(), this.#settleAt(), this.#rememberAt);
+    return Math.min(this.own.wakeAt(), this.#deriveAt(), this.#rememberAt);
   }
 
   /** Persists our record now, and publishes it after the routes are updated: the old ones may use the link that is gone. */
@@ -283,22 +283,22 @@ export class KnownMesh {
     this.#changed = true;
     this.#deps.emit({ kind: "persist", writes });
     this.#toPublish.add(this.#self);
-    if (this.#introduce.size > 0) this.#settleBy = now + introduceMs;
+    if (this.#introduce.size > 0) this.#deriveBy = now + introduceMs;
     return record.bytes;
   }
 
-  #settleAt(): Millis {
-    return this.#changed ? Math.min(this.#pacing.notBefore, this.#settleBy) : this.topology.collectAt();
+  #deriveAt(): Millis {
+    return this.#changed ? Math.min(this.#pacing.notBefore, this.#deriveBy) : this.topology.collectAt();
   }
 
-  #settle(now: Millis): void {
+  #derive(now: Millis): void {
     this.#changed = false;
-    this.#settleBy = never;
+    this.#deriveBy = never;
     this.#pacing.took(now, this.#routes.reached);
     const routes = this.#deriveRoutes();
     this.#routes = routes;
     this.#reachable = undefined;
-    for (const peer of this.topology.settle(now, (peer) => routes.reaches(peer))) {
+    for (const peer of this.topology.collect(now, (peer) => routes.reaches(peer))) {
       this.#graph.remove(peer);
       this.#deps.emit(event("info", "peer-collected", { peer }));
     }

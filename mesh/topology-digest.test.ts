@@ -26,7 +26,7 @@ function topologyOf(records: readonly PeerRecord[]): Topology {
   const topology = new Topology(crypto, { self: reader.key, collectAfterMs: 1_000 });
   merge(topology, []);
   for (const { bytes } of records) topology.merge(bytes);
-  topology.settle(0, (peer) => allPeers.has(peer));
+  topology.collect(0, (peer) => allPeers.has(peer));
   return topology;
 }
 
@@ -36,7 +36,7 @@ function merge(topology: Topology, payloads: readonly Uint8Array[]): void {
     if (delta.ok) for (const bytes of delta.value.records) topology.merge(bytes);
     if (delta.ok) for (const bytes of delta.value.patches) topology.mergePatch(bytes);
   }
-  topology.settle(0, (peer) => allPeers.has(peer));
+  topology.collect(0, (peer) => allPeers.has(peer));
 }
 
 /** Continues like anti-entropy.ts after `asker` found that the states differ. Returns the bytes of digests and differences. */

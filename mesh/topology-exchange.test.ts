@@ -49,7 +49,7 @@ class Neighbour {
     for (const record of records)
       if (record.key === key) this.topology.setOwn(record);
       else this.topology.merge(record.bytes);
-    this.topology.settle(0, (peer) => allPeers.has(peer));
+    this.topology.collect(0, (peer) => allPeers.has(peer));
     this.gossip = new Gossip(
       { crypto, random: seededRandom(self + 1), channels: new Map([["topology", this.topology]]) },
       { identity: identities[self]!, unicastChannels: [], limits: gossipDefaults },
@@ -61,7 +61,7 @@ class Neighbour {
       if (output.kind === "deliver") {
         const delta = decodeTopologyDelta(output.payload);
         for (const bytes of delta.ok ? delta.value.records : []) this.topology.merge(bytes);
-        this.topology.settle(0, (peer) => allPeers.has(peer));
+        this.topology.collect(0, (peer) => allPeers.has(peer));
       }
       if (output.kind !== "send") continue;
       this.bytesOut += encodeControl({ kind: "gossip", bytes: output.bytes }).length + frameOverhead;

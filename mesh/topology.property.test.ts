@@ -23,7 +23,7 @@ const someRecord = fc
 function topologyOf(records: readonly PeerRecord[], self = keyOf(11)): Topology {
   const topology = new Topology(standInCrypto, { self, collectAfterMs: 1_000 });
   for (const { bytes } of records) topology.merge(bytes);
-  topology.settle(0, (peer) => allPeers.has(peer));
+  topology.collect(0, (peer) => allPeers.has(peer));
   return topology;
 }
 
@@ -113,7 +113,7 @@ describe("digest", () => {
   it("is the same array while nothing changes", () => {
     const topology = topologyOf([recordOf(0, [1])]);
     const digest = topology.digest();
-    topology.settle(5, (peer) => new Set(allPeers).has(peer));
+    topology.collect(5, (peer) => new Set(allPeers).has(peer));
     expect(topology.digest()).toBe(digest);
   });
 });
@@ -121,22 +121,22 @@ describe("digest", () => {
 describe("collection", () => {
   it("drops a record after its peer was unreachable for long enough, and spreads it no more before", () => {
     const topology = topologyOf([recordOf(0, []), recordOf(1, [])]);
-    topology.settle(100, (peer) => peer === keyOf(0));
+    topology.collect(100, (peer) => peer === keyOf(0));
     const lacking = decodeTopologyDelta(topology.diff(topologyOf([]).digest())[0] as Uint8Array);
     expect(lacking).toEqual({ ok: true, value: { records: [topology.records.get(keyOf(0))?.bytes], patches: [] } });
     expect(topology.collectAt()).toBe(1_100);
-    expect(topology.settle(1_099, (peer) => peer === keyOf(0))).toEqual([]);
-    expect(topology.settle(1_100, (peer) => peer === keyOf(0))).toEqual([keyOf(1)]);
+    expect(topology.collect(1_099, (peer) => peer === keyOf(0))).toEqual([]);
+    expect(topology.collect(1_100, (peer) => peer === keyOf(0))).toEqual([keyOf(1)]);
     expect([...topology.records.keys()]).toEqual([keyOf(0)]);
     expect(topology.collectAt()).toBe(Number.POSITIVE_INFINITY);
   });
 
   it("forgets how long a peer was away once it is back", () => {
     const topology = topologyOf([recordOf(0, [])]);
-    topology.settle(0, () => false);
-    topology.settle(900, (peer) => peer === keyOf(0));
-    topology.settle(950, () => false);
-    expect(topology.settle(1_900, () => false)).toEqual([]);
-    expect(topology.settle(1_950, () => false)).toEqual([keyOf(0)]);
+    topology.collect(0, () => false);
+    topology.collect(900, (peer) => peer === keyOf(0));
+    topology.collect(950, () => false);
+    expect(topology.collect(1_900, () => false)).toEqual([]);
+    expect(topology.collect(1_950, () => false)).toEqual([keyOf(0)]);
   });
 });

@@ -132,7 +132,7 @@ export class Topology implements ChannelState {
   }
 
   /** Notes which peers are reachable now, and returns the peers whose records were removed. */
-  settle(now: Millis, isReached: (peer: PeerKey) => boolean): readonly PeerKey[] {
+  collect(now: Millis, isReached: (peer: PeerKey) => boolean): readonly PeerKey[] {
     this.#isReached = isReached;
     const collected: PeerKey[] = [];
     for (const [key, record] of this.records) {

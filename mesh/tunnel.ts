@@ -9,6 +9,7 @@ import { unescape as percentDecode } from "node:querystring";
 import { connect as connectTls, createSecureContext, getCACertificates, type SecureContext } from "node:tls";
 import { formatEndpoint } from "../base/address.ts";
 import type { DialTarget } from "../base/dial-target.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
 import type { HttpProxy } from "../base/proxy.ts";
 import type { TunnelCode } from "./mesh-types.ts";
 import { serverNameOf } from "./tls.ts";
@@ -48,7 +49,7 @@ async function open({ host, port }: DialTarget, label: string, signal: AbortSign
   // Node abandons an address of a name when it tries the next one, by default too soon for a slow link.
   const socket = connect({ host, port, signal, noDelay: true, autoSelectFamilyAttemptTimeout: 6_000 });
   // Each step reports its own errors.
-  socket.on("error", () => {});
+  socket.on("error", () => ignoreError("tunnel-step-reports-failure"));
   await once(socket, "connect", inTime()).catch((error) => {
     throw new TunnelError("tunnel-failed", `cannot reach ${label}: ${causeOf(error)}${advice}`);
   });
@@ -69,7 +70,7 @@ async function requestConnect(
     headers["Proxy-Authorization"] = `Basic ${Buffer.from(pair).toString("base64")}`;
   }
   const sent = request({ method: "CONNECT", path, headers, createConnection: () => socket });
-  sent.on("error", () => {}).end();
+  sent.on("error", () => ignoreError("tunnel-step-reports-failure")).end();
   const [answer] = await once(sent, "connect", inTime()).catch((error) => {
     throw new TunnelError("tunnel-failed", `${label} did not open a tunnel: ${causeOf(error)}`);
   });
@@ -99,7 +100,7 @@ async function secure(socket: Socket, host: string, label: string): Promise<Sock
     ca: [...new Set([...getCACertificates("system"), ...getCACertificates("default")])],
   });
   const secured = connectTls({ socket, host, ...serverNameOf(host), secureContext, rejectUnauthorized: true });
-  secured.on("error", () => {});
+  secured.on("error", () => ignoreError("tunnel-step-reports-failure"));
   await once(secured, "secureConnect", inTime()).catch((error) => {
     if (!secured.authorizationError)
       throw new TunnelError("tunnel-failed", `TLS with ${label} failed: ${causeOf(error)}`);

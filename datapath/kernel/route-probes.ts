@@ -65,7 +65,7 @@ interface Way {
 export class RouteProbes {
   readonly #ways = new Map<string, Way>();
   readonly #nonce: () => string;
-  #lookedAt: Millis | undefined;
+  #reconciledAt: Millis | undefined;
   #usedAt: Millis = -never;
 
   constructor(nonce: () => string) {
@@ -105,8 +105,8 @@ export class RouteProbes {
   /** Leaves ways that are silent, and names the probes that are to be sent now. To be called a few times a second. */
   due(now: Millis): readonly Probe[] {
     // After a late check answers may still be waiting in the socket, so allow for the delay.
-    const late = Math.max(0, now - (this.#lookedAt ?? now) - quickMs);
-    this.#lookedAt = now;
+    const late = Math.max(0, now - (this.#reconciledAt ?? now) - quickMs);
+    this.#reconciledAt = now;
     const interval = now - this.#usedAt < inUseForMs ? Math.max(quickMs, perPeerMs * this.#ways.size) : idleMs;
     const urgent: Way[] = [];
     const others: Way[] = [];

@@ -105,7 +105,7 @@ export class RoutedShell {
   #routes: HostRoutes | undefined;
   #told = "";
   #inUse: ReadonlyMap<HostId, Carrier | undefined> = new Map();
-  #looking: NodeJS.Timeout | undefined;
+  #timer: NodeJS.Timeout | undefined;
   #packetsSent: number | undefined;
   #isEnded = false;
 
@@ -119,7 +119,7 @@ export class RoutedShell {
     const { settings, tunnels } = this.#parts;
     this.#routes = new HostRoutes((event) => this.#parts.event(event), settings.consentMs, tunnels.mtu);
     this.#offer();
-    this.#looking = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
+    this.#timer = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
     kernelOf().watch((changed) => this.#mend(changed));
   }
 
@@ -199,7 +199,7 @@ export class RoutedShell {
   /** Stops sending and accepting direct traffic. */
   async end(): Promise<void> {
     this.#isEnded = true;
-    clearInterval(this.#looking);
+    clearInterval(this.#timer);
     for (const socket of this.#sockets.values()) socket.close();
     await this.#inTurn(async () => this.#routes?.withdraw());
   }

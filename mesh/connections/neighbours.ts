@@ -156,13 +156,13 @@ export class Neighbours {
     }
     const connection = this.#add(now, id, false, remote);
     connection.opened(now, local);
-    this.#mind(connection.wakeAt());
+    this.#wakeBy(connection.wakeAt());
   }
 
   dial(now: Millis, endpoint: DialTarget, dialMs: Millis): ConnectionId {
     const id = this.#nextDial;
     this.#nextDial += 2;
-    this.#mind(this.#add(now, id, true, endpoint, dialMs).wakeAt());
+    this.#wakeBy(this.#add(now, id, true, endpoint, dialMs).wakeAt());
     this.#listener.output({ kind: "dial", connection: id, endpoint });
     return id;
   }
@@ -197,7 +197,7 @@ export class Neighbours {
     const connection = this.#connections.get(id);
     if (!connection) return;
     this.#run(now, connection, connection.received(now, bytes));
-    this.#mind(connection.wakeAt());
+    this.#wakeBy(connection.wakeAt());
   }
 
   /** The socket closed, or could not be opened. */
@@ -211,7 +211,7 @@ export class Neighbours {
     const connection = this.#connections.get(id);
     if (!connection) return undefined;
     connection.backlog(now, bytes);
-    this.#mind(connection.wakeAt());
+    this.#wakeBy(connection.wakeAt());
     return connection.state === "active" ? connection.remote?.key : undefined;
   }
 
@@ -222,7 +222,7 @@ export class Neighbours {
     const events = kind === "gossip" ? [connection.send({ kind, bytes })] : connection.sendRecords(now, bytes);
     this.#run(now, connection, events);
     connection.messageSent(now);
-    this.#mind(connection.wakeAt());
+    this.#wakeBy(connection.wakeAt());
     return events.length > 0;
   }
 
@@ -230,7 +230,7 @@ export class Neighbours {
   check(now: Millis, peer: PeerKey): void {
     const connection = this.#active.get(peer);
     connection?.check(now);
-    this.#mind(connection?.wakeAt() ?? never);
+    this.#wakeBy(connection?.wakeAt() ?? never);
   }
 
   /** A host may be dead. Starts a roll call, unless there were too many. */
@@ -242,11 +242,11 @@ export class Neighbours {
   #callRoll(now: Millis, hops = rollCallHopsMax, from?: Connection): void {
     if (!this.#rollCall.begin(now)) return;
     this.#listener.count("roll-call");
-    this.#mind(this.#rollCall.wakeAt());
+    this.#wakeBy(this.#rollCall.wakeAt());
     for (const connection of this.#active.values()) {
       if (connection === from) continue;
       this.#run(now, connection, [connection.callRoll(now, Math.min(hops, rollCallHopsMax))]);
-      this.#mind(connection.wakeAt());
+      this.#wakeBy(connection.wakeAt());
     }
   }
 
@@ -288,7 +288,7 @@ export class Neighbours {
       if (connection.wakeAt() <= now) this.#run(now, connection, connection.wake(now));
     this.#duplicates.wake(now);
     this.#earliest = Math.min(this.#duplicates.wakeAt(), this.#rollCall.wakeAt());
-    for (const connection of this.#connections.values()) this.#mind(connection.wakeAt());
+    for (const connection of this.#connections.values()) this.#wakeBy(connection.wakeAt());
   }
 
   /** Called after every input. */
@@ -296,7 +296,7 @@ export class Neighbours {
     return this.#earliest;
   }
 
-  #mind(deadline: Millis): void {
+  #wakeBy(deadline: Millis): void {
     this.#earliest = Math.min(this.#earliest, deadline);
   }
 
@@ -388,7 +388,7 @@ export class Neighbours {
   #admitted(now: Millis, connection: Connection): void {
     this.#finishHalfOpen(connection);
     this.#duplicates.authenticated(now, connection, this.#othersOf(connection));
-    this.#mind(this.#duplicates.wakeAt());
+    this.#wakeBy(this.#duplicates.wakeAt());
   }
 
   #accept(now: Millis, connection: Connection): void {
@@ -408,7 +408,7 @@ export class Neighbours {
     const before = this.#active.get(peer);
     this.#active.set(peer, connection);
     this.#duplicates.activated(peer);
-    this.#mind(connection.wakeAt());
+    this.#wakeBy(connection.wakeAt());
     const restarted = before !== undefined && !sameLaunch(before, connection);
     for (const other of this.#othersOf(connection))
       if (!sameLaunch(other, connection) || compareNonces(other, connection) > 0)
