@@ -73,7 +73,7 @@ const table = {
   name: {
     value: "NAME",
     unset: "the host name",
-    help: "name of this host in the output of all hosts; 1 to 63 letters, digits, - _ .",
+    help: "name that this host asks for when it founds or joins a mesh; weave host rename changes it later. 1 to 63 letters, digits, - _ .",
   },
   port: { value: "PORT", default: defaultPort, help: "TCP and UDP port; 1 to 65535" },
   "tls-port": {

@@ -91,7 +91,7 @@ export interface AttachHooks {
  */
 export interface FeatureContext extends MeshContext {
   readonly identity: Identity;
-  /** The MAC of the bridges, which is also this host's name. */
+  /** The MAC of the bridges, which is also this host's id. */
   readonly mac: HostId;
   /** The MTU of containers' interfaces, in bytes. */
   readonly mtu: number;

@@ -25,7 +25,7 @@ function mesh() {
   for (const index of [honest, hostile]) world.crash(world.node(index));
   world.runFor(1_000);
   const node = world.node(admin);
-  world.step(node, { kind: "peers", present: authority.members, names: new Map() });
+  world.step(node, { kind: "peers", present: authority.members });
   const status = () => node.ipam!.status();
   const meshId = status().meshId!;
   const send = (message: Parameters<typeof encodeMessage>[1]) =>
@@ -48,7 +48,7 @@ function mesh() {
     node.disk.write(records.map(({ id, bytes }) => ({ key: `${ringKindName}/${id}`, value: bytes })));
     world.start(node);
     world.runFor(11_000);
-    world.step(node, { kind: "peers", present: authority.members, names: new Map() });
+    world.step(node, { kind: "peers", present: authority.members });
   };
   return { world, send, transfer, deliver, store, recordsOf };
 }

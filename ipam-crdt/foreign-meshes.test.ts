@@ -58,7 +58,7 @@ describe("two meshes that were joined", () => {
       world
         .node(node)
         .ipam?.status()
-        .owners.map(({ name }) => name)
+        .owners.map(({ key }) => world.nodes.find(({ identity }) => identity.key === key)?.name)
         .toSorted();
     expect([owners(0), owners(3)]).toEqual([
       ["h1", "h2"],

@@ -70,7 +70,7 @@ export type IpamInput =
   /** A delivery on the unicast channel `ipam` (space requests, donations, Paxos, votes). */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Peers that are reachable or stale now, ourselves included. */
-  | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey>; readonly names: ReadonlyMap<PeerKey, string> }
+  | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
   /** The dependency `authority` answers differently now. */
   | { readonly kind: "members-changed" }
   /** This host, an admin, makes the first ring. Ignored if it has one. */
@@ -215,7 +215,6 @@ export interface IpamStatus {
   readonly owners: readonly {
     readonly key: PeerKey;
     readonly id: HostId;
-    readonly name: string;
     readonly addresses: number;
     /** How many of them are in use, according to its records. */
     readonly used: number;
@@ -233,8 +232,6 @@ export interface IpamStatus {
   readonly parts: () => readonly RingPart[];
   /** Given out by all hosts, according to their records. O(addresses). */
   readonly usedAddresses: () => readonly Ipv4[];
-  /** The last known names of peers, including those that are gone. */
-  readonly remembered: ReadonlyMap<PeerKey, { readonly id: HostId; readonly name: string }>;
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
   readonly allocations: readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];

@@ -8,7 +8,7 @@
  * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
  */
 import { type Cidr, formatCidr, subnetOf } from "../base/address.ts";
-import type { PeerKey } from "../base/host-id.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, Machine } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -33,7 +33,6 @@ import type {
 } from "./ipam-types.ts";
 import { MembershipVote } from "./membership-vote.ts";
 import { Messages } from "./messages.ts";
-import { Names } from "./names.ts";
 import { Outbox } from "./outbox.ts";
 import { holdersOf, type Ownership as RingOwnership } from "./ownership.ts";
 import { Acceptors, Paxos } from "./paxos.ts";
@@ -51,6 +50,10 @@ export interface IpamDeps {
   readonly durable: DurableState;
   /** Absent: the mesh is not closed. */
   readonly authority?: Authority;
+  /** Called for each part of the ring, so it must be cheap. */
+  readonly idOf: (peer: PeerKey) => HostId;
+  /** A host as errors name it. */
+  readonly labelOf: (peer: PeerKey) => string;
   /** The time for an answer from any host; absent: negligible. */
   readonly roundTripMs?: () => Millis;
 }
@@ -65,6 +68,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #durable: DurableState;
   readonly #roundTripMs: IpamDeps["roundTripMs"];
   readonly #self: PeerKey;
+  readonly #idOf: IpamDeps["idOf"];
   readonly #outbox: Outbox;
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
@@ -77,7 +81,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #allocator: Allocator;
   readonly #reconciler: Reconciler;
   readonly #gracefulLeave: GracefulLeave;
-  readonly #names: Names;
   readonly #messages: Messages;
   readonly #foreignMeshes = new ForeignMeshes();
   #started = false;
@@ -89,8 +92,9 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
 
   constructor(deps: IpamDeps, options: IpamOptions) {
-    const { random, crypto, durable } = deps;
+    const { random, durable } = deps;
     this.#options = options;
+    this.#idOf = deps.idOf;
     this.#durable = durable;
     this.#roundTripMs = deps.roundTripMs;
     const { identity, range, rangeExplicit } = options;
@@ -114,11 +118,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#allocator = new Allocator(this.#replica, this.#assigned, this.#spaceRequests, this.#outbox, {
       range,
       defaultSubnet: options.defaultSubnet,
-      nameOf: (peer) => this.#names.shown(peer),
+      nameOf: deps.labelOf,
     });
     this.#reconciler = new Reconciler(this.#replica, this.#assigned, options);
     this.#gracefulLeave = new GracefulLeave(this.#replica, this.#assigned, this.#outbox);
-    this.#names = new Names(crypto, this.#outbox);
     this.#messages = new Messages({
       replica: this.#replica,
       assigned: this.#assigned,
@@ -133,7 +136,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       channel: this.channelState,
       adopt: (genesis) => this.#adopt(genesis),
     });
-    this.#names.open(durable);
   }
 
   step(now: Millis, input: IpamInput): readonly IpamOutput[] {
@@ -144,7 +146,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       case "wake":
         break;
       case "peers":
-        this.#setPresent(now, input.present, input.names);
+        this.#setPresent(now, input.present);
         break;
       case "ring":
         this.#messages.ringDelta(now, input.source, input.payload);
@@ -211,7 +213,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       assigned: this.#assigned,
       boot: this.#replica.ring ? undefined : this.#firstBoot.boot(),
       present: this.#present,
-      names: this.#names,
+      idOf: this.#idOf,
       defaultSubnet: this.#options.defaultSubnet,
       foreignMeshes: this.#foreignMeshes,
       pending: [
@@ -245,7 +247,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (genesis?.mode !== "routed" || !ring) return undefined;
     const present = this.#present;
     if (this.#ownership?.ring !== ring || this.#ownership.present !== present) {
-      const idOf = (key: PeerKey) => this.#names.idOf(key);
+      const idOf = this.#idOf;
       const owned = holdersOf(ring, this.#self);
       this.#ownership = { ring, self: this.#self, range: genesis.cidr, owned, present, idOf };
     }
@@ -282,9 +284,8 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (this.#options.initialPeerCount > 1 || this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
   }
 
-  #setPresent(now: Millis, present: ReadonlySet<PeerKey>, names: ReadonlyMap<PeerKey, string>): void {
+  #setPresent(now: Millis, present: ReadonlySet<PeerKey>): void {
     this.#present = present.has(this.#self) ? present : new Set([...present, this.#self]);
-    this.#names.learn(names);
     this.#firstBoot.setPresent(now, this.#present);
     this.#membershipVote.setPresent(this.#present);
     this.#ringAdmin.setPresent(this.#present);

@@ -3,7 +3,7 @@
  * O(allocations) are computed lazily, because attaching a container needs the range alone.
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
-import type { PeerKey } from "../base/host-id.ts";
+import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { usedByOwner } from "./allocator.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
@@ -11,7 +11,6 @@ import { explainAddress, explainPeer } from "./explain.ts";
 import type { Boot } from "./first-boot.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import type { IpamState, IpamStatus, RingPart } from "./ipam-types.ts";
-import type { Names } from "./names.ts";
 import { firstEndingAfter, type Range, sizeOf, without } from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
@@ -25,7 +24,7 @@ export interface StatusParts {
   readonly assigned: AssignedAddresses;
   readonly boot: Boot | undefined;
   readonly present: ReadonlySet<PeerKey>;
-  readonly names: Names;
+  readonly idOf: (peer: PeerKey) => HostId;
   readonly pending: IpamStatus["pending"];
   /** As configured. */
   readonly defaultSubnet: Cidr | undefined;
@@ -39,7 +38,7 @@ export function statusOf({
   assigned,
   boot,
   present,
-  names,
+  idOf,
   pending,
   defaultSubnet,
   foreignMeshes,
@@ -55,16 +54,13 @@ export function statusOf({
     ipv6Prefix: genesis?.ipv6Prefix,
     consensus: boot,
     get owners() {
-      return ownersOf(replica, present, names);
+      return ownersOf(replica, present, idOf);
     },
     owned: replica.owned(),
     addressOwners: replica.ring?.addressOwners,
     ownerOf: (address) => ownerOf(replica, address),
     parts: () => ringParts(replica),
     usedAddresses: () => [...(replica.ring?.usages() ?? [])].flatMap(([, { blocks }]) => blocks.flatMap(usedIn)),
-    get remembered() {
-      return names.remembered();
-    },
     explainAddress: (address) => explainAddress({ now, replica, assigned }, address),
     explainPeer: (key) => explainPeer({ now, replica, assigned }, key),
     get allocations() {
@@ -94,7 +90,11 @@ function ownerOf(replica: Replica, address: Ipv4): PeerKey | undefined {
   return undefined;
 }
 
-function ownersOf(replica: Replica, present: ReadonlySet<PeerKey>, names: Names): IpamStatus["owners"] {
+function ownersOf(
+  replica: Replica,
+  present: ReadonlySet<PeerKey>,
+  idOf: (peer: PeerKey) => HostId,
+): IpamStatus["owners"] {
   const range = replica.ring?.genesis.range;
   if (!range) return [];
   const used = usedByOwner(replica, range);
@@ -105,8 +105,7 @@ function ownersOf(replica: Replica, present: ReadonlySet<PeerKey>, names: Names)
     const percent = (100 * addresses) / total;
     return {
       key,
-      id: names.idOf(key),
-      name: names.of(key),
+      id: idOf(key),
       addresses,
       used: used.get(key) ?? 0,
       percent,

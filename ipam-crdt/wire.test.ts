@@ -199,7 +199,7 @@ describe("strange bytes", () => {
     fc.assert(
       fc.property(fc.boolean(), fc.array(input, { maxLength: 12 }), (hasRing, inputs) => {
         const ipam = new Ipam(
-          { random: seededRandom(1), crypto, durable: new MemoryDisk() },
+          { idOf: () => identity.id, labelOf: String, random: seededRandom(1), crypto, durable: new MemoryDisk() },
           {
             identity,
             name: "h1",
@@ -210,7 +210,7 @@ describe("strange bytes", () => {
           },
         );
         const present: ReadonlySet<PeerKey> = new Set([identity.key, source]);
-        ipam.step(0, { kind: "peers", present, names: new Map() });
+        ipam.step(0, { kind: "peers", present });
         const delta = encodeRingDelta({ meshId: genesis.meshId, genesis: genesis.bytes, records: none });
         if (hasRing) ipam.step(1, { kind: "ring", source, payload: delta });
         inputs.forEach((given, i) => {

@@ -356,6 +356,7 @@ export class KnownMesh {
   #deriveView(): TopologyView {
     return topologyViewOf({
       self: this.#self,
+      nameOf: this.#deps.nameOf,
       records: this.topology.records,
       routes: this.#routes,
       own: this.own,

@@ -26,10 +26,15 @@ class Router {
     const bootNonce = systemRandom.bytes(8);
     const durable = { get: () => undefined, keys: () => [] };
     const mesh = new Mesh(
-      { crypto: realCrypto, random: systemRandom, durable, secrets: () => (password ? [password] : []) },
+      {
+        crypto: realCrypto,
+        random: systemRandom,
+        durable,
+        nameOf: () => "h",
+        secrets: () => (password ? [password] : []),
+      },
       {
         identity,
-        name: `h${port}`,
         bootNonce,
         port,
         targets,

@@ -19,22 +19,12 @@ export function ownStatus(
   meshId: Uint8Array,
 ): Pick<
   MeshStatus,
-  | "id"
-  | "key"
-  | "name"
-  | "port"
-  | "protocolMin"
-  | "protocolMax"
-  | "encrypted"
-  | "discovery"
-  | "connectionLimit"
-  | "meshId"
+  "id" | "key" | "port" | "protocolMin" | "protocolMax" | "encrypted" | "discovery" | "connectionLimit" | "meshId"
 > {
-  const { identity, name, port, discovery, connectionLimit } = options;
+  const { identity, port, discovery, connectionLimit } = options;
   return {
     id: identity.id,
     key: identity.key,
-    name,
     port,
     protocolMin: protocolVersion,
     protocolMax: protocolVersion,

@@ -173,6 +173,8 @@ export interface MeshDeps {
   readonly durable: DurableState;
   /** At most 2 secrets. Called for each handshake, which succeeds if the peer has one of them. */
   readonly secrets: () => readonly Uint8Array[];
+  /** The signed name of a host, this one included; empty: unknown. */
+  readonly nameOf: (peer: PeerKey) => string;
   /** Absent: each record is decoded as it comes. */
   readonly records?: RecordReader | undefined;
   /** If absent, every peer that connects may take part. */
@@ -182,8 +184,6 @@ export interface MeshDeps {
 /** The router's configuration has the defaults. */
 export interface MeshOptions {
   readonly identity: Identity;
-  /** For display; at most 63 bytes are kept. */
-  readonly name: string;
   /** Random at each launch, 8 bytes. */
   readonly bootNonce: Uint8Array;
   /** Our TCP and UDP port, and the port of targets without one. */

@@ -150,6 +150,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   status(): MeshStatus {
     return {
       ...ownStatus(this.#options, this.#deps.secrets().length > 0, this.#admission.meshId),
+      name: this.#deps.nameOf(this.#options.identity.key),
       shortId: this.#known.own.shortId,
       roundTripMs: this.roundTripMs(),
       sparse: this.#limit.isSparse,
@@ -370,7 +371,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   }
 
   #neighbourUp(connection: Connection, peer: PeerKey, restarted: boolean): void {
-    const { remoteEndpoint, forwardedFor, address, outbound, hello } = connection;
+    const { remoteEndpoint, forwardedFor, address, outbound } = connection;
     this.#forgetWakeAts();
     if (this.#neighbours.active.size === 1) this.#fence.renew(this.#now);
     if (restarted) this.#outputs.push({ kind: "neighbour-down", peer });
@@ -383,7 +384,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     ]);
     this.#maker.connected(this.#now, peer, connection.endpoints);
     this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
-    const facts = { peer, name: hello?.name ?? "", address, outbound };
+    const facts = { peer, name: this.#deps.nameOf(peer), address, outbound };
     this.#outputs.push(event("info", "connection-up", facts));
   }
 

@@ -12,10 +12,7 @@ function launched(): OwnRecord {
   const [identity] = identities;
   if (identity === undefined) throw new Error("no identity");
   const deps = { crypto: standInCrypto, random: seededRandom(1), durable: nothingDurable };
-  const own = new OwnRecord(
-    { ...deps, fence: new Fence() },
-    { identity, name: "h1", port: 6783, restartWindowMs: 120_000 },
-  );
+  const own = new OwnRecord({ ...deps, fence: new Fence() }, { identity, port: 6783, restartWindowMs: 120_000 });
   own.publish(0);
   return own;
 }
@@ -35,7 +32,7 @@ describe("our own record", () => {
       random: seededRandom(1),
       durable: { get: (key: string) => durable.get(key), keys: () => [] },
     };
-    const options = { identity, name: "h1", port: 6783, restartWindowMs: 120_000 };
+    const options = { identity, port: 6783, restartWindowMs: 120_000 };
     const own = new OwnRecord({ ...deps, fence: new Fence() }, options);
     own.linkUp(keyOf(3), "10.0.0.3:6783", true);
     for (const { key, value } of own.publish(0).writes) if (value) durable.set(key, value);

@@ -13,7 +13,6 @@ import { mesh } from "../base/generated/mesh.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
-import { printable } from "../base/printable.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
@@ -22,7 +21,7 @@ import type { Fence } from "./fence.ts";
 import { type Link, type LinkId, linkIdOf } from "./packed-links.ts";
 import { counterMax, decodeRecord, linksOf, type PeerRecord, signRecord } from "./peer-record.ts";
 import { patchOf, type RecordPatch } from "./record-patch.ts";
-import { hostNameBytesMax, linksPerRecordMax } from "./wire.ts";
+import { linksPerRecordMax } from "./wire.ts";
 
 export const ownRecordKey = "mesh/self";
 /** Paces the publications. */
@@ -48,7 +47,6 @@ interface OwnLink {
 
 export interface OwnRecordOptions {
   readonly identity: Identity;
-  readonly name: string;
   readonly port: number;
   readonly restartWindowMs: number;
   /** As in `MeshOptions`. */
@@ -239,10 +237,9 @@ export class OwnRecord {
       this.#incarnation++;
       this.#version = 1;
     }
-    const { identity, name, port } = this.#options;
+    const { identity, port } = this.#options;
     const content = {
       publicKey: identity.publicKey,
-      name: printable(name, hostNameBytesMax),
       shortId: this.#shortId,
       incarnation: this.#incarnation,
       version: this.#version,

@@ -1,5 +1,5 @@
 /**
- * A peer's record of itself: its name, port and links. Only the peer writes it. It travels as a signed record
+ * A peer's record of itself: its port and links. Only the peer writes it. It travels as a signed record
  * (gossip/signed-record.ts) of the kind `peer`: the incarnation is its epoch, the protobuf `PeerRecord` its content.
  *
  * Links are packed (packed-links.ts): they name a peer by the beginning of its key. A link to a peer whose record has
@@ -12,7 +12,6 @@ import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { type HostId, hostIdOfKeyHash, keyBytes, type PeerKey } from "../base/host-id.ts";
-import { isPrintable } from "../base/printable.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { digestEntry } from "../gossip/record-digest.ts";
 import {
@@ -37,7 +36,7 @@ import {
   packLinks,
   remoteAt,
 } from "./packed-links.ts";
-import { hostNameBytesMax, isPort } from "./wire.ts";
+import { isPort } from "./wire.ts";
 
 export const recordBytesMax = 131_072;
 /** Beyond this an incarnation or version is refused, so that "one above" always exists. */
@@ -50,7 +49,6 @@ export interface PeerRecord {
   readonly key: PeerKey;
   readonly publicKey: Uint8Array;
   readonly hostId: HostId;
-  readonly name: string;
   readonly shortId: number;
   readonly incarnation: number;
   readonly version: number;
@@ -74,7 +72,7 @@ export interface PeerRecord {
 
 export type RecordContent = Pick<
   PeerRecord,
-  "publicKey" | "name" | "shortId" | "incarnation" | "version" | "port" | "withdrawn"
+  "publicKey" | "shortId" | "incarnation" | "version" | "port" | "withdrawn"
 > & { readonly links: readonly Link[]; readonly isStub?: boolean };
 
 /** Finds the peer that an id means, among those that are known. */
@@ -104,8 +102,8 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
 
 /** The same bytes wherever it is done: a patch is signed as the record that results. */
 function encodeContent(fields: Omit<RecordContent, "links">, links: Uint8Array): Uint8Array {
-  const { name, shortId, port, withdrawn, isStub } = fields;
-  return plain(mesh.PeerRecord.encode({ name, shortId, port, withdrawn, ...(isStub && { isStub }), links }).finish());
+  const { shortId, port, withdrawn, isStub } = fields;
+  return plain(mesh.PeerRecord.encode({ shortId, port, withdrawn, ...(isStub && { isStub }), links }).finish());
 }
 
 function digested(
@@ -217,8 +215,7 @@ export function decodeRecord(
   const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(content));
   if (!decoded.ok) return decoded;
   const { epoch: incarnation, version } = signed;
-  const { name, shortId, port, withdrawn, isStub } = decoded.value;
-  if (!isPrintable(name, hostNameBytesMax)) return failed("record-name");
+  const { shortId, port, withdrawn, isStub } = decoded.value;
   if (shortId === 0) return failed("record-short-id");
   if (incarnation < 1 || incarnation > counterMax || version < 1 || version > counterMax) return failed("record-order");
   if (!isPort(port)) return failed("record-port");
@@ -229,7 +226,6 @@ export function decodeRecord(
     ...resolved(links.value, keyOfId, known),
     ...digested(crypto, signed),
     packed: links.value,
-    name,
     shortId,
     incarnation,
     version,

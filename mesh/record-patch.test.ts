@@ -62,7 +62,7 @@ describe("packed links", () => {
         const peer = identityOf(crypto, seededRandom(100 + i).bytes(32)).key;
         return { peer, remote: `192.168.100.${i % 250}${i % 2 ? ":6783" : ""}`, outbound: i % 2 === 1 };
       });
-      return recordOf(0, [], { links, name: "host-with-a-name" }).bytes.length;
+      return recordOf(0, [], { links }).bytes.length;
     };
     expect(record(100)).toBeLessThan(1_600);
     expect(1_000 * record(30)).toBeLessThan(560_000);
@@ -91,7 +91,6 @@ function publications(steps: readonly (readonly number[])[]) {
     { ...deps, fence: new Fence() },
     {
       identity: owner as NonNullable<typeof owner>,
-      name: "h1",
       port: 6783,
       restartWindowMs: 120_000,
     },
@@ -192,7 +191,7 @@ describe("a link to a peer without a record yet", () => {
         const peer = peerKeyOf(random.bytes(32));
         return { peer, remote: "10.0.0.1:6783", outbound: true };
       });
-      const rest = { name: "x", shortId: 1, incarnation: 1, version: 1, port: 1, withdrawn: false };
+      const rest = { shortId: 1, incarnation: 1, version: 1, port: 1, withdrawn: false };
       return signRecord(crypto, seed, { publicKey, links, ...rest }).bytes;
     });
     const topology = knowing([]);

@@ -32,7 +32,7 @@ function recordOf(peer: number, version: number, linked: number): PeerRecord {
       outbound: i % 2 === 0,
     };
   });
-  const rest = { name: `node-${peer}.example`, shortId: peer + 1, incarnation: 3, port: 6783, withdrawn: false };
+  const rest = { shortId: peer + 1, incarnation: 3, port: 6783, withdrawn: false };
   return signRecord(crypto, seed, { publicKey, version, links, ...rest });
 }
 

@@ -17,6 +17,7 @@ export interface ViewSources {
   readonly self: PeerKey;
   readonly records: ReadonlyMap<PeerKey, PeerRecord>;
   readonly routes: Routes;
+  readonly nameOf: (peer: PeerKey) => string;
   readonly own: OwnRecord;
   readonly mapped: ReadonlyMap<PeerKey, Endpoint>;
   readonly active: ReadonlyMap<PeerKey, Connection>;
@@ -56,7 +57,7 @@ class RecordView implements PeerView {
   }
 
   get name(): string {
-    return this.#record.name;
+    return this.#sources.nameOf(this.key);
   }
 
   get shortId(): number {

@@ -1,6 +1,7 @@
 /**
  * Creates the state machines of a router and connects them. No other file knows which options and dependencies each one takes.
  */
+import { hostLabels } from "../api/host-label.ts";
 import { formatCidr } from "../base/address.ts";
 import { type HostId, keyBytes, type PeerKey } from "../base/host-id.ts";
 import { hostIdOf, identityOf } from "../crypto/identity.ts";
@@ -15,6 +16,9 @@ import { Members } from "../mesh/members/members.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { Mesh } from "../mesh/mesh.ts";
 import type { RouterDeps, RouterOptions } from "./core-types.ts";
+
+/** More than a mesh has hosts. */
+const cachedIdsMax = 8_192;
 
 export interface Machines {
   readonly self: PeerKey;
@@ -41,12 +45,12 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
       random,
       durable,
       secrets: () => members.secrets(),
+      nameOf: (peer) => members.nameOf(peer),
       records,
       members,
     },
     {
       identity,
-      name,
       bootNonce,
       port,
       targets,
@@ -61,8 +65,20 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     },
   );
   const roundTripMs = () => mesh.roundTripMs();
+  const ids = new Map<PeerKey, HostId>();
+  const idOf = (peer: PeerKey) => {
+    const id = ids.get(peer) ?? hostIdOf(crypto, keyBytes(peer));
+    if (ids.size >= cachedIdsMax) ids.clear();
+    ids.set(peer, id);
+    return id;
+  };
+  const labelOf = (peer: PeerKey) =>
+    hostLabels(members.status().hosts.filter(({ state }) => state !== "ejected"))({
+      id: idOf(peer),
+      name: members.nameOf(peer),
+    });
   const ipam = new Ipam(
-    { crypto, random, durable, authority: members, roundTripMs },
+    { crypto, random, durable, authority: members, idOf, labelOf, roundTripMs },
     {
       identity,
       name,
@@ -114,7 +130,6 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
       limits: gossipDefaults,
     },
   );
-  const idOf = (peer: PeerKey) => hostIdOf(crypto, keyBytes(peer));
   const founding = new Founding(
     {
       crypto,

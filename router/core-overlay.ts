@@ -51,12 +51,8 @@ export function overlayOf(
 /** The present peers, always including this host. */
 export function peersOf(view: TopologyView): PeersInput {
   const present = new Set<PeerKey>([view.self]);
-  const names = new Map<PeerKey, string>();
-  for (const peer of view.peers.values()) {
-    names.set(peer.key, peer.name);
-    if (isPresent(peer)) present.add(peer.key);
-  }
-  return { kind: "peers", present, names };
+  for (const peer of view.peers.values()) if (isPresent(peer)) present.add(peer.key);
+  return { kind: "peers", present };
 }
 
 /** Empty before there is a view. */
@@ -92,9 +88,8 @@ export function tunnelledPeers({ peers, self }: TopologyView): ReadonlySet<PeerK
 
 /** Whether address management would see no difference. */
 export function samePeers(a: PeersInput, b: PeersInput): boolean {
-  if (a.present.size !== b.present.size || a.names.size !== b.names.size) return false;
+  if (a.present.size !== b.present.size) return false;
   for (const key of a.present) if (!b.present.has(key)) return false;
-  for (const [key, name] of a.names) if (b.names.get(key) !== name) return false;
   return true;
 }
 

@@ -1,4 +1,5 @@
 /** The list of features. `features/README.md` shows how to add one. */
+
 import type { RunPaths } from "../api/paths.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { podmanFeature } from "../cni/netavark/feature.ts";
@@ -6,7 +7,7 @@ import { containersOf } from "../features/containers/attach.ts";
 import { Entrances } from "../features/containers/entrances.ts";
 import { exposureOf } from "../features/containers/exposure.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
-import { containersHandlers, reconcileName } from "../features/containers/handlers.ts";
+import { containersHandlers } from "../features/containers/handlers.ts";
 import { HostAddress } from "../features/containers/host-address.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
@@ -24,6 +25,7 @@ import { routesFeature } from "../features/subnet-routes/feature.ts";
 import { missingProtections } from "../host/protections.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { restAfterWork } from "./heap.ts";
+import { hostNameFeature } from "./host-name.ts";
 import { ownTrafficFeature } from "./own-traffic.ts";
 import { endsKnown } from "./status/flow-ends.ts";
 import { bridgeTrouble, readiness } from "./status/readiness.ts";
@@ -79,7 +81,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     hostResolverFeature(context, () => (hostAddress.isInUse ? names.servedDomain() : undefined)),
     exposure,
     reversePathFeature(context, networks),
-    { name: "host's name", begin: () => reconcileName(context, names, config.name) },
+    hostNameFeature(context, names, config),
     routes,
     docker,
     multicastFeature(context, networks),

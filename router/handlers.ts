@@ -35,7 +35,7 @@ import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
 import type { Ends } from "./shutdown.ts";
 import { explainView } from "./status/explain-view.ts";
-import { isConnected, knownHosts } from "./status/peer-lookup.ts";
+import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
 import { bridgeTrouble } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 import { type ShellFacts, statusView } from "./status/status-view.ts";
@@ -176,9 +176,8 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       hasRing: () => context.ipam().range !== undefined,
       status: context.members,
       request: drive.request.bind(drive),
-      known: () => Array.from(knownHosts(drive.status()), ([peer, { name }]) => ({ peer, name })),
       isReachable: (peer) => isConnected(drive.status(), peer),
-      peerKeyOf: context.peerKeyOf,
+      peerKeyOf: (text, isEjected) => peerKeyOf(drive.status(), text, isEjected),
       network: (name) => networks.get(name),
       share: (targets) => parts.addresses.invited(targets),
       addresses: async () =>

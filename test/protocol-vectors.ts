@@ -103,7 +103,7 @@ function session() {
 function peerRecord() {
   const links = [{ peer: two.key, remote: "192.0.2.2:6783", outbound: true }];
   const order = { incarnation: 3, version: 4, withdrawn: false };
-  const content = { publicKey: one.publicKey, name: "h1", shortId: 0x01020304, port: 6783, links, ...order };
+  const content = { publicKey: one.publicKey, shortId: 0x01020304, port: 6783, links, ...order };
   const record = signPeerRecord(crypto, one.seed, content);
   const digest = new RecordDigest<typeof record>();
   digest.add(record);

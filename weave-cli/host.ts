@@ -2,10 +2,10 @@
 
 import type { RouteView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
+import { hostLabel } from "../api/host-label.ts";
 import { escapeControls } from "../base/printable.ts";
 import { type EjectOptions, eject, membersText } from "./members.ts";
 import { note, print } from "./output.ts";
-import { peer } from "./render.ts";
 
 export async function list({ json = false }: { readonly json?: boolean }): Promise<void> {
   print({ json }, await new WeaveClient().call("GET /v1/members"), membersText);
@@ -29,8 +29,8 @@ function noteLostRoutes(hosts: readonly string[], routes: readonly RouteView[]):
   for (const { network, host, twoWay } of approved.filter(isRemoved)) {
     const other = approved.find((one) => one.network === network && one.state !== "down" && !isRemoved(one));
     const next = other
-      ? `The gateway is now ${peer(other.host.id, other.host.name)}`
+      ? `The gateway is now ${hostLabel(other.host)}`
       : `To keep it, run on another host in that network: weave route add ${network}${twoWay ? " --two-way" : ""}`;
-    note(escapeControls(`weave: the route to ${network} goes with ${peer(host.id, host.name)}. ${next}`));
+    note(escapeControls(`weave: the route to ${network} goes with ${hostLabel(host)}. ${next}`));
   }
 }

@@ -101,8 +101,8 @@ function hostWarnings({ hosts, router, peers }: Summary): readonly string[] {
       (names) => `no connection to the router of ${names}. Packets still pass, but new names and addresses do not`,
     ),
     ...about(
-      ({ name }) => name === router.name,
-      (names) => `${names} has the same name as this host. Rename one with weave set name=NAME`,
+      ({ name }) => name.toLowerCase() === router.name.toLowerCase(),
+      (names) => `${names} has the same name as this host. On an admin, run weave host rename ${router.id} NAME`,
     ),
     ...about(
       ({ ready }) => ready === false,

@@ -1,9 +1,11 @@
 /** `weave ipam ADDRESS|PEER`. Exit status 0: no problem; 1: action needed. */
+
 import { WeaveClient } from "../api/client.ts";
 import type { ClaimView, ExplainView, PeerExplainView } from "../api/diagnosis.ts";
+import { hostLabel } from "../api/host-label.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { print } from "./output.ts";
-import { labelled, peer, table } from "./render.ts";
+import { labelled, table } from "./render.ts";
 
 export async function explain(about: string, options: { readonly json?: boolean }): Promise<void> {
   const answer = await new WeaveClient().call("GET /v1/ipam/explain", { about });
@@ -22,8 +24,7 @@ export function explainText({ sentence, todo, address, peer: about }: ExplainVie
 
 function claimsText(claims: readonly ClaimView[]): readonly string[] {
   return claims.map(
-    ({ range, origin, ...owner }) =>
-      `  ${range} is ${owner.self ? "this host" : peer(owner.id, owner.name)}'s: ${origin}`,
+    ({ range, origin, ...owner }) => `  ${range} is ${owner.self ? "this host" : hostLabel(owner)}'s: ${origin}`,
   );
 }
 

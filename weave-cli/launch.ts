@@ -4,11 +4,13 @@
  */
 
 import { existsSync, mkdirSync } from "node:fs";
+import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import { invalidSetting, parseConfigFile } from "../api/config-file.ts";
 import { configFile, installedTokenFile, launchOptions, oneTimeOptions, routedLimits } from "../api/launch-options.ts";
+import type { MemberView } from "../api/members.ts";
 import { recoveryPhraseFile, runPaths } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
 import type { StatusView } from "../api/status.ts";
@@ -191,7 +193,8 @@ async function awaitPortMapping(first: StatusView): Promise<StatusView> {
 }
 
 async function report(admitted: StatusView, flags: Flags, json: boolean): Promise<void> {
-  const mode = parseConfigFile(readSettings(), configFile).settings.get("mode")?.value;
+  const { settings } = parseConfigFile(readSettings(), configFile);
+  const mode = settings.get("mode")?.value;
   const isRouted = admitted.ipam.mode === "routed" || mode === "routed";
   const { status, hasNetwork } = isRouted
     ? { status: admitted, hasNetwork: false }
@@ -208,6 +211,7 @@ async function report(admitted: StatusView, flags: Flags, json: boolean): Promis
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);
   const { admission, admin, members } = await new WeaveClient().call("GET /v1/members");
+  noteTakenName(settings.get("name")?.value ?? hostname(), status.router.name, members);
   const granted = members.find(({ id }) => id === status.router.id)?.networks?.map(({ name }) => name);
   print({ json }, status, ({ router, ipam }) =>
     [
@@ -220,6 +224,14 @@ async function report(admitted: StatusView, flags: Flags, json: boolean): Promis
       ...(granted ? confinedSteps(granted) : nextSteps(admin && admission === "invitation", hasNetwork)),
     ].join("\n"),
   );
+}
+
+function noteTakenName(wish: string, name: string, members: readonly MemberView[]): void {
+  const isTaken = members.some((one) => one.state !== "ejected" && one.name.toLowerCase() === wish.toLowerCase());
+  if (isTaken && name.startsWith(`${wish}-`))
+    note(
+      `weave: another host is called ${wish}, so this one is ${name}. To change that, run on an admin: weave host rename ${name} NAME`,
+    );
 }
 
 function nextSteps(mayInvite: boolean, hasNetwork: boolean): readonly string[] {

@@ -1,4 +1,5 @@
 /** `weave status multicast` as text. Pure. */
+import { hostLabel } from "../api/host-label.ts";
 import type { MulticastView } from "../api/multicast.ts";
 import { rate, table } from "./render.ts";
 
@@ -15,14 +16,14 @@ export function multicastText({ groups, unfiltered }: MulticastView): string {
     one.group,
     one.sentBytesPerSecond === 0 ? "-" : rate(one.sentBytesPerSecond),
     one.receivedBytesPerSecond === 0 ? "-" : rate(one.receivedBytesPerSecond),
-    some(one.hosts.map(({ id, name }) => name || id)),
+    some(one.hosts.map(hostLabel)),
     some(one.local.map((id) => (/^[0-9a-f]{64}$/.test(id) ? id.slice(0, 12) : id))),
   ]);
   const head = ["NETWORK", "GROUP", "SENT", "RECEIVED", "HOSTS", "LISTENERS HERE"];
   const text = rows.length === 0 ? "no multicast group has listeners" : table([head, ...rows]);
   if (unfiltered.length === 0) return text;
   const hosts = unfiltered.map(
-    ({ host, network }) => `${host.name || host.id}${network === null ? "" : ` (network ${network})`}`,
+    ({ host, network }) => `${hostLabel(host)}${network === null ? "" : ` (network ${network})`}`,
   );
   return `${text}\n\nThese hosts receive all groups, because they have just started or have too many groups: ${some(hosts)}`;
 }

@@ -1,6 +1,7 @@
 /** Relayed traffic in `weave status datapath`. Undefined: there is none. */
+import { hostLabel } from "../api/host-label.ts";
 import type { DatapathView } from "../api/status.ts";
-import { bytes, peer, rate } from "./render.ts";
+import { bytes, rate } from "./render.ts";
 
 const hostsShown = 3;
 
@@ -15,7 +16,7 @@ export function relayingText({ peers, relayKbits }: DatapathView): string | unde
     .map((one) => ({ ...one, total: one.relayedForBytes, now: one.relayedForBytesPerSecond }))
     .filter(({ total }) => total > 0)
     .sort((a, b) => b.now - a.now || b.total - a.total)
-    .map(({ id, name, total, now }) => `for ${peer(id, name)} ${bytes(total)}, ${rate(now)} now`);
+    .map(({ id, name, total, now }) => `for ${hostLabel({ id, name })} ${bytes(total)}, ${rate(now)} now`);
   const parts = [allowed, listed(served)].filter((part) => part !== undefined);
   return parts.length === 0 ? undefined : parts.join("; ");
 }

@@ -33,11 +33,6 @@ export function labelled(entries: readonly (readonly [string, string | undefined
     .join("\n");
 }
 
-/** One host by itself. Lists use `hostLabels`, because two hosts may have one name. */
-export function peer(id: string | null, name: string | null): string {
-  return name || (id ?? "?");
-}
-
 /** @example duration(3_720_000) // "1h 2m" */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)}ms`;

@@ -49,7 +49,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
         : []),
       running?.router.fenced
         ? "the other host with this identity stays in the mesh, and recovers by itself"
-        : `if other hosts still list this one, run there: weave host rm ${running?.router.name ?? "HOST"}`,
+        : `if other hosts still list this one, run there: weave host rm ${running?.router.id ?? "HOST"}`,
     ].join("\n"),
   );
 }

@@ -1,14 +1,14 @@
 /** Routes as text: those that hosts announce, and those between the hosts of a routed mesh. */
 import type { RoutesView, RouteView } from "../api/announced-routes.ts";
-import { hostLabels } from "../api/host-label.ts";
+import { hostLabel, hostLabels } from "../api/host-label.ts";
 import type { DatapathView } from "../api/status.ts";
-import { peer, table } from "./render.ts";
+import { table } from "./render.ts";
 
 /** `datapath`: only of a routed mesh. */
 export function routesText({ routes, exported }: RoutesView, datapath: DatapathView | undefined): string {
   const direct = datapath && directRoutesText(datapath);
   const tunnels = (datapath?.peers ?? []).flatMap(({ id, name, candidates }) =>
-    candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [peer(id, name), why]),
+    candidates.filter(({ carrier = "route" }) => carrier !== "route").map(({ why }) => [hostLabel({ id, name }), why]),
   );
   const label = hostLabels(routes.map(({ host }) => host));
   const rows = routes.map((one) => [one.network, label(one.host), one.state, noteOf(one)]);
@@ -37,7 +37,7 @@ export function directRoutesText({ peers }: DatapathView): string | undefined {
   const ways = peers.flatMap(({ id, name, candidates }) => {
     const way = candidates.find(({ path }) => path === "fast");
     // Without traffic nothing is agreed, and nothing is missing.
-    return way === undefined || way.state === "idle" ? [] : [{ host: name || id, ...way }];
+    return way === undefined || way.state === "idle" ? [] : [{ host: hostLabel({ id, name }), ...way }];
   });
   if (ways.length === 0) return undefined;
   const leftOut = ways.filter(({ state }) => state !== "in-use");

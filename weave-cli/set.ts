@@ -49,6 +49,12 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   const running = await runningRouter();
   if (running !== undefined || hasIdentity())
     for (const [name, remedy] of fixedInMesh) if (changes.has(name)) throw invalidSetting(name, remedy);
+  const wish = changes.get("name");
+  if (running !== undefined && wish !== undefined && wish !== running.router.name)
+    throw invalidSetting(
+      "name",
+      `this host has joined. On an admin, run weave host rename ${running.router.id} ${wish}`,
+    );
   if (running === undefined) storeSettings(orders.configuration);
   else {
     await assertRestartable();

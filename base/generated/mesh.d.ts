@@ -370,7 +370,6 @@ export namespace mesh {
     class PeerRecord {
         constructor(properties?: mesh.PeerRecord.$Properties);
         $unknowns?: Uint8Array[];
-        name: string;
         shortId: number;
         port: number;
         links: Uint8Array;
@@ -383,7 +382,6 @@ export namespace mesh {
 
     namespace PeerRecord {
         interface $Properties {
-            name?: (string|null);
             shortId?: (number|null);
             port?: (number|null);
             links?: (Uint8Array|null);

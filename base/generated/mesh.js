@@ -1627,7 +1627,6 @@ export const mesh = $root.mesh = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        PeerRecord.prototype.name = "";
         PeerRecord.prototype.shortId = 0;
         PeerRecord.prototype.port = 0;
         PeerRecord.prototype.links = $util.newBuffer([]);
@@ -1641,8 +1640,6 @@ export const mesh = $root.mesh = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
-                writer.uint32(10).string(message.name);
             if (message.shortId != null && $Object.hasOwnProperty.call(message, "shortId") && message.shortId !== 0)
                 writer.uint32(21).fixed32(message.shortId);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
@@ -1686,15 +1683,6 @@ export const mesh = $root.mesh = (() => {
                 }
                 let wireType = tag & 7;
                 switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.name = value;
-                        else
-                            delete message.name;
-                        continue;
-                    }
                 case 2: {
                         if (wireType !== 5)
                             break;

@@ -5,6 +5,7 @@
  */
 
 import { apiError } from "../../api/error.ts";
+import { hostLabel } from "../../api/host-label.ts";
 import type { NetworkView } from "../../api/networks.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
@@ -320,7 +321,7 @@ export class HostNetworks {
     const { hosts, invitations } = this.#deps.members();
     const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((one) => one.name === name);
     return [
-      ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => host.name || host.id),
+      ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => hostLabel(host)),
       ...invitations.filter(isGranted).map(({ invitation }) => `invitation ${invitation.slice(0, 12)}`),
     ];
   }

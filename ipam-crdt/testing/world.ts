@@ -3,13 +3,15 @@
  * partitions, anti-entropy between random neighbours, disks that lose unsynced writes, and a checker from outside that
  * tracks the holder of each address. Everything is drawn from one seed.
  */
+
 import { type Cidr, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { keyBytes } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { hostIdOf, type Identity, identityOf } from "../../crypto/identity.ts";
 import type { MeshMode } from "../genesis.ts";
 import { Ipam } from "../ipam.ts";
 import type {
@@ -117,7 +119,14 @@ export class World {
     const { range, init, initialPeerCount, defaultSubnet, mode, authority } = node.options;
     node.failAfter = undefined;
     node.ipam = new Ipam(
-      { random: this.random, crypto: this.crypto, durable: node.disk, ...(authority && { authority }) },
+      {
+        idOf: (peer) => hostIdOf(this.crypto, keyBytes(peer)),
+        labelOf: (peer) => this.nodes.find(({ identity }) => identity.key === peer)?.name ?? peer,
+        random: this.random,
+        crypto: this.crypto,
+        durable: node.disk,
+        ...(authority && { authority }),
+      },
       {
         identity,
         name,
@@ -155,9 +164,8 @@ export class World {
   refreshPeers(): void {
     for (const node of this.nodes) {
       this.at(randomBelow(this.random, 100), () => {
-        const names = new Map(this.nodes.map((other) => [other.identity.key, other.name]));
         const present = new Set([node, ...this.reachable(node)].map((other) => other.identity.key));
-        if (node.ipam) this.step(node, { kind: "peers", present, names });
+        if (node.ipam) this.step(node, { kind: "peers", present });
       });
     }
   }

@@ -12,7 +12,7 @@ import type { PeerRecord } from "../peer-record.ts";
 import { type Hello, hostNameBytesMax, type MeshSummary, summaryNamesMax } from "../wire.ts";
 import type { CloseDetails, Connection, RemoteIdentity } from "./connection.ts";
 
-type AdmissionDeps = Pick<MeshDeps, "members">;
+type AdmissionDeps = Pick<MeshDeps, "members" | "nameOf">;
 
 const none = new Uint8Array(0);
 
@@ -49,9 +49,9 @@ export class PeerAdmission {
 
   /** `address`: one of this host's. */
   hello(connection: Connection, address: string | undefined): Hello {
-    const { name, bootNonce, port, rangeText, rangeExplicit } = this.#options;
+    const { identity, bootNonce, port, rangeText, rangeExplicit } = this.#options;
     return {
-      name: printable(name, hostNameBytesMax),
+      name: printable(this.#deps.nameOf(identity.key), hostNameBytesMax),
       bootNonce,
       port,
       connectionNonce: connection.ownNonce,
@@ -96,10 +96,10 @@ export class PeerAdmission {
   /** Describes our mesh to hosts of others. */
   #summary(): MeshSummary | undefined {
     if (this.meshId.length === 0) return undefined;
-    const { name } = this.#options;
+    const { nameOf } = this.#deps;
     const others = this.#reachable();
-    const named = others.slice(0, summaryNamesMax - 1).map((record) => record.name);
-    const own = printable(name, hostNameBytesMax);
+    const named = others.slice(0, summaryNamesMax - 1).map(({ key }) => nameOf(key));
+    const own = printable(nameOf(this.#options.identity.key), hostNameBytesMax);
     return { range: this.#meshRange, hosts: others.length + 1, names: [own, ...named] };
   }
 
@@ -133,7 +133,7 @@ export class PeerAdmission {
   }
 }
 
-/** A name has 48 bits, so an attacker can find another key with the same name. The reachable peer keeps it. */
+/** An id has 48 bits, so an attacker can find another key with the same id. The reachable peer keeps it. */
 function isIdTaken(reachable: readonly PeerRecord[], remote: RemoteIdentity): boolean {
   for (const record of reachable) if (record.hostId === remote.id && record.key !== remote.key) return true;
   return false;

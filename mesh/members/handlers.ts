@@ -1,7 +1,7 @@
 /** The API's handlers for members. */
 
 import { apiError } from "../../api/error.ts";
-import { ambiguousHost } from "../../api/host-label.ts";
+import { hostLabels } from "../../api/host-label.ts";
 import type { MembersView, MemberView } from "../../api/members.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { formatCidr } from "../../base/address.ts";
@@ -29,11 +29,9 @@ export interface MembersOperations {
   hasRing(): boolean;
   status(): MembersStatus;
   request(body: MembersRequest): Promise<unknown>;
-  /** Other hosts that take part in the mesh or own addresses. */
-  known(): readonly NamedPeer[];
   isReachable(peer: PeerKey): boolean;
-  /** @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
-  peerKeyOf(peer: string): PeerKey;
+  /** `isEjected`: the name is that of an ejected host. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
+  peerKeyOf(peer: string, isEjected?: boolean): PeerKey;
   /** @throws NETWORK_UNKNOWN */
   network(name: string): GrantedNetwork;
   /** Where new hosts reach this one, or other members. */
@@ -92,7 +90,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       return done;
     },
     "POST /v1/members/admit": async ({ peer }) => {
-      await parts.request({ kind: "admit", ...hostCalled(parts, peer, ["ejected"]) });
+      await parts.request({ kind: "admit", ...hostCalled(parts, peer, true) });
       return done;
     },
     "POST /v1/members/rename": async ({ peer, name }) => {
@@ -102,7 +100,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "POST /v1/members/eject": async ({ peer, releaseSeconds, keepToken: keepsToken }) => {
       await parts.request({
         kind: "eject",
-        ...hostCalled(parts, peer, ["admin", "member"]),
+        ...hostCalled(parts, peer),
         releaseSeconds,
         keepsToken,
       });
@@ -118,7 +116,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       await parts.request({
         kind: "recover",
         recoveryKey,
-        dismiss: dismiss.map((peer) => hostCalled(parts, peer, ["admin"]).peer),
+        dismiss: dismiss.map((peer) => parts.peerKeyOf(peer)),
       });
       return done;
     },
@@ -141,8 +139,9 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
 
 function membersView(parts: MembersOperations): MembersView {
   const { recoveryKey, admission, hosts, invitations, adminHeardMs } = parts.status();
-  const names = new Map(hosts.map(({ peer, name }) => [peer, name]));
-  const shown = (peer: PeerKey) => names.get(peer) || peer.slice(0, 12);
+  const label = hostLabels(hosts.filter(({ state }) => state === "admin"));
+  const labels = new Map(hosts.map((host) => [host.peer, label(host)]));
+  const shown = (peer: PeerKey) => labels.get(peer) ?? peer.slice(0, 12);
   return {
     admission,
     fingerprint: recoveryKey ?? null,
@@ -189,23 +188,9 @@ function termsView({ networks, ephemeralSeconds }: Terms): Pick<MemberView, "net
 
 const states = ["admin", "member", "ejected"];
 
-/**
- * Among the hosts in the `expected` states. A host may call itself otherwise than its admission does; both names count.
- * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
- */
-function hostCalled(parts: MembersOperations, text: string, expected: readonly string[]): NamedPeer {
-  const { hosts } = parts.status();
-  const exact = hosts.filter(({ peer, id }) => peer === text || id === text);
-  const declared = new Set(parts.known().flatMap(({ peer, name }) => (name === text ? peer : [])));
-  const isCalled = ({ peer, name }: NamedPeer) => name === text || declared.has(peer);
-  const found = exact.length > 0 ? exact : hosts.filter((host) => isCalled(host) && expected.includes(host.state));
-  if (found.length > 1)
-    throw ambiguousHost(
-      text,
-      found.map(({ id, peer }) => ({ id, reachable: parts.isReachable(peer) })),
-    );
-  const peer = found[0]?.peer ?? parts.peerKeyOf(text);
-  return { peer, name: [...hosts, ...parts.known()].find((host) => host.peer === peer)?.name ?? "" };
+function hostCalled(parts: MembersOperations, text: string, isEjected = false): NamedPeer {
+  const peer = parts.peerKeyOf(text, isEjected);
+  return { peer, name: parts.status().hosts.find((host) => host.peer === peer)?.name ?? "" };
 }
 
 /** For display: 12 digits are enough to distinguish invitations. */

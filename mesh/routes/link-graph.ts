@@ -3,7 +3,7 @@
  * incrementally. Each peer has a slot, a small number, and its row lists the slots of its neighbours. A new record costs a walk
  * over its links and those of the record before, and O(neighbours) for each edge that comes or goes.
  *
- * Peers are ordered by name, then by key, so that routers with the same records compute the same routes.
+ * Peers are ordered by id, then by key, so that routers with the same records compute the same routes.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { lists, type PeerRecord } from "../peer-record.ts";

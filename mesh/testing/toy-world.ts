@@ -22,6 +22,7 @@ const exchangeEveryMs = 2_000;
 
 export interface HostOptions extends Partial<MeshOptions> {
   readonly host: string;
+  readonly name?: string;
   /** Hosts with one seed are twins. */
   readonly identitySeed?: number;
   readonly durable?: Map<string, Uint8Array>;
@@ -75,6 +76,7 @@ export class ToyHost {
     const seed = new Uint8Array(32).fill(options.identitySeed ?? hashOf(options.host));
     const identity = identityOf(world.crypto, seed);
     this.key = identity.key;
+    world.hostNames.set(this.key, options.name ?? options.host);
     this.mesh = new Mesh(
       {
         crypto: world.crypto,
@@ -82,9 +84,9 @@ export class ToyHost {
         durable: durableOf(this.durable),
         secrets: () => options.secrets ?? [],
         members: options.members,
+        nameOf: (peer) => world.hostNames.get(peer) ?? "",
       },
       {
-        name: options.host,
         bootNonce: random.bytes(8),
         port: 6783,
         targets: [],
@@ -221,6 +223,7 @@ export class ToyWorld {
   drawLatencyMs = () => latencyMs;
   readonly crypto: Crypto;
   readonly hosts = new Map<string, ToyHost>();
+  readonly hostNames = new Map<PeerKey, string>();
   readonly names = new Map<string, string>();
   nextPublication = 0;
   #connections = 0;

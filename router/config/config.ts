@@ -61,7 +61,10 @@ export interface RouterConfig extends ServerOptions {
   /** Where containers that ask for no subnet get their addresses; undefined: the whole range. */
   readonly defaultSubnet: Cidr | undefined;
   readonly init: IpamInit;
+  /** The name that this host asks for at its first admission. */
   readonly name: string;
+  /** False: it is the machine's host name. */
+  readonly isNameGiven: boolean;
   readonly restartWindowMs: number;
   readonly port: number;
   /** A second TCP port for control connections. */
@@ -172,6 +175,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), learnsRange ? undefined : range),
     init: checkInit(settings.given("ipalloc-init")),
     name: checkName(settings.given("name"), sources.hostName ?? hostname()),
+    isNameGiven: settings.given("name") !== undefined,
     // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
     restartWindowMs,
     port: integer(settings.get("port"), 1, 65_535),

@@ -1,6 +1,9 @@
 /** The events that matter to a user, as sentences. All other events are only in the log and in `weave events`. Pure. */
+
+import { hostLabel } from "../../api/host-label.ts";
 import type { EventView } from "../../api/mesh-map.ts";
 import type { DescribedEvent } from "../../gossip/survey/description.ts";
+import { knownHosts } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 
 interface Subjects {
@@ -51,12 +54,12 @@ export const aboutHost: Sentences = {
 export function inSentences(
   sentences: Sentences,
   { events, time }: { readonly events: readonly EventView[]; readonly time: number },
-  { mesh, ipam }: RouterStatus,
+  status: RouterStatus,
 ): readonly DescribedEvent[] {
-  // Events identify a host by its key or by its MAC.
+  // Events identify a host by its key or by its id.
   const names = new Map<unknown, string>();
-  for (const [key, { id, name }] of [...ipam.remembered, ...mesh.peers]) names.set(key, name || id).set(id, name || id);
-  const self = names.get(mesh.key) ?? mesh.id;
+  for (const [key, host] of knownHosts(status)) names.set(key, hostLabel(host)).set(host.id, hostLabel(host));
+  const self = names.get(status.mesh.key) ?? status.mesh.id;
   return events.flatMap(({ name, level, facts, time: then }) => {
     const peer = String(facts["name"] || (names.get(facts["peer"]) ?? "a former host"));
     const text = sentences[name]?.({ self, peer, facts });

@@ -1,12 +1,14 @@
 /** The rows of `weave status`: what this host measures, and what the others report about themselves. Pure, O(hosts). */
+
 import { type HostPath, pathTo } from "../../api/host-path.ts";
 import type { HostView } from "../../api/hosts.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Description } from "../../gossip/survey/description.ts";
+import type { Named } from "../status/peer-lookup.ts";
 import { isConnected, knownHosts } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { datapathPeerView, type Named, namesIn } from "../status/status-view.ts";
+import { datapathPeerView, namesIn } from "../status/status-view.ts";
 
 /** Sorted by name. A host that is down stays in the list until it is removed. */
 export function listedHosts(status: RouterStatus): readonly (readonly [PeerKey, Named])[] {

@@ -24,12 +24,13 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
   const counts = { framesIn: 0, framesOut: 0, bytesIn: bytes, bytesOut: 2 * bytes, probes: bytes / 100, probesLost: 1 };
   return {
     mesh: { key: "1", id: idOf("1"), connections: [], peers: new Map(peers.map((one) => [one.key, one])) },
+    members: { hosts: [] },
     ipam: {
+      disputed: [],
       owners: [],
       allocations: [],
       explainAddress: () => ({ holding: { kind: "free" } }),
       ownerOf: () => "3",
-      remembered: new Map(),
       range: { address: 0x0a20_0000, prefixLength: 24 },
       parts: () => [
         { start: 0x0a20_0000, end: 0x0a20_0080, owner: "2", isDisputed: false, free: 127 },

@@ -2,6 +2,7 @@
  * The whole mesh as this router sees it: its own topology, ring and names, and the latest descriptions from the other
  * hosts (`gossip/survey/`). Pure, O(hosts + names + descriptions).
  */
+
 import type { EventView, MapEventView, MapFlowView, MapHostView, MapRingView, MapView } from "../../api/mesh-map.ts";
 import type { NamesView } from "../../api/names.ts";
 import { formatCidr, formatEndpoint, formatIpv4 } from "../../base/address.ts";
@@ -10,8 +11,9 @@ import type { Description } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { PeerView } from "../../mesh/mesh-types.ts";
 import { endsKnown } from "../status/flow-ends.ts";
+import type { Named } from "../status/peer-lookup.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { type Named, namesIn } from "../status/status-view.ts";
+import { namesIn } from "../status/status-view.ts";
 import { aboutMesh, inSentences } from "./event-sentences.ts";
 
 export interface MapFacts {

@@ -23,7 +23,8 @@ function meshOf(count: number): World {
 function explain(world: World, node: number, about: string, refusedRecords: MeshStatus["refusedRecords"] = []) {
   const { ipam, identity } = world.node(node);
   const mesh = { key: identity.key, peers: new Map(), refusedRecords };
-  const status = { ipam: ipam?.status(), mesh, members: { hosts: [] }, gossip: { neighbours: [] } };
+  const hosts = world.nodes.map(({ identity: { key, id }, name }) => ({ peer: key, id, name }));
+  const status = { ipam: ipam?.status(), mesh, members: { hosts }, gossip: { neighbours: [] } };
   return explainView(status as unknown as RouterStatus, about);
 }
 

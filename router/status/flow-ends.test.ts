@@ -7,11 +7,12 @@ import type { RouterStatus } from "./router-status.ts";
 test("an end is known by its name, as a container here, or by the host that owns its address", () => {
   const status = {
     mesh: { id: "n1", name: "h1", peers: new Map([["2", { id: "n2", name: "h2" }]]) },
+    members: { hosts: [] },
     ipam: {
+      disputed: [],
       owners: [],
       allocations: [],
       ownerOf: () => undefined,
-      remembered: new Map(),
       explainAddress: (address: number) => ({
         holding: address === 0x0a20_0009 ? { kind: "elsewhere", peers: ["2"] } : { kind: "free" },
       }),

@@ -4,18 +4,15 @@
  * (ipam-crdt/foreign-meshes.ts). Pure, O(rows + peers).
  */
 
+import { hostLabel } from "../../api/host-label.ts";
 import type { OtherMeshView, RouterView } from "../../api/status.ts";
 import { formatCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { Named } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const namesMax = 8;
-
-interface Named {
-  readonly id: string;
-  readonly name: string;
-}
 
 /** `now`: of the clock that drives the machines. */
 export function otherMeshesView(
@@ -27,7 +24,7 @@ export function otherMeshesView(
   const rows = new Map<string, Omit<OtherMeshView, "advice">>();
   for (const { key, meshId, range } of ipam.foreignPeers) {
     const id = toHex(meshId);
-    const names = [...(rows.get(id)?.names ?? []), nameOf(named(key))];
+    const names = [...(rows.get(id)?.names ?? []), hostLabel(named(key))];
     const via = rows.get(id)?.via ?? [];
     rows.set(id, {
       meshId: id,
@@ -47,7 +44,7 @@ export function otherMeshesView(
       range: known?.range ?? (summary?.range || null),
       hosts: Math.max(known?.hosts ?? 0, summary?.hosts ?? 0) || null,
       names: summary && summary.names.length > (known?.names.length ?? 0) ? summary.names : (known?.names ?? [name]),
-      via: [...(known?.via ?? []), `${name || hostId} at ${address}`],
+      via: [...(known?.via ?? []), `${hostLabel({ id: hostId, name })} at ${address}`],
       connected: known !== undefined,
       metMs: Math.max(0, Math.round(now - metAt)),
     });
@@ -68,7 +65,7 @@ function ownMesh({ mesh, ipam }: RouterStatus): { readonly id: string; readonly 
   );
   const own = peers.filter(({ key }) => key === mesh.key);
   const others = peers.filter(({ key }) => key !== mesh.key);
-  const names = [...own, ...others].map(nameOf);
+  const names = [...own, ...others].map(hostLabel);
   return { id: mesh.meshId ?? "", names: names.length > 0 ? names : [mesh.name] };
 }
 
@@ -113,9 +110,4 @@ export function otherMeshWarnings(status: RouterStatus, others: readonly OtherMe
 /** @example "3f2a9c00, range 10.32.0.0/12, with h1, h2" */
 function meshText(id: string, range: string | null, hosts: string): string {
   return `${id.slice(0, 8)}${range === null ? "" : `, range ${range}`}, with ${hosts}`;
-}
-
-/** The name where there is one. */
-export function nameOf({ id, name }: Named): string {
-  return name === "" ? id : name;
 }

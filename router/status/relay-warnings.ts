@@ -1,18 +1,20 @@
 /** Warns if this host does not relay, but is the only connection between other hosts. Pure, O(links) with `--relay off`. */
+
+import { hostLabel } from "../../api/host-label.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { nameOf } from "./other-meshes-view.ts";
+import type { Named } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const namesMax = 4;
 
 export function relayWarnings(
   { mesh, datapath }: Pick<RouterStatus, "mesh" | "datapath">,
-  named: (key: PeerKey) => Parameters<typeof nameOf>[0],
+  named: (key: PeerKey) => Named,
 ): readonly string[] {
   if (datapath.relayKbits !== 0) return [];
   const parts = partsWithoutUs(mesh);
   if (parts.length < 2) return [];
-  const names = parts.slice(0, namesMax).map((part) => nameOf(named(part[0] as PeerKey)));
+  const names = parts.slice(0, namesMax).map((part) => hostLabel(named(part[0] as PeerKey)));
   const last = parts.length > namesMax ? `${parts.length - names.length} more` : names.pop();
   const list = `${names.join(", ")} and ${last}`;
   return [

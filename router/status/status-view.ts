@@ -3,7 +3,7 @@
  * sentences with a remedy. Pure, O(peers + connections + rows of gossip).
  */
 
-import { hostLabels } from "../../api/host-label.ts";
+import { hostArgument, hostLabel, hostLabels } from "../../api/host-label.ts";
 import type {
   ConnectionView,
   DatapathPeerView,
@@ -31,7 +31,8 @@ import type { PortDrops } from "../../host/spoof.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
-import { nameOf, otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
+import { otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
+import { knownHosts, type Named } from "./peer-lookup.ts";
 import { relayWarnings } from "./relay-warnings.ts";
 import type { RouterStatus } from "./router-status.ts";
 
@@ -61,11 +62,12 @@ export interface ShellFacts
 
 export function statusView(status: RouterStatus, facts: ShellFacts): StatusView {
   const named = namesIn(status);
+  const known = knownHosts(status);
   const otherMeshes = otherMeshesView(status, named, facts.now);
   return {
     router: routerView(status, facts, otherMeshes),
     peers: peersView(status, named),
-    connections: status.mesh.connections.map((connection) => connectionView(connection, status, facts)),
+    connections: status.mesh.connections.map((connection) => connectionView(connection, status, facts, known)),
     sharedAddresses: facts.sharedAddresses ?? [],
     targets: status.mesh.targets.map((target) => targetView(target, status.mesh)),
     ipam: ipamView(status, named, otherMeshes),
@@ -74,25 +76,16 @@ export function statusView(status: RouterStatus, facts: ShellFacts): StatusView 
   };
 }
 
-export interface Named {
-  readonly id: string;
-  readonly name: string;
-}
-
 /** An unknown peer is shown by the beginning of its key. */
 export function namesIn(status: RouterStatus): (key: PeerKey) => Named {
-  const owners = new Map(status.ipam.owners.map((owner) => [owner.key, owner]));
-  return (key) => {
-    const peer = status.mesh.peers.get(key);
-    const owner = owners.get(key) ?? status.ipam.remembered.get(key);
-    return { id: peer?.id ?? owner?.id ?? key.slice(0, 12), name: peer?.name ?? owner?.name ?? "" };
-  };
+  const known = knownHosts(status);
+  return (key) => known.get(key) ?? { id: key.slice(0, 12), name: "" };
 }
 
 /** For sentences that ask the user to act on a host: with its id if another host has the same name. */
 export function labelsIn(status: RouterStatus): (key: PeerKey) => string {
   const named = namesIn(status);
-  const label = hostLabels([...status.mesh.peers.values(), ...status.ipam.owners]);
+  const label = hostLabels([...status.mesh.peers.values(), ...status.ipam.owners.map(({ key }) => named(key))]);
   return (key) => label(named(key));
 }
 
@@ -113,7 +106,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     warnings.push(`${ipam.refused} address records were refused because a limit was reached; see weave status gossip`);
   if (status.values.crowding !== undefined)
     warnings.push(
-      `the mesh's store of names and labels is full. ${nameOf(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
+      `the mesh's store of names and labels is full. ${hostLabel(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
     );
   if (mesh.connections.some(lacksProxyLine))
     warnings.push(
@@ -165,7 +158,10 @@ function quarantineTexts(status: RouterStatus): readonly string[] {
   const { ipam, mesh } = status;
   const named = namesIn(status);
   const text = (count: number, what: string, source: PeerKey | undefined) => {
-    const hint = source === undefined ? "weave status gossip" : `weave ipam ${nameOf(named(source))}`;
+    const hint =
+      source === undefined
+        ? "weave status gossip"
+        : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
     return `${count} invalid ${what} records were ignored; ${hint} shows why`;
   };
   const refused = sumOf(mesh.refusedRecords);
@@ -222,12 +218,13 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
 
 function connectionView(
   connection: ConnectionStatus,
-  { mesh, datapath, ipam }: RouterStatus,
+  { mesh, datapath }: RouterStatus,
   facts: ShellFacts,
+  known: ReadonlyMap<PeerKey, Named>,
 ): ConnectionView {
   const { peer, reason, failedAt } = connection;
-  // The topology soon forgets a host that is gone.
-  const called = connection.id === undefined && peer !== undefined ? ipam.remembered.get(peer) : connection;
+  // The topology soon forgets a host that is gone, and a host that is not a member has only the name that it asks for.
+  const called = (peer && known.get(peer)) || connection;
   const overlay = datapath.peers.find(({ key }) => key === peer);
   const isFallback = overlay?.candidates.some(({ state, blocked }) => state === "in-use" && blocked !== undefined);
   return {
@@ -363,7 +360,7 @@ export function datapathPeerView(
   return {
     ...named(peer.key),
     path: pathOf(peer),
-    via: peer.path.kind === "relay" ? shown(named(peer.path.via)) : null,
+    via: peer.path.kind === "relay" ? hostLabel(named(peer.path.via)) : null,
     why: peer.why,
     suite: suiteOf(peer, datapath),
     refusal: refusalOf(peer),
@@ -375,7 +372,7 @@ export function datapathPeerView(
     ...trafficOf(peer, facts),
     candidates: peer.candidates.map(({ kind, via, state, carrier, why, blocked, rttMicros, load, isSilent }) => ({
       path: kind,
-      via: via === undefined ? null : shown(named(via)),
+      via: via === undefined ? null : hostLabel(named(via)),
       state,
       ...(carrier && { carrier }),
       why,
@@ -437,10 +434,6 @@ function pathOf(peer: DatapathPeerStatus): DatapathPeerView["path"] {
   if (peer.path.kind === "none" || peer.path.kind === "fast") return peer.path.kind;
   if (peer.session === undefined) return "idle";
   return peer.path.kind === "relay" ? "relay" : "sleeve";
-}
-
-export function shown({ id, name }: Named): string {
-  return name || id;
 }
 
 function compare(a: string, b: string): number {

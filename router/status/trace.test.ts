@@ -27,7 +27,6 @@ function statusWith(candidates: readonly PathCandidate[] | undefined, link?: obj
     ipam: {
       disputed: [],
       owners: [],
-      remembered: new Map(),
     },
     members: { hosts: [] },
     datapath: {

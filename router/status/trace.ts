@@ -2,13 +2,15 @@
  * The path from this host to another, and the reasons for it, for `weave trace` and `weave doctor`. The reasons are those of the
  * datapath's control machine (`datapath/path-candidates.ts`) and the connection maker; nothing is decided here.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TraceView } from "../../api/diagnosis.ts";
+import { hostLabel } from "../../api/host-label.ts";
 import { pathTo } from "../../api/host-path.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { RouterStatus } from "./router-status.ts";
-import { datapathPeerView, namesIn, reasonOf, shown } from "./status-view.ts";
+import { datapathPeerView, namesIn, reasonOf } from "./status-view.ts";
 
 interface Question {
   /** On the machines' clock. */
@@ -21,7 +23,7 @@ interface Question {
 export function traceView(status: RouterStatus, { now, host, bridgeTrouble }: Question): TraceView {
   const named = namesIn(status);
   const to = named(host);
-  const name = shown(to);
+  const name = hostLabel(to);
   const peer = status.datapath.peers.find(({ key }) => key === host);
   const seen = peer && datapathPeerView(peer, status.datapath, { now, mtu: 0, fastPath: null }, named);
   const { candidates = [], echoMs: answeredMs = null } = seen ?? {};

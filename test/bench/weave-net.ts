@@ -35,7 +35,7 @@ export function weaveNet({ name, what, encrypted }: WeaveNetRow): Row {
 function launch(ground: Ground, index: number, encrypted: boolean): Promise<number> {
   const [one] = ground.places;
   const { host } = ground.places[index] as (typeof ground.places)[number];
-  const names = [`--name=02:00:00:00:00:0${index + 1}`, `--name=h${index + 1}`];
+  const names = [`--name=02:00:00:00:00:0${index + 1}`, `--nickname=h${index + 1}`];
   const alone = ["--docker-api=", "--no-dns", "--no-fastdp", `--db-prefix=${ground.folder}/weaver-${index + 1}-`];
   const words = [...names, ...alone, `--weave-bridge=${bridge}`, `--mtu=${containerMtu}`];
   const environment: Readonly<Record<string, string>> = encrypted ? { WEAVE_PASSWORD: "bench" } : {};

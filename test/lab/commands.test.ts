@@ -11,7 +11,6 @@ import type { Problem } from "../../api/error.ts";
 import { launchOptions } from "../../api/launch-options.ts";
 import type { ReportView } from "../../api/report.ts";
 import type { IpamView, StatusView, TargetView } from "../../api/status.ts";
-import { linkLocalAddress } from "../../host/bridge.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { type RunResult, run } from "../../host/run.ts";
 import { exitStatuses } from "../../weave-cli/exit-code.ts";
@@ -332,32 +331,30 @@ describe("status, report, logs and version", () => {
 
 describe("set", () => {
   const router = async () => (await mesh.client("h1").call("GET /v1/status")).router;
+  const windowMs = async () => (await mesh.client("h1").call("GET /v1/report")).options["restartWindowMs"];
 
   test("changes an option while traffic continues, and keeps the old settings if the router refuses", async () => {
     await mesh.ok("h1", "sh", "-c", "echo '# mine' >>/etc/weave/weave.conf");
     await mesh.ok("h1c1", "ping", "-c1", "-w30", mesh.address("h2c1"));
     await othersRemembered(async () => [await mesh.client("h1").call("GET /v1/status")]);
     const ping = await startPing(mesh, "h1c1", "h2c1");
-    const exposed = await mesh.ok("h1", "weave", "expose");
-    expect(await json("set", "name=second")).toEqual({ restarted: true });
-    const lookUp = (name: string) => mesh.ok("h2c1", "dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`);
-    await expect.poll(() => Promise.all(["h1", "second"].map(lookUp)), { timeout: 30_000 }).toEqual(["", exposed]);
-    await mesh.ok("h1", "weave", "hide");
-    const [{ name, pid }, text] = [await router(), await stored()];
-    expect(name).toBe("second");
-    expect(text).toMatch(/^name = second$.*^# mine$/ms);
-    expect(await done("set")).toMatch(/^name +second /m);
+    expect(await json("set", "restart-window=100")).toEqual({ restarted: true });
+    const [{ pid }, text] = [await router(), await stored()];
+    expect(await windowMs()).toBe(100_000);
+    expect(text).toMatch(/^restart-window = 100$/m);
+    expect(text).toMatch(/^# mine$/m);
+    expect(await done("set")).toMatch(/^restart-window +100 /m);
 
-    for (const wrong of ["mtu=12", "identity=keep", "state-dir=/var/lib/weave/other"])
+    for (const wrong of ["mtu=12", "name=second", "identity=keep", "state-dir=/var/lib/weave/other"])
       expect(await statusOf("h1", "set", wrong), wrong).toBe(2);
     expect((await router()).pid).toBe(pid);
     // Only the router knows that its mesh is encrypted.
-    const refused = await on("h1", "set", "name=third", "open=true");
+    const refused = await on("h1", "set", "restart-window=90", "open=true");
     expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining("previous settings") });
-    expect([(await router()).name, await stored()]).toEqual(["second", text]);
+    expect([await windowMs(), await stored()]).toEqual([100_000, text]);
 
-    await json("set", "--default", "name");
-    expect((await router()).name).toBe("h1");
+    await json("set", "--default", "restart-window");
+    expect(await windowMs()).toBe(120_000);
     expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
   });
 });
@@ -381,9 +378,10 @@ describe("stop, launch and reset", () => {
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
 
     // The configuration file supplies the options that no flag sets.
-    await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nname = fromfile\\npeers = h2\\n' >/etc/weave/weave.conf");
-    const launched = await json<StatusView>("launch", "--name=fromflag");
-    expect(launched.router).toMatchObject({ id: router.id, name: "fromflag", mtu: 1200 });
+    await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nrestart-window = 100\\npeers = h2\\n' >/etc/weave/weave.conf");
+    const launched = await json<StatusView>("launch", "--restart-window=110");
+    expect((await mesh.client("h1").call("GET /v1/report")).options["restartWindowMs"]).toBe(110_000);
+    expect(launched.router).toMatchObject({ id: router.id, name: router.name, mtu: 1200 });
     expect(launched.targets.map(({ target }) => target)).toEqual(["h2"]);
     expect(await address()).toEqual(before);
     expect((await done("attach", blue)).trim()).toBe(before?.[0]?.split("/")[0]);

@@ -79,9 +79,10 @@ test("the ejected host joins again as a new one, and gets addresses from the rin
 test("a host cannot escape its ejection by taking the name of another one", async () => {
   await weave("h1", "stop");
   await weave("h1", "launch", "--name=h2");
-  const namesakes = async () =>
-    (await lab.client("h3").call("GET /v1/status")).peers.filter(({ name }) => name === "h2");
-  await until(async () => (await namesakes()).length === 2, { what: "h3 to know two hosts as h2" });
+  const { id } = (await lab.client("h1").call("GET /v1/status")).router;
+  const seen = async () => (await lab.client("h3").call("GET /v1/status")).connections.find((one) => one.id === id);
+  await until(async () => (await seen())?.state === "established", { what: "h3 to connect to the host again" });
+  expect((await seen())?.name).toBe("h5");
   await weave("h3", "host", "rm", "h5");
   await expectStates("h3", "h3 admin, h2 member, h4 member, h1 ejected, h5 ejected");
 });

@@ -16,7 +16,7 @@ const lab = { ...base, address: (container: string) => addresses.get(container) 
 const members = ["h1", "h2", "h3"];
 const theirContainers = members.map((host) => `${host}c1`);
 const [state, backup] = ["state", "backup"].map((name) => join(labFolder(lab.name), "h4", name)) as [string, string];
-const h4 = { name: "", token: "", container: "" };
+const h4 = { id: "", token: "", container: "" };
 
 const statusOf = (host: string) => lab.client(host).call("GET /v1/status");
 const invite = async () => (await lab.json<{ token: string }>("h1", "invite", "--address=10.99.0.1")).token;
@@ -41,7 +41,7 @@ test("hosts behind different NATs join with a token each", async () => {
     const token = await invite();
     await lab.ok(host, "weave", "launch", `--name=${host}`, `--join=${token}`);
     await attach(host, container);
-    if (host === "h4") Object.assign(h4, { name: (await statusOf(host)).router.id, token, container });
+    if (host === "h4") Object.assign(h4, { id: (await statusOf(host)).router.id, token, container });
   }
   await reach(lab, "h2c1", "h3c1");
   for (const to of theirContainers) await reach(lab, "h4c1", to);
@@ -51,12 +51,12 @@ test("hosts behind different NATs join with a token each", async () => {
 test("an ejection ends direct paths and the TCP fallback, and members forget the host", async () => {
   await lab.ok("h1", "weave", "connect", "10.99.0.4");
   await until(async () => (await namesAt("h3")).includes("h4c1"), { what: "h4's names" });
-  await lab.ok("h1", "weave", "host", "rm", h4.name);
+  await lab.ok("h1", "weave", "host", "rm", h4.id);
   await shutOut(lab, "h4c1", ...theirContainers);
   for (const host of members) {
     const { peers, datapath } = await statusOf(host);
     const { hosts } = await lab.client(host).call("GET /v1/map");
-    expect([...peers, ...datapath.peers, ...hosts].map(({ id }) => id)).not.toContain(h4.name);
+    expect([...peers, ...datapath.peers, ...hosts].map(({ id }) => id)).not.toContain(h4.id);
     expect(await namesAt(host)).not.toContain("h4c1");
   }
   await reach(lab, "h2c1", "h3c1");
@@ -82,7 +82,7 @@ test("the ejected host reports why, and members do not warn about it", async () 
 });
 
 test("old session keys work only at a member that has not heard yet, and not through it", async () => {
-  await lab.ok("h1", "weave", "host", "rm", "--undo", h4.name);
+  await lab.ok("h1", "weave", "host", "rm", "--undo", h4.id);
   await lab.lab("start", "h4");
   for (const to of theirContainers) await reach(lab, "h4c1", to);
   for (const host of ["h1", "h3"]) await lab.lab("cut", "h4", host);
@@ -96,7 +96,7 @@ test("old session keys work only at a member that has not heard yet, and not thr
   cpSync(state, backup, { recursive: true });
   expect(await arrives(lab, "h4c1", "h1c1")).toBe(true);
 
-  await lab.ok("h1", "weave", "host", "rm", h4.name);
+  await lab.ok("h1", "weave", "host", "rm", h4.id);
   await shutOut(lab, "h4c1", "h1c1", "h3c1");
   expect(await arrives(lab, "h4c1", "h2c1")).toBe(true);
   await lab.lab("start", "h2");
@@ -116,10 +116,10 @@ test("neither a restart nor its disk from before the ejection brings it back", a
 });
 
 test("its addresses rest, and return with --now although the admin reaches no other host", async () => {
-  const owner = async () => (await statusOf("h1")).ipam.owners.find(({ id }) => id === h4.name);
+  const owner = async () => (await statusOf("h1")).ipam.owners.find(({ id }) => id === h4.id);
   expect(await owner()).toMatchObject({ ejected: true });
   for (const host of ["h2", "h3"]) await lab.lab("kill", host);
-  await lab.ok("h1", "weave", "host", "rm", "--now", h4.name);
+  await lab.ok("h1", "weave", "host", "rm", "--now", h4.id);
   await until(async () => (await owner()) === undefined, { what: "h1 to take the addresses" });
 });
 

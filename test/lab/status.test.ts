@@ -1,5 +1,7 @@
 /** `weave status`, `ps --all` and `host rm` with a server and hosts behind NATs. No container sends a packet, so all pairs are idle. */
+
 import { expect, test } from "vitest";
+import { linkLocalAddress } from "../../host/bridge.ts";
 import type { Summary } from "../../weave-cli/hosts-text.ts";
 import { meshLab } from "./mesh-lab.ts";
 
@@ -33,23 +35,41 @@ test("a link that fails without traffic is shown as relayed", async () => {
   await expect.poll(() => status("h2"), patient).toMatch(/^h3 .* relayed via h1 +yes +[\d.]+ms/m);
 });
 
-test("a dead host is listed until it is removed, also beside a replacement with its name", async () => {
+test("an admin renames a host, and a later --name is reported", async () => {
+  const lookUp = (name: string) => lab.ok("h1c1", "dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`);
+  const refusal = async (host: string, ...words: string[]) => (await lab.exec(host, "weave", ...words)).stderr;
+  const address = await lab.hostAddress("h3");
+  expect(await refusal("h1", "host", "rename", "h3", "H2")).toContain("another host is called H2");
+  expect(await refusal("h2", "host", "rename", "h3", "office")).toContain("not an admin");
+  await lab.ok("h1", "weave", "host", "rename", "h3", "office");
+  for (const host of ["h2", "h3"]) await expect.poll(() => status(host), patient).toMatch(/^office /m);
+  await expect.poll(() => Promise.all(["h3", "office"].map(lookUp)), patient).toEqual(["", `${address}\n`]);
+
+  await lab.ok("h3", "weave", "stop");
+  expect(await refusal("h3", "launch", "--name=h3-again")).toContain("weave host rename office h3-again");
+  expect(await refusal("h3", "set", "name=other")).toContain("weave host rename");
+  await lab.ok("h1", "weave", "host", "rename", "office", "h3");
+  await expect.poll(() => status("h3"), patient).toMatch(/^h3 is /);
+});
+
+test("a dead host is listed until it is removed, and its name never means its replacement", async () => {
   const { id } = (await lab.client("h3").call("GET /v1/status")).router;
   await lab.ok("h3", "weave", "route", "add", "192.168.77.0/24");
   await lab.ok("h1", "weave", "route", "approve", "192.168.77.0/24", "h3");
   await lab.lab("kill", "h3", "--host");
   await lab.ok("h2", "weave", "reset", "--force");
   const { token } = await lab.json<{ token: string }>("h1", "invite");
-  await lab.ok("h2", "weave", "join", "--name=h3", token);
-  await expect
-    .poll(() => status("h1"), patient)
-    .toMatch(new RegExp(`\nh3 \\(${id}\\) +- +down .*! no answer from`, "s"));
+  const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
+  expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
+  await expect.poll(() => status("h1"), patient).toMatch(/\nh3 +- +down .*! no answer from/s);
   expect(await lab.exec("h1", "weave", "ps", "--all")).toMatchObject({
     status: 1,
-    stderr: expect.stringContaining(id),
+    stderr: expect.stringContaining("h3 does not answer"),
   });
-  const remove = async (host: string) => (await lab.exec("h1", "weave", "host", "rm", host)).stderr;
-  expect(await remove("h3")).toContain(`${id} is down`);
-  expect(await remove(id)).toMatch(/goes with h3.*weave route add 192\.168\.77\.0\/24/);
-  expect((await lab.json<Summary>("h1", "status")).hosts.map((host) => host.id)).not.toContain(id);
+  const removed = await lab.exec("h1", "weave", "host", "rm", "h3");
+  expect(removed.stderr).toMatch(/goes with h3.*weave route add 192\.168\.77\.0\/24/);
+  await lab.ok("h1", "weave", "host", "rename", "h3-2", "h3");
+  const { hosts } = await lab.json<Summary>("h1", "status");
+  expect(hosts.map((host) => host.id)).not.toContain(id);
+  expect(hosts.filter(({ name }) => name === "h3")).toMatchObject([{ connected: true }]);
 });

@@ -35,10 +35,9 @@ export function writeSettledDisks(mesh: LargeMesh, count: number, connectionLimi
     key === genesisKey || [membersKindName, ringKindName].includes(key.split("/")[0] ?? "");
   const shared = [...founder.disk.copy()].filter(([key]) => isShared(key));
   const byKey = new Map(hosts.map((host) => [host.identity.key, host]));
-  const records = hosts.map(({ index, name, identity }) =>
+  const records = hosts.map(({ index, identity }) =>
     signRecord(standInCrypto, identity.seed, {
       publicKey: identity.publicKey,
-      name,
       shortId: index + 1,
       incarnation: 2,
       version: 1,

@@ -1,5 +1,7 @@
 /** Finds wrong clocks by the clocks of connected hosts. */
+
 import type { WeaveClient } from "../../api/client.ts";
+import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView } from "../../api/status.ts";
 import { note } from "../output.ts";
 import { duration, plural } from "../render.ts";
@@ -11,7 +13,7 @@ const differenceMsMax = 5_000;
 
 export function clockFindings(connections: readonly ConnectionView[]): readonly Finding[] {
   const told = connections.flatMap(({ id, name, clockAheadMs }) =>
-    typeof clockAheadMs === "number" ? [{ name: name || id || "?", aheadMs: clockAheadMs }] : [],
+    typeof clockAheadMs === "number" ? [{ name: hostLabel({ id, name }), aheadMs: clockAheadMs }] : [],
   );
   const off = told.filter(({ aheadMs }) => Math.abs(aheadMs) > differenceMsMax);
   if (off.length === 0)

@@ -1,8 +1,10 @@
 /**
  * The addresses of other hosts that `weave doctor` tries: from the router's status or, without a router, from weave.conf. Pure.
  */
+
 import { defaultPort } from "../../api/defaults.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
+import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
 import { isTunnelLink } from "../../base/tunnel-link.ts";
@@ -34,7 +36,7 @@ function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, pr
   const counted = datapath.peers.find(({ id }) => id === peer.id);
   const address = underlay?.host ?? "";
   return {
-    name: `${peer.name || peer.id} (${address})`,
+    name: `${hostLabel(peer)} (${address})`,
     address,
     isConnected: connection !== undefined,
     port: portOf(connection, underlay?.port),

@@ -3,6 +3,7 @@
  */
 
 import type { TraceView } from "../../api/diagnosis.ts";
+import { hostArgument, hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, ReadyView, StatusView, VersionView } from "../../api/status.ts";
 import { newIdentityRemedy } from "../../base/remedies.ts";
 import {
@@ -216,7 +217,7 @@ function path(
   status: StatusView,
 ): Finding {
   const { port } = status.router;
-  const name = to.name || to.id;
+  const name = hostLabel(to);
   const direct = candidates.find((one) => one.path === "sleeve");
   const open = `allow UDP ${port} in the firewalls of both hosts (weave doctor on ${name} finds its rule), and in the routers and NATs between them`;
   if (!reachable) return fail("path", sentence, `containers on this host and on ${name} cannot reach each other`, open);
@@ -242,7 +243,7 @@ function path(
       "path",
       `packets to ${name} are relayed by ${via}${direct ? `: ${direct.why}` : ""}`,
       "traffic is slower and loads the relay",
-      `weave trace ${name} shows all paths with their reasons`,
+      `weave trace ${hostArgument(to, status.peers)} shows all paths with their reasons`,
     );
   const fast = candidates.find((one) => one.path === "fast");
   const slower = way === "sleeve" && fast !== undefined ? `; no fast path: ${fast.why}` : "";

@@ -88,11 +88,15 @@ export class Ends {
     return { text, addresses: [address], networks, host, container, isHost: host?.address === explained.address };
   }
 
-  /** If hosts share the name, prefers one that is reachable. */
+  /** Empty: this host. @throws PEER_AMBIGUOUS */
   async host(text: string): Promise<End | undefined> {
     const { self, hosts } = await this.#client.call("GET /v1/map");
-    const called = hosts.filter(({ id, name }) => (text === "" ? id === self : [id, name].includes(text)));
-    const host = await this.#described((called.find(({ state }) => state !== "away") ?? called[0])?.id);
+    const called = hosts.filter(({ id, name }) =>
+      text === "" ? id === self : [id, name.toLowerCase()].includes(text.toLowerCase()),
+    );
+    // The router decides which of several hosts a name means.
+    const meant = called.length > 1 ? (await this.#client.call("GET /v1/trace", { to: text })).to : called[0];
+    const host = await this.#described(meant?.id);
     if (host === undefined) return undefined;
     const addresses = host.address === null ? [] : [host.address];
     return { text: text || host.name, addresses, networks: [defaultNetwork], host, isHost: true };

@@ -1,0 +1,45 @@
+/** This host's signed name: its name in the DNS follows it, and a `--name` that came too late is reported. */
+import { hostArgument } from "../api/host-label.ts";
+import { utf8Encode } from "../base/bytes.ts";
+import { reconcileName } from "../features/containers/handlers.ts";
+import type { HostNames } from "../features/dns/host-names.ts";
+import type { Feature, FeatureContext } from "../features/feature.ts";
+import type { RouterConfig } from "./config/config.ts";
+
+/** The name that this host asked for when it was admitted, or that it had when `--name` last agreed. */
+const wishKey = "host/wished-name";
+
+export function hostNameFeature(
+  context: FeatureContext,
+  names: HostNames,
+  { name: wish, isNameGiven }: Pick<RouterConfig, "name" | "isNameGiven">,
+): Feature {
+  const { self, store, identity } = context;
+  const admitted = () => context.members().hosts.find(({ peer }) => peer === self);
+  const current = () => (context.host(self) ?? admitted())?.name ?? wish;
+  const reconcile = () => reconcileName(context, names, current());
+  let reconciling: Promise<void> | undefined;
+  let isWishLate = false;
+  return {
+    name: "host's name",
+    begin() {
+      const stored = store.get(wishKey);
+      if (stored === undefined || new TextDecoder().decode(stored) !== wish) {
+        isWishLate = stored !== undefined && (admitted()?.name ?? wish) !== wish;
+        if (!isWishLate) store.write([{ key: wishKey, value: utf8Encode(wish) }]);
+      }
+      reconciling = reconcile();
+      return reconciling;
+    },
+    membersChanged() {
+      reconciling = reconciling?.then(reconcile);
+    },
+    warnings() {
+      if (!isNameGiven || !isWishLate || current() === wish) return [];
+      const host = hostArgument({ id: identity.id, name: current() }, context.members().hosts);
+      return [
+        `the option name=${wish} has no effect, because this host joined as ${current()}. On an admin, run weave host rename ${host} ${wish}, or remove the option here: weave set --default name`,
+      ];
+    },
+  };
+}
