@@ -15,7 +15,11 @@ import { placeUfw } from "./ufw-host.ts";
 
 const lab = meshLab({ hosts: 4, containers: 2, words: ["--nat=h1=port-restricted,h2=symmetric-sequential"] });
 
-test("a mesh is healthy, NATs or not", () => expectHealth(lab));
+test("a mesh is healthy, NATs or not", async () => {
+  // h3 is the first host without a NAT, and so the founder.
+  await lab.ok("h3", "rm", "/var/lib/weave/recovery-phrase");
+  await expectHealth(lab);
+});
 
 test("each thing that is in a router's way is found, and gone when it is mended", async () => {
   const shell = (script: string) => lab.ok("h4", "sh", "-ec", script);
@@ -139,7 +143,7 @@ test("a first host learns of its closed port before another host tries to join, 
   const shell = shellOf("h3");
   await shell("weave reset --force");
   expect(await shell("iptables -S; ip6tables -S")).not.toMatch(/ufw6?-after.*(weave|169.254)/);
-  await shell("ufw --force reset; ufw enable; weave launch --port 7000");
+  await shell("ufw --force reset; ufw enable; weave launch --port 7000; rm /var/lib/weave/recovery-phrase");
   expect(await cure(lab, "h3", "firewall-tcp-input", /from other hosts/)).toBe("ufw allow 7000");
   await using isolated = await scratchNamespace("isolated");
   const policy =
