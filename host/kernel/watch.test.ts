@@ -63,6 +63,16 @@ test("each change is reported once, by its kind", async () => {
   expect(await take()).toMatchObject({ rules: true, nftables: true, policy: true });
 });
 
+test("the removal of an address is reported although no route goes with it", async () => {
+  await using namespace = await scratchNamespace("watch");
+  await namespace.run("ip", "address", "add", "10.9.0.1/32", "dev", "lo");
+  await namespace.run("ip", "route", "del", "local", "10.9.0.1", "table", "local");
+  using watcher = scratchProgram(namespace, setUp);
+  await watcher.ask("takeFrom(watch)");
+  await namespace.run("ip", "address", "del", "10.9.0.1/32", "dev", "lo");
+  expect(await watcher.ask("takeFrom(watch)")).toEqual({ ...nothing, routes: true, host: true });
+});
+
 test("a container that comes or goes changes ports only, and each watch reports it", async () => {
   await using namespace = await scratchNamespace("watch");
   await using container = await scratchNamespace("container");
