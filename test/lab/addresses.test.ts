@@ -150,14 +150,15 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
       status: 5,
       stderr: expect.stringMatching(/NOT_AN_ADMIN/),
     });
+    const remedies = async () => (await weave("h2", "doctor")).stdout.match(/(?<=gone for good: ).*/g) ?? [];
+    const remedy = await until(async () => (await remedies())[0], { what: "doctor to miss h4", everyMs: 500 });
+    await follow(mesh, "h1", remedy);
+    await expect.poll(remedies, { timeout: patienceMs, interval: 500 }).toEqual([]);
+    expect(await share("h1", "h4")).toBe(before);
     expect(await weave("h1", "host", "rm", "--now", "h4")).toMatchObject({ status: 0 });
     await expect.poll(() => share("h1", "h1"), { timeout: patienceMs }).toBe(own + before);
     await agreement(lab, ["h1", "h2", "h3"]);
     expect(await share("h2", "h4")).toBe(0);
-    // h4 is still a target of the others, and doctor shows the remedy.
-    const remedies = async () => (await weave("h2", "doctor")).stdout.match(/(?<=gone for good: ).*/g) ?? [];
-    await follow(mesh, "h2", (await remedies()).join("\n"));
-    expect(await remedies()).toEqual([]);
   });
 });
 
