@@ -33,7 +33,7 @@ const ClaimView = v.object({
   ...host,
   self: v.boolean(),
   range: about(v.string(), "`10.32.0.0-10.35.255.255`."),
-  origin: about(v.string(), "`first boot gave it to ...`."),
+  origin: about(v.string(), "How the host got it, as a sentence."),
 });
 
 export type AddressExplainView = Json<typeof AddressExplainView>;
@@ -63,7 +63,6 @@ const PeerExplainView = v.object({
   used: about(integer, "According to its records."),
   share: about(v.number(), "0 to 1, of the mesh's range."),
   disputed: v.array(v.object({ range: v.string(), claims: v.array(ClaimView) })),
-  votes: about(v.boolean(), "The host votes on the removal of others."),
   records: about(integer, "The number of valid records that it signed."),
   quarantined: about(
     v.array(v.object({ reason: v.string(), count: integer, meaning: v.string() })),

@@ -60,11 +60,6 @@ const table = {
     unset: "the whole range",
     help: "default subnet for new addresses; must lie within the range",
   },
-  "ipalloc-init": {
-    value: "HOW",
-    unset: "consensus=(number of PEERS + 1)",
-    help: "how a new mesh without admins divides its range: consensus=N (when a majority of N hosts agrees), seed=NAME,... (among these hosts) or observer (this host waits for the others)",
-  },
   mode: {
     value: "MODE",
     unset: "the mesh's mode; bridged in a new mesh",

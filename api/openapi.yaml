@@ -428,32 +428,6 @@ paths:
         default:
           description: Failure, MESH_HAS_PASSWORD, RECOVERY_KEY_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-  /v1/peers/{peer}:
-    delete:
-      summary: Take over the addresses of a host that is gone
-      parameters:
-        - name: peer
-          in: path
-          required: true
-          description: Its name, id or key.
-          schema: {type: string, minLength: 1, maxLength: 4096}
-        - name: force
-          in: query
-          required: false
-          description: Do not ask the other hosts.
-          schema: {type: boolean, default: false}
-      responses:
-        "200":
-          description: Success
-          content:
-            application/json:
-              schema:
-                type: object
-                properties: {takenOver: {type: integer, description: The number of addresses.}}
-                required: [takenOver]
-        default:
-          description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS
-          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/stop:
     post:
       summary: End the router and the datapath process; containers and state stay
@@ -1889,7 +1863,7 @@ components:
                       name: {type: string}
                       self: {type: boolean}
                       range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
-                      origin: {type: string, description: "`first boot gave it to ...`."}
+                      origin: {type: string, description: "How the host got it, as a sentence."}
                     required: [id, name, self, range, origin]
               required: [address, inRange, disputed, holding, container, saidUsedBy, restsMs, claims]
             - {type: "null"}
@@ -1924,10 +1898,9 @@ components:
                             name: {type: string}
                             self: {type: boolean}
                             range: {type: string, description: "`10.32.0.0-10.35.255.255`."}
-                            origin: {type: string, description: "`first boot gave it to ...`."}
+                            origin: {type: string, description: "How the host got it, as a sentence."}
                           required: [id, name, self, range, origin]
                     required: [range, claims]
-                votes: {type: boolean, description: The host votes on the removal of others.}
                 records: {type: integer, description: The number of valid records that it signed.}
                 quarantined:
                   type: array
@@ -1949,7 +1922,6 @@ components:
                   used,
                   share,
                   disputed,
-                  votes,
                   records,
                   quarantined
                 ]
@@ -2110,7 +2082,7 @@ components:
       type: object
       properties:
         state:
-          enum: [idle, awaiting-consensus, confirming, ready, quarantined, unconfirmed, left]
+          enum: [idle, awaiting-ring, confirming, ready, quarantined, unconfirmed, left]
           type: string
         detail: {type: string, description: "The state in a sentence, and what to do."}
         missing:
@@ -2132,6 +2104,20 @@ components:
           type: array
           items: {type: string}
           description: Ranges that no host allocates from, because the ring's records contradict each other.
+        duplicates:
+          type: array
+          items:
+            type: object
+            properties:
+              address: {type: string}
+              hosts:
+                type: array
+                items:
+                  type: object
+                  properties: {id: {type: string}, name: {type: string}}
+                  required: [id, name]
+            required: [address, hosts]
+          description: Addresses that containers of several reachable hosts have.
         otherMeshes: {type: array, items: {$ref: "#/components/schemas/OtherMeshView"}}
         owners:
           type: array
@@ -2161,6 +2147,7 @@ components:
           meshId,
           allocated,
           disputed,
+          duplicates,
           otherMeshes,
           owners
         ]
@@ -2254,9 +2241,7 @@ components:
             properties:
               first: {type: string}
               last: {type: string, description: Included.}
-              owner:
-                type: string
-                description: "The name of a host, which may be gone; empty: no host owns the part yet."
+              owner: {type: string, description: "The id of a host, which may be gone."}
               free: {type: integer, description: "Free addresses, according to the ring's records."}
               disputed: {type: boolean, description: "The records contradict each other, so no host allocates here."}
             required: [first, last, owner, free, disputed]

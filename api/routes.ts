@@ -53,7 +53,7 @@ import {
   PolicyVerdictView,
 } from "./policy.ts";
 import { ReportView } from "./report.ts";
-import { about, done, integer, type Json, listOf, type Parsed, word } from "./schema.ts";
+import { about, done, type Json, listOf, type Parsed, word } from "./schema.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
 
 export interface Route {
@@ -202,15 +202,6 @@ export const routes = {
     request: RecoveryKey,
     answer: done,
     errors: ["MESH_HAS_PASSWORD", "RECOVERY_KEY_UNKNOWN"],
-  },
-  "DELETE /v1/peers/{peer}": {
-    summary: "Take over the addresses of a host that is gone",
-    request: v.object({
-      peer: about(word, "Its name, id or key."),
-      force: v.optional(about(v.boolean(), "Do not ask the other hosts."), false),
-    }),
-    answer: v.object({ takenOver: about(integer, "The number of addresses.") }),
-    errors: ["PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "POST /v1/stop": {
     summary: "End the router and the datapath process; containers and state stay",

@@ -169,7 +169,7 @@ export const OtherMeshView = v.object({
 
 export type IpamView = Json<typeof IpamView>;
 export const IpamView = v.object({
-  state: v.picklist(["idle", "awaiting-consensus", "confirming", "ready", "quarantined", "unconfirmed", "left"]),
+  state: v.picklist(["idle", "awaiting-ring", "confirming", "ready", "quarantined", "unconfirmed", "left"]),
   detail: about(v.string(), "The state in a sentence, and what to do."),
   missing: about(v.array(v.string()), "The hosts that must answer before the mesh is founded; at most 16."),
   range: v.nullable(v.string()),
@@ -184,6 +184,10 @@ export const IpamView = v.object({
   disputed: about(
     v.array(v.string()),
     "Ranges that no host allocates from, because the ring's records contradict each other.",
+  ),
+  duplicates: about(
+    v.array(v.object({ address: v.string(), hosts: v.array(v.object({ id: v.string(), name: v.string() })) })),
+    "Addresses that containers of several reachable hosts have.",
   ),
   otherMeshes: v.array(OtherMeshView),
   owners: v.array(

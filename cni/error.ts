@@ -59,7 +59,6 @@ const numbers: Readonly<Record<string, number>> = {
   // Temporary failures: another host may answer again, an address may be freed, the router may return.
   IPAM_TIMEOUT: tryLater,
   IPAM_NO_SPACE: tryLater,
-  IPAM_NO_MAJORITY: tryLater,
   IPAM_UNREACHABLE_OWNERS: tryLater,
   POLICY_POD_UNKNOWN: tryLater,
   HOST_NOT_PROTECTED: tryLater,

@@ -46,7 +46,7 @@ export type DatapathInput =
   | { readonly kind: "process-up" }
   | { readonly kind: "process-down" }
   | { readonly kind: "process"; readonly message: FromProcess }
-  /** First boot (or the ring that we adopted) fixed the mesh id, 16 bytes: part of every transcript from then on. */
+  /** The genesis fixed the mesh id, 16 bytes: part of every transcript from then on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array }
   /** Peers may send packets of this size to this host; undefined: only of the overlay's MTU. */
   | { readonly kind: "accept-mtu"; readonly mtu: number | undefined }

@@ -124,7 +124,7 @@ export interface MeshContext extends SharingDeps {
   /** The mesh's settings. Until there is a ring, they are those of `weave launch`. */
   readonly settings: () => { readonly range: Cidr; readonly defaultSubnet: Cidr; readonly isRouted: boolean };
   readonly request: RequestIpam;
-  /** Resolves when the mesh has a ring. At first boot that takes until enough hosts have met. */
+  /** Resolves when the mesh has a ring. In a new mesh with a password that takes until all hosts have met. */
   readonly awaitRing: (signal: AbortSignal | undefined) => Promise<unknown>;
   /** The address blocks of each host; undefined unless the mesh is routed. */
   readonly ownership: () => Ownership | undefined;

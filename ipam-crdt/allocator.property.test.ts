@@ -64,8 +64,6 @@ class Table {
 
 class Trial {
   readonly #world = new World(1, standInCrypto, 1, () => ({
-    init: { kind: "consensus", peers: undefined },
-    initialPeerCount: 1,
     range,
   }));
   readonly #table = new Table();

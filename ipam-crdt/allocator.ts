@@ -40,10 +40,7 @@ type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
 
 const wayBack = "reconnect the host, or remove it for good with weave host rm --now and its id";
 
-export type AddressRequest = Extract<
-  IpamRequest,
-  { readonly kind: "allocate" | "claim" | "borrow" | "lookup" | "release" | "prime" }
->;
+type AddressRequest = Exclude<IpamRequest, { readonly kind: "leave" }>;
 
 /** The current state of the rest of address management. */
 export interface Moment {
@@ -55,7 +52,7 @@ export interface Moment {
 }
 
 export interface AllocatorOptions {
-  /** The range that we would propose: used for claims before the ring exists. */
+  /** The range of our options: used for claims before the ring exists. */
   readonly range: Cidr;
   /** The subnet for requests that name none; undefined: the whole range. */
   readonly defaultSubnet: Cidr | undefined;

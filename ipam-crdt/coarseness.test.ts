@@ -1,22 +1,13 @@
 /** Ranges stay coarse and fair while hosts give space to each other, and adjacent ones of one owner are one again. */
 import { expect, it } from "vitest";
-import { type Cidr, parseCidr } from "../base/address.ts";
+import { parseCidr } from "../base/address.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
-import { standInCrypto } from "../crypto/stand-in.ts";
-import { World } from "./testing/world.ts";
-
-function meshOf(count: number, range: string): World {
-  const options = { init: { kind: "consensus", peers: undefined }, initialPeerCount: count } as const;
-  const world = new World(5, standInCrypto, count, () => ({ ...options, range: parseCidr(range) as Cidr }));
-  for (const node of world.nodes) world.start(node);
-  world.runFor(6_000);
-  return world;
-}
+import { divided } from "./testing/started-world.ts";
 
 it("1,000 random allocations and releases of 5 hosts leave a few ranges, and every host has some", {
   timeout: 60_000,
 }, () => {
-  const world = meshOf(5, "10.9.0.0/22");
+  const world = divided(5, parseCidr("10.9.0.0/22"));
   const random = seededRandom(9);
   const running: (readonly [node: number, container: string])[] = [];
   let refused = 0;
@@ -38,7 +29,7 @@ it("1,000 random allocations and releases of 5 hosts leave a few ranges, and eve
   expect(world.violations).toEqual([]);
   expect(refused).toBe(0);
   const status = world.node(0).ipam?.status();
-  // First boot gave five; each donation adds one or two.
+  // The hosts began with five; each donation adds one or two.
   expect(status?.tokens).toBeLessThanOrEqual(24);
   const ranges = world.nodes.map((node) => node.ipam?.status().owned.length ?? 0);
   expect(Math.max(...ranges)).toBeLessThanOrEqual(8);
@@ -47,7 +38,7 @@ it("1,000 random allocations and releases of 5 hosts leave a few ranges, and eve
 });
 
 it("what comes back to its owner, piece by piece, is one range again", { timeout: 60_000 }, () => {
-  const world = meshOf(2, "10.9.0.0/24");
+  const world = divided(2, parseCidr("10.9.0.0/24"));
   const whole = world.node(0).ipam?.status().owned;
   const held: string[] = [];
   for (let i = 0; i < 200; i++) {

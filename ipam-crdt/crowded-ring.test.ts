@@ -1,14 +1,14 @@
-/** A member of a closed mesh that moves single addresses: it neither fills the ring nor makes other members' gifts wait. */
+/** A member that moves single addresses: it neither fills the ring nor makes other members' gifts wait. */
 import { expect, test } from "vitest";
-import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { RecordSet } from "../gossip/record-set.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
-import { proposeGenesis } from "./genesis.ts";
+import { newGenesis } from "./genesis.ts";
 import { crowdedRecords, encodeContent, ringKind, ringKindName } from "./record.ts";
-import { appoint, Roles } from "./testing/closed-world.ts";
-import { range, started } from "./testing/started-world.ts";
+import { Roles } from "./testing/roles.ts";
+import { range } from "./testing/started-world.ts";
+import { World } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
 
 const [honest, admin, hostile] = [0, 1, 2];
@@ -17,11 +17,9 @@ const [adminsPart, honestPart, hostilePart] = [0, 2 ** 18, 2 ** 19];
 
 /** Only the admin's router runs, and the test signs for all hosts. */
 function mesh() {
-  const authority = new Roles();
-  const init = (index: number) => ({ kind: index === admin ? "found" : "observer" }) as const;
-  const world = started(3, (index) => ({ init: init(index), initialPeerCount: 1, range, authority }));
-  authority.admins.add(world.keyOf(admin));
-  appoint(world, authority, 0);
+  const world = new World(1, crypto, 3, (index) => ({ range, founds: index === admin }));
+  const authority = world.roles;
+  for (const one of world.nodes) world.start(one);
   for (const index of [honest, hostile]) world.crash(world.node(index));
   world.runFor(1_000);
   const node = world.node(admin);
@@ -92,8 +90,8 @@ test("members that fill the ring with high epochs displace no token of an admin"
   const authority = new Roles();
   authority.admins.add(founder!.key);
   for (const { key } of [founder!, ...members]) authority.members.add(key);
-  const genesis = proposeGenesis(crypto, seededRandom(1), range, [founder!.key], undefined);
-  const kind = ringKind(crypto, genesis, authority);
+  const genesis = newGenesis(crypto, range, founder!.key);
+  const kind = ringKind(genesis, authority);
   // A small total, because 262,144 records take too long.
   const total = { ...kind.total!, records: 10, bytes: 10_240 };
   const durable = { get: () => undefined, keys: () => [] };

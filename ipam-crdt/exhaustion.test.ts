@@ -10,17 +10,17 @@ import type { IpamReply, IpamRequest } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
 import { alignedBlocks, isWithinAny } from "./range.ts";
 import { SpaceRequests } from "./space-request.ts";
+import { divide, takeOver } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";
 
 const range = parseCidr("10.9.0.0/24") as Cidr;
 const eth0 = (container: string) => ({ container, interface: "eth0" });
 
-/** A mesh of `count` hosts on 256 addresses, all of which first boot gave a share. */
+/** A mesh of `count` hosts on 256 addresses, each with a share. */
 function meshOf(count: number, defaultSubnet?: Cidr): World {
-  const options = { init: { kind: "consensus", peers: undefined }, initialPeerCount: count, range } as const;
-  const world = new World(1, standInCrypto, count, () => ({ ...options, ...(defaultSubnet && { defaultSubnet }) }));
+  const world = new World(1, standInCrypto, count, () => ({ range, ...(defaultSubnet && { defaultSubnet }) }));
   for (const node of world.nodes) world.start(node);
-  world.runFor(6_000);
+  divide(world);
   expect(world.node(0).ipam?.status().owners.length).toBe(count);
   return world;
 }
@@ -216,9 +216,8 @@ describe("an exact address", () => {
     expect(claim(world, 0, "web", other).reply.ok).toBe(true);
   });
 
-  it("waits for first boot, and is the container's as soon as there is a ring", () => {
-    const options = { init: { kind: "consensus", peers: 2 }, initialPeerCount: 2, range } as const;
-    const world = new World(3, standInCrypto, 2, () => options);
+  it("waits for the founder, and is the container's as soon as there is a ring", () => {
+    const world = new World(3, standInCrypto, 2, (i) => ({ range, founds: i === 1 }));
     world.start(world.node(0));
     const replies: IpamReply[] = [];
     const wanted = { address: (parseCidr("10.9.0.77/32") as Cidr).address, prefixLength: 24 };
@@ -258,8 +257,7 @@ describe("what a removed peer had given out", () => {
     world.crash(world.node(2));
     world.forgetHoldings(world.node(2));
     world.runFor(500);
-    const removed = ask(world, 0, { kind: "remove-peer", peer: world.keyOf(2), force: false }).reply;
-    expect(removed).toMatchObject({ ok: true, takenOver: 64 });
+    takeOver(world, 0, 2);
     const given: number[] = [];
     for (let i = 0; i < 150; i++) {
       const { reply } = allocate(world, 0, `new-${i}`);

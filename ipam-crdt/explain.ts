@@ -56,7 +56,6 @@ export function explainPeer({ replica }: ExplanationParts, key: PeerKey): PeerEx
     addresses: sizeOf(ranges),
     used: (ring && usedByOwner(replica, ring.genesis.range).get(key)) ?? 0,
     disputed: disputes.map((claim) => ({ range: claim, claims: claimsExplained(claim) })),
-    votes: ring?.voters.keys.has(key) ?? false,
     records: [...(ring?.records.records() ?? [])].filter(({ author }) => author === key).length,
     quarantined: [...reasons].map(([reason, count]) => ({ reason, count })),
   };
@@ -70,7 +69,7 @@ function claimsExplained({ owners, start, end, epoch, version, author, gift }: C
     const transfer = author === undefined ? undefined : ({ kind, from: author, peer } as const);
     const origin = isTaken
       ? ({ kind: "decision", number: epoch, peer } as const)
-      : (transfer ?? ({ kind: "first-boot", peer } as const));
+      : (transfer ?? ({ kind: "founder", peer } as const));
     return { owner: peer, range: { start, end }, origin };
   });
 }

@@ -10,8 +10,7 @@ const ranges = ["10.8.0.0/24", "10.9.0.0/24"].map((text) => parseCidr(text) as C
 /** h1 and h2 are one mesh, h3 and h4 the other; then all four are connected. */
 function joinedMeshes(): World {
   const world = new World(11, standInCrypto, 4, (i) => ({
-    init: { kind: "consensus", peers: 2 },
-    initialPeerCount: 2,
+    founds: i % 2 === 0,
     range: ranges[i >> 1] as Cidr,
   }));
   world.partition([0, 0, 1, 1]);
@@ -32,7 +31,7 @@ function allocate(world: World, node: number, container: string): IpamReply | un
 }
 
 describe("two meshes that were joined", () => {
-  it("are told at both ends, by mesh id, range and members", () => {
+  it("are told at both ends, by mesh id and range", () => {
     const world = joinedMeshes();
     for (const [node, others] of [
       [0, [2, 3]],
@@ -44,7 +43,6 @@ describe("two meshes that were joined", () => {
       for (const stranger of seen) {
         expect(formatCidr(stranger.range)).toBe(formatCidr(ranges[others[0] >> 1] as Cidr));
         expect(stranger.meshId).not.toEqual(meshId);
-        expect(stranger.members.length).toBe(2);
       }
     }
     expect(world.events.filter((text) => text.includes("other-mesh")).length).toBe(8);
@@ -81,7 +79,7 @@ describe("two meshes that were joined", () => {
       world.forgetHoldings(node);
       world.runFor(500);
       node.disk.values.clear();
-      node.options = { ...node.options, range: ranges[0] as Cidr };
+      node.options = { founds: false, range: ranges[0] as Cidr };
       world.start(node);
     }
     world.runFor(20_000);
@@ -95,8 +93,6 @@ describe("a mesh that routes", () => {
   it("is followed by hosts that shall route, and by no other, whichever host reports it", () => {
     const modes = ["routed", "routed", "routed", "bridged", undefined, "routed"] as const;
     const world = new World(12, standInCrypto, 6, (i) => ({
-      init: { kind: "consensus", peers: 2 },
-      initialPeerCount: 2,
       range: ranges[i === 5 ? 1 : 0] as Cidr,
       mode: modes[i],
     }));

@@ -30,7 +30,7 @@ export class ForeignMeshes {
   }
 
   seen(): readonly ForeignPeer[] {
-    return [...this.#met].map(([key, { meshId, cidr, members }]) => ({ key, meshId, range: cidr, members }));
+    return [...this.#met].map(([key, { meshId, cidr }]) => ({ key, meshId, range: cidr }));
   }
 
   /** The others. */

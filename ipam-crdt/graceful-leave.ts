@@ -126,7 +126,10 @@ export class GracefulLeave {
   #isAsking(now: Millis, present: ReadonlySet<PeerKey>): boolean {
     if (now < this.#askAgainAt) return true;
     this.#askAgainAt = now + hesitationMs;
-    const heir = this.#nextHeir(present);
+    const heir = heirAmong(
+      this.#replica,
+      [...present].filter((key) => !this.#asked.has(key)),
+    );
     if (!heir) return [...this.#asked].some(([key, answer]) => answer === "silent" && present.has(key));
     this.#asked.set(heir, "silent");
     this.#outbox.message(heir, this.#replica.meshId, {
@@ -135,18 +138,6 @@ export class GracefulLeave {
       records: new Uint8Array(0),
     });
     return true;
-  }
-
-  /** Picks a peer that may own our addresses. Prefers permanent hosts, then owners; keys break ties. */
-  #nextHeir(present: ReadonlySet<PeerKey>): PeerKey | undefined {
-    const { identity, authority, ownership } = this.#replica;
-    const mayInherit = (key: PeerKey) => this.#replica.owned().every((range) => mayOwn(authority.termsOf(key), range));
-    const others = [...present]
-      .filter((key) => key !== identity.key && !this.#asked.has(key) && mayInherit(key))
-      .toSorted();
-    const permanent = others.filter((key) => authority.termsOf(key).ephemeralSeconds === undefined);
-    const preferred = permanent.length > 0 ? permanent : others;
-    return preferred.find((key) => ownership?.owned.has(key)) ?? preferred[0];
   }
 
   #handOver(heir: PeerKey): void {
@@ -163,4 +154,22 @@ export class GracefulLeave {
     this.#requests = [];
     this.#unmerged.clear();
   }
+}
+
+/**
+ * Picks a peer that may own our addresses. Prefers permanent hosts, then the owners of adjacent addresses, then other
+ * owners. Adjacent ranges join into few blocks. One heir for all would collect a block of each host, and would need a
+ * record for each when it gives them on.
+ */
+export function heirAmong(replica: Replica, peers: readonly PeerKey[]): PeerKey | undefined {
+  const { identity, authority, ownership } = replica;
+  const ours = replica.owned();
+  const mayInherit = (key: PeerKey) => ours.every((range) => mayOwn(authority.termsOf(key), range));
+  const others = peers.filter((key) => key !== identity.key && mayInherit(key)).toSorted();
+  const permanent = others.filter((key) => authority.termsOf(key).ephemeralSeconds === undefined);
+  const preferred = permanent.length > 0 ? permanent : others;
+  const edges = new Set(ours.flatMap(({ start, end }) => [start, end]));
+  const isAdjacent = (key: PeerKey) =>
+    ownership?.owned.get(key)?.some(({ start, end }) => edges.has(start) || edges.has(end));
+  return preferred.find(isAdjacent) ?? preferred.find((key) => ownership?.owned.has(key)) ?? preferred[0];
 }

@@ -1,71 +1,55 @@
 /**
- * The ring grows with the mesh and not with its history: hosts are replaced one after the other, each by `weave host rm` of
- * an old one and a new one that asks for addresses; in a closed mesh by `weave host rm`. HISTORY=20000 plays as many
- * replacements.
+ * Many hosts come and go in one mesh. With an admin the ring grows with the mesh and not with its history. Without one
+ * no limit is in the way of a thousand hosts. 200 hosts, 1,000 in the full run, or as many as HISTORY says.
  */
 
-import { expect, it } from "vitest";
-import { parseCidr } from "../base/address.ts";
+import { describe, expect, it } from "vitest";
+import { type Cidr, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
 import { donatedBlock } from "./donation.ts";
-import { proposeGenesis } from "./genesis.ts";
-import type { Authority } from "./ipam-types.ts";
-import { openMesh } from "./ipam-types.ts";
+import { newGenesis } from "./genesis.ts";
+import { heirAmong } from "./graceful-leave.ts";
 import { Outbox } from "./outbox.ts";
-import { rangeOf, sizeOf } from "./range.ts";
+import { alignedBlocks, rangeOf, sizeOf } from "./range.ts";
 import { Reconciler } from "./reconcile.ts";
-import { ownerId } from "./record.ts";
 import { Replica } from "./replica.ts";
 import { RingAdmin } from "./ring-admin.ts";
+import { Roles } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
-const hosts = 100;
-const cidr = parseCidr("10.32.0.0/12") ?? { address: 0, prefixLength: 0 };
-const replacements = Number(process.env["HISTORY"] ?? 500);
+const cidr = parseCidr("10.32.0.0/12") as Cidr;
+const hosts = Number(process.env["HISTORY"] ?? (process.env["WEAVE_TEST_FULL"] === "1" ? 1_000 : 200));
+const timeout = 600_000;
 
 /** One replica that acts for each host in turn, as if every record came to all at once. */
 class Mesh {
   readonly disk = new MemoryDisk();
+  readonly present = new Map<PeerKey, Identity>();
   readonly #random = seededRandom(5);
   readonly #outbox = new Outbox();
-  readonly #acting: Identity;
-  readonly replica: Replica;
-  readonly #members: Identity[];
-  /** Undefined: the mesh is not closed. */
-  readonly #admin: Identity | undefined;
-  readonly #ringAdmin: RingAdmin;
-  #epoch = 0;
+  readonly #roles = new Roles();
+  /** The only admin. */
+  readonly founder = this.#admit();
+  readonly #acting: Identity = { ...this.founder };
+  readonly replica = new Replica({ crypto, durable: this.disk, authority: this.#roles }, this.#acting, this.#outbox);
+  readonly #reconciler = new Reconciler(this.replica, new AssignedAddresses(new Outbox()));
+  readonly #ringAdmin = new RingAdmin(this.replica, this.#outbox, (...args) => this.#reconciler.takeOver(...args));
+  #now = 0;
 
-  constructor(isClosed: boolean) {
-    this.#members = Array.from({ length: hosts }, () => this.#newHost());
-    this.#acting = { ...(this.#members[0] as Identity) };
-    this.#admin = isClosed ? this.#newHost() : undefined;
-    const isAdmin = (peer: PeerKey) => peer === this.#admin?.key;
-    const authority: Authority = {
-      ...openMesh,
-      isClosed: () => isClosed,
-      isAdmin,
-      wasAdmin: isAdmin,
-      wasMember: () => true,
-    };
-    this.replica = new Replica({ crypto, durable: this.disk, authority }, this.#acting, this.#outbox);
-    this.#ringAdmin = new RingAdmin(this.replica, this.#outbox, (_, peer, epoch) => {
-      this.#takeOver(this.#acting, peer, epoch);
-    });
-    const keys = [...this.#members, ...(this.#admin ? [this.#admin] : [])].map(({ key }) => key);
-    this.replica.adopt(proposeGenesis(crypto, this.#random, cidr, keys));
+  constructor() {
+    this.#roles.admins.add(this.founder.key);
+    this.replica.adopt(newGenesis(crypto, cidr, this.founder.key));
   }
 
-  #newHost(): Identity {
-    return identityOf(crypto, this.#random.bytes(32));
-  }
-
-  #anyHost(): Identity {
-    return this.#members[randomBelow(this.#random, this.#members.length)] as Identity;
+  #admit(): Identity {
+    const host = identityOf(crypto, this.#random.bytes(32));
+    this.#roles.members.add(host.key);
+    this.present.set(host.key, host);
+    return host;
   }
 
   #as(host: Identity, work: () => void): void {
@@ -74,75 +58,114 @@ class Mesh {
     for (const output of this.#outbox.flush(undefined)) if (output.kind === "persist") this.disk.write(output.writes);
   }
 
-  #takeOver(heir: Identity, from: PeerKey, epoch: number): void {
-    const options = { identity: heir } as ConstructorParameters<typeof Reconciler>[2];
-    new Reconciler(this.replica, new AssignedAddresses(new Outbox()), options).takeOver(0, from, epoch);
+  /** Without the founder. */
+  get members(): readonly Identity[] {
+    return [...this.present.values()].filter((host) => host !== this.founder);
   }
 
-  /** The admin confirms gifts, and takes the addresses of `ejected`. */
-  #administer(ejected: readonly Identity[]): void {
-    if (!this.#admin) return;
-    this.#as(this.#admin, () => {
-      this.#ringAdmin.take(ejected.map(({ key }) => key));
-      this.#ringAdmin.setPresent(new Set(this.#members.map(({ key }) => key)));
-      for (let i = 0; i < 3; i++) this.#ringAdmin.advance(10_000 * ++this.#epoch);
-    });
+  anyMember(): Identity {
+    const { members } = this;
+    return members[randomBelow(this.#random, members.length)] as Identity;
   }
 
-  #remove(gone: Identity): void {
-    const [heir, epoch] = [this.#anyHost(), ++this.#epoch];
-    this.#as(heir, () => {
-      this.#takeOver(heir, gone.key, epoch);
-      const voters = new Set(this.#members.map(({ key }) => key));
-      const owners = new Map(Array.from(voters, (key) => [ownerId(key), 0]));
-      const decision = { kind: "decision", removed: gone.key, heir: heir.key, voters, owners, forced: false } as const;
-      this.replica.write(decision, { epoch, version: 1 });
-    });
-  }
-
-  replaceOne(): void {
-    const [gone] = this.#members.splice(randomBelow(this.#random, hosts), 1) as [Identity];
-    const joiner = this.#newHost();
-    if (this.#admin) this.#administer([gone]);
-    else this.#remove(gone);
-    // A host asks the one that has most.
-    const owned = (host: Identity) => sizeOf(this.replica.ownership?.owned.get(host.key) ?? []);
-    const givers = [...this.#members, ...(this.#admin ? [this.#admin] : [])];
-    const sizes = new Map(givers.map((host) => [host, owned(host)]));
-    const giver = givers.toSorted((a, b) => (sizes.get(b) ?? 0) - (sizes.get(a) ?? 0))[0] as Identity;
-    this.#as(giver, () => {
-      const free = donatedBlock(this.replica.owned(), [], rangeOf(cidr));
-      if (free) this.replica.assign([free], joiner.key);
+  /** A new host gets space from the host that has most, and starts a container. */
+  join(): void {
+    const sizes = Array.from(this.replica.ownership?.owned ?? [], ([key, ranges]) => ({ key, size: sizeOf(ranges) }));
+    const { key } = sizes.reduce((most, one) => (one.size > most.size ? one : most));
+    const joiner = this.#admit();
+    this.#as(this.present.get(key) as Identity, () => {
+      const block = donatedBlock(this.replica.owned(), [], rangeOf(cidr));
+      if (!block || !alignedBlocks(block).every((prefix) => this.replica.hasRoomFor(prefix))) expect.fail("no space");
+      this.replica.assign([block], joiner.key);
     });
     this.#as(joiner, () => {
-      this.replica.writeUsage({
-        kind: "usage",
-        floating: [],
-        borrowed: [],
-        blocks: [{ start: cidr.address, usedLow: 7, usedHigh: 0 }],
-      });
+      const blocks = [{ start: cidr.address, usedLow: 1, usedHigh: 0 }];
+      this.replica.writeUsage({ kind: "usage", floating: [], borrowed: [], blocks });
     });
-    this.#members.push(joiner);
-    this.#administer([]);
+  }
+
+  /** `weave reset`. */
+  leave(host: Identity): void {
+    this.present.delete(host.key);
+    this.#as(host, () => {
+      this.replica.assign(this.replica.owned(), heirAmong(this.replica, [...this.present.keys()]) as PeerKey);
+    });
+  }
+
+  /** The founder confirms gifts, and takes the addresses of hosts that have `vanished`. */
+  administer(vanished: readonly Identity[] = []): void {
+    for (const { key } of vanished) this.present.delete(key);
+    this.#as(this.founder, () => {
+      this.#ringAdmin.take(vanished.map(({ key }) => key));
+      this.#ringAdmin.setPresent(new Set(this.present.keys()));
+      for (let i = 0; i < 3; i++) this.#ringAdmin.advance(10_000 * ++this.#now);
+    });
+  }
+
+  stored(): { readonly records: number; readonly bytes: number } {
+    const values = [...this.disk.values.values()];
+    return { records: values.length, bytes: values.reduce((sum, { length }) => sum + length, 0) };
+  }
+
+  /** The present hosts own the whole range, without a dispute. */
+  expectWhole(): void {
+    const owned = [...this.present.keys()].flatMap((key) => this.replica.ownership?.owned.get(key) ?? []);
+    expect(sizeOf(owned)).toBe(2 ** 20);
   }
 }
 
-it.each([false, true])(
-  "has as many records after many replacements as after a few; closed: %s",
-  (isClosed) => {
-    const mesh = new Mesh(isClosed);
-    const replaced = (count: number) => {
-      for (let i = 0; i < count; i++) mesh.replaceOne();
-      const values = [...mesh.disk.values.values()];
-      return { records: values.length, bytes: values.reduce((sum, { length }) => sum + length, 0) };
+function meshOf(members: number): Mesh {
+  const mesh = new Mesh();
+  for (let i = 0; i < members; i++) mesh.join();
+  return mesh;
+}
+
+describe("with an admin", { timeout }, () => {
+  it("the ring has as many records after many replacements as after a few", () => {
+    const mesh = meshOf(50);
+    const replace = (count: number) => {
+      for (let i = 0; i < count; i++) {
+        const [gone, leaves] = [mesh.anyMember(), i % 2 === 0];
+        if (leaves) mesh.leave(gone);
+        mesh.administer(leaves ? [] : [gone]);
+        mesh.join();
+      }
+      return mesh.stored();
     };
-    const [before, after] = [replaced(2 * hosts), replaced(replacements)];
+    const [before, after] = [replace(100), replace(hosts)];
     expect(after.records).toBeLessThan(1.5 * before.records);
     expect(after.bytes).toBeLessThan(1.5 * before.bytes);
-    const { ownership } = mesh.replica;
-    expect(sizeOf(ownership?.claims ?? [])).toBe(2 ** 20);
-    expect(ownership?.disputes).toEqual([]);
-    expect(ownership?.owned.size).toBeLessThanOrEqual(hosts + 1);
-  },
-  600_000,
-);
+    mesh.expectWhole();
+  });
+
+  it("many hosts come, vanish, and are removed at once", () => {
+    const mesh = meshOf(hosts);
+    mesh.administer(mesh.members);
+    mesh.expectWhole();
+  });
+});
+
+describe("after the only admin has left", { timeout }, () => {
+  it("many hosts come and leave in turn, for at most three records each", () => {
+    const mesh = meshOf(20);
+    mesh.leave(mesh.founder);
+    for (let i = 0; i < hosts; i++) {
+      mesh.join();
+      mesh.leave(mesh.anyMember());
+      mesh.expectWhole();
+    }
+    expect(mesh.stored().records).toBeLessThan(3 * hosts);
+  });
+
+  it("many hosts come, and leave in the order of their keys, for at most eight records each", () => {
+    const mesh = meshOf(1);
+    mesh.leave(mesh.founder);
+    for (let i = 0; i < hosts; i++) mesh.join();
+    for (const host of mesh.members.toSorted((a, b) => (a.key < b.key ? -1 : 1)).slice(0, -1)) {
+      mesh.leave(host);
+      expect(mesh.stored().records).toBeLessThan(8 * hosts);
+    }
+    mesh.join();
+    mesh.expectWhole();
+  });
+});

@@ -7,13 +7,13 @@ import { randomBelow, seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
-import { decodeGenesis, type Genesis, proposeGenesis } from "./genesis.ts";
+import { decodeGenesis, type Genesis, newGenesis } from "./genesis.ts";
 import { type Claim, ownershipOf } from "./ownership.ts";
 import type { RingContent, RingRecord } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
-import { closedWorld } from "./testing/closed-world.ts";
-import { consensus, range, small, started } from "./testing/started-world.ts";
+import { allAdmins } from "./testing/roles.ts";
+import { divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
 import { encodeRingDelta } from "./wire.ts";
 
@@ -32,9 +32,10 @@ function genesisOf(disk: DurableState): Genesis {
   return genesis.value;
 }
 
-/** A mesh of three hosts with a ring. */
+/** A mesh of three hosts with a ring. The attacker has stolen an admin's key. */
 function mesh(): World {
-  const world = started(3, consensus(3));
+  const world = divided(3);
+  for (const keys of [world.roles.members, world.roles.admins]) keys.add(member.key);
   world.runFor(20_000);
   return world;
 }
@@ -47,7 +48,7 @@ function attack(
   victims: readonly WorldNode[] = world.nodes,
 ): void {
   const genesis = genesisOf(world.node(0).disk);
-  const ring = new Ring(genesis, { crypto, identity, durable: new MemoryDisk() });
+  const ring = new Ring(genesis, { crypto, identity, durable: new MemoryDisk() }, allAdmins);
   ring.records.setTime(Number.MAX_SAFE_INTEGER);
   const signed = records.flatMap(({ content, ...order }) => ring.write(content, order).added);
   expect(signed).toHaveLength(records.length);
@@ -69,7 +70,7 @@ test("a hundred thousand rivals inside one token are joined without an exception
       id,
     }) as RingRecord;
   const narrow = Array.from({ length: 100_000 }, (_, at) => tokenOf(range.address + 2 * at, 32, "a"));
-  const { claims } = ownershipOf(genesis, () => [], [...narrow, tokenOf(range.address, 14, "z")]);
+  const { claims } = ownershipOf(genesis, [...narrow, tokenOf(range.address, 14, "z")]);
   expect(claims.every((claim: Claim, i) => i === 0 || claim.start >= (claims[i - 1] as Claim).end)).toBe(true);
   expect(claims.length).toBeGreaterThan(150_000);
 });
@@ -83,40 +84,32 @@ test("a token of the highest order is refused, or replaced a moment later", () =
   expect(world.node(0).ipam?.status().owners.length).toBeGreaterThan(1);
   attack(world, member, [{ content: whole, epoch: (unixMs + 86_400_000) / 1_000, version: unixMs + 86_400_000 }]);
   for (const node of world.nodes) world.step(node, { kind: "unix-time", unixMs: unixMs + 10_000 });
-  const replies: unknown[] = [];
-  world.request(world.node(0), { kind: "remove-peer", peer: invented(1), force: true }, (reply) => replies.push(reply));
+  world.step(world.node(0), { kind: "take-over", peers: [invented(1)] });
   world.runFor(5_000);
-  expect(replies).toEqual([{ ok: true, takenOver: 2 ** 20 }]);
+  expect(world.node(0).ipam?.status().owners).toMatchObject([{ key: world.keyOf(0), addresses: 2 ** 20 }]);
   world.allocate(world.node(0), "after");
   world.runFor(12_000);
   expect(world.held.size).toBe(1);
 });
 
-test("a member that gave addresses to thousands of invented hosts can still be removed", () => {
+test("a host can still be removed after addresses went to thousands of invented hosts", () => {
   const world = mesh();
-  const members = [member, identityOf(crypto, seededRandom(78).bytes(32))];
-  for (const [at, identity] of members.entries())
-    attack(
-      world,
-      identity,
-      Array.from({ length: 3_000 }, (_, i) => ({
-        content: token(range.address + 6_000 * at + 2 * i, 32, invented(3_000 * at + i)),
-        version: 9,
-      })),
-    );
-  const replies: unknown[] = [];
+  const tokens = Array.from({ length: 6_000 }, (_, i) => token(range.address + 2 * i, 32, invented(i)));
+  attack(
+    world,
+    member,
+    tokens.map((content) => ({ content, version: 99 })),
+  );
   world.crash(world.node(2));
   world.runFor(1_000);
-  const request = { kind: "remove-peer", peer: world.keyOf(2), force: false } as const;
-  world.request(world.node(0), request, (reply) => replies.push(reply));
-  world.runFor(20_000);
-  expect(replies).toMatchObject([{ ok: true }]);
+  takeOver(world, 0, 2);
+  expect(world.node(1).ipam?.status().explainPeer(world.keyOf(2)).addresses).toBe(0);
 });
 
-test("in a closed mesh a member takes nothing, through partitions, lost messages and the ejection of another host", () => {
+test("a member takes nothing, through partitions, lost messages and the ejection of another host", () => {
   for (let seed = 1; seed <= 25; seed++) {
-    const { world, roles } = closedWorld(5, 2, seed);
-    roles.members.add(member.key);
+    const world = started(5, small, { admins: 2, seed });
+    world.roles.members.add(member.key);
     const random = seededRandom(seed);
     const lie = () => {
       const prefixLength = 24 + randomBelow(random, 9);
@@ -151,9 +144,9 @@ test("in a closed mesh a member takes nothing, through partitions, lost messages
   }
 });
 
-test("in a closed mesh the records of a member that signs thousands stay few, and harm no other", () => {
-  const { world, roles } = closedWorld(3, 1);
-  roles.members.add(member.key);
+test("the records of a member that signs thousands stay few, and harm no other", () => {
+  const world = started(3, small);
+  world.roles.members.add(member.key);
   for (const index of [1, 2]) world.allocate(world.node(index), "before");
   world.runFor(10_000);
   const gifts = Array.from({ length: 5_000 }, (_, i) => ({
@@ -171,15 +164,15 @@ test("in a closed mesh the records of a member that signs thousands stay few, an
   expect(world.node(0).ipam?.status().records).toBeLessThan(300);
 });
 
-test("a host that joins a closed mesh takes no ring that a member invented", () => {
-  const { world, roles } = closedWorld(2, 1);
+test("a host that joins takes no ring that a member invented", () => {
+  const world = started(2, small);
   const joiner = world.node(1);
   world.crash(joiner);
   joiner.disk = new MemoryDisk();
   world.start(joiner);
-  const invented = proposeGenesis(crypto, seededRandom(1), small, [world.keyOf(0), member.key]);
-  const ring = new Ring(invented, { crypto, identity: member, durable: new MemoryDisk() });
-  roles.members.add(member.key);
+  const invented = newGenesis(crypto, small, member.key);
+  const ring = new Ring(invented, { crypto, identity: member, durable: new MemoryDisk() }, allAdmins);
+  world.roles.members.add(member.key);
   const records = encodeRecords(
     ring.write({ kind: "usage", floating: [], borrowed: [], blocks: [] }, { version: 1 }).added,
   );

@@ -8,23 +8,11 @@ import type { AddressOwners } from "./address-owners.ts";
 import type { MeshMode } from "./genesis.ts";
 import type { Range } from "./range.ts";
 
-/** How first boot creates the ring. A router that meets an existing ring adopts it regardless. */
-export type IpamInit =
-  /** `peers` undefined: the given targets + 1. Quorum is a majority of it. */
-  | { readonly kind: "consensus"; readonly peers: number | undefined }
-  /** Ids or names of hosts; the same list everywhere. */
-  | { readonly kind: "seed"; readonly peers: readonly string[] }
-  | { readonly kind: "observer" }
-  /** Makes the ring at once, alone: for the host that founds a closed mesh, at its first launch only. */
-  | { readonly kind: "found" };
-
 /**
- * Decides which authors' records count. In a closed mesh only admins decide, and the other members can give only their
+ * Decides which authors' records count. Only admins decide, and the other members can give only their
  * own addresses. `wasAdmin` and `wasMember` change from false to true only.
  */
 export interface Authority {
-  /** False in open meshes and in those with a password: there all peers may write everything. */
-  isClosed(): boolean;
   isAdmin(peer: PeerKey): boolean;
   wasAdmin(peer: PeerKey): boolean;
   wasMember(peer: PeerKey): boolean;
@@ -39,35 +27,27 @@ export interface HostTerms {
   readonly ephemeralSeconds: number | undefined;
 }
 
-export const openMesh: Authority = {
-  isClosed: () => false,
-  isAdmin: () => false,
-  wasAdmin: () => false,
-  wasMember: () => true,
-  termsOf: () => ({ networks: undefined, ephemeralSeconds: undefined }),
-};
-
 /** Defaults live in the router's `config.ts`. */
 export interface IpamOptions {
   readonly identity: Identity;
-  readonly name: string;
-  /** The range to propose at first boot; a ring that exists keeps its own. */
+  /** The range of a mesh that this host founds; a ring that exists keeps its own. */
   readonly range: Cidr;
   readonly rangeExplicit: boolean;
-  /** The mode to propose, as the user set it; absent: bridged. A ring of a mesh that routes is followed with `routed` only. */
+  /** The mode, as the user set it; absent: bridged. A ring of a mesh that routes is followed with `routed` only. */
   readonly mode?: MeshMode | undefined;
   /** For requests that name no subnet; absent: the whole range. */
   readonly defaultSubnet?: Cidr;
-  readonly init: IpamInit;
-  /** Targets given at launch + 1: the N of `consensus` without a number. */
-  readonly initialPeerCount: number;
+  /** Without a ring this host, an admin, makes one at its start. Other hosts wait for a ring, or for the input `found`. */
+  readonly founds: boolean;
+  /** It was launched with hosts to dial, so it checks its store even if its ring names no other host. */
+  readonly hasTargets: boolean;
 }
 
 export type IpamInput =
   | Wake
   /** A delivery on the channel `ring` (broadcast or exchange). */
   | { readonly kind: "ring"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** A delivery on the unicast channel `ipam` (space requests, donations, Paxos, votes). */
+  /** A delivery on the unicast channel `ipam` (space requests, donations, hand-overs). */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** Peers that are reachable or stale now, ourselves included. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
@@ -75,9 +55,9 @@ export type IpamInput =
   | { readonly kind: "members-changed" }
   /** This host, an admin, makes the first ring. Ignored if it has one. */
   | { readonly kind: "found"; readonly range: Cidr }
-  /** This host, an admin of a closed mesh, takes the addresses of these ejected hosts. Repeats do no harm. */
+  /** This host, an admin, takes the addresses of these ejected hosts. Repeats do no harm. */
   | { readonly kind: "take-over"; readonly peers: readonly PeerKey[] }
-  /** A twin of this identity lives: nothing is given, donated, voted for or written any more. */
+  /** A twin of this identity lives: nothing is given, donated or written any more. */
   | { readonly kind: "fenced" | "fence-lifted" }
   /** Milliseconds since 1970, by this host's clock. */
   | { readonly kind: "unix-time"; readonly unixMs: number }
@@ -117,7 +97,6 @@ export type IpamRequest =
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
   /** One address, or all of the owner's. */
   | { readonly kind: "release"; readonly owner: AddressOwner; readonly address: Ipv4 | undefined }
-  | { readonly kind: "remove-peer"; readonly peer: PeerKey; readonly force: boolean }
   /** Blocks until the ring exists. */
   | { readonly kind: "prime" }
   /** Hand all our space to the others; after it nothing is allocated. */
@@ -125,7 +104,6 @@ export type IpamRequest =
 
 export type IpamReply =
   | { readonly ok: true; readonly addresses: readonly Cidr[] }
-  | { readonly ok: true; readonly takenOver: number }
   | { readonly ok: true; readonly done: true }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
@@ -134,15 +112,13 @@ type Granted = Extract<IpamReply, { readonly ok: true }>;
 /** The reply to a request that succeeded; its shape follows from the request's kind. */
 export type ReplyOf<R extends { readonly kind: string }> = R extends { readonly kind: "allocate" | "claim" | "lookup" }
   ? Extract<Granted, { readonly addresses: unknown }>
-  : R extends { readonly kind: "remove-peer" }
-    ? Extract<Granted, { readonly takenOver: unknown }>
-    : Granted;
+  : Granted;
 
 export type IpamOutput =
   | { readonly kind: "reply"; readonly request: number; readonly reply: IpamReply }
   | { readonly kind: "publish"; readonly payload: Uint8Array }
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** The values that first boot fixed for the mesh. Output once per launch, as soon as a ring exists. */
+  /** The values that the founder fixed for the mesh. Output once per launch, as soon as a ring exists. */
   | {
       readonly kind: "mesh";
       readonly meshId: Uint8Array;
@@ -171,17 +147,12 @@ export interface ForeignPeer {
   readonly key: PeerKey;
   readonly meshId: Uint8Array;
   readonly range: Cidr;
-  /** The members of its first boot. */
-  readonly members: readonly (
-    | { readonly kind: "key"; readonly key: PeerKey }
-    | { readonly kind: "name"; readonly name: string }
-  )[];
 }
 
 export type IpamState =
-  /** An observer, or no container has needed an address yet. */
+  /** There is no ring, no request waits for one, and this host has no targets. */
   | "idle"
-  | "awaiting-consensus"
+  | "awaiting-ring"
   /** Asking others for our own record before the first allocation of this launch. */
   | "confirming"
   | "ready"
@@ -193,11 +164,17 @@ export type IpamState =
 
 /** A stretch of the range. */
 export interface RingPart extends Range {
-  /** One of the claimants if the part is disputed; undefined if it has no owner yet. */
-  readonly owner: PeerKey | undefined;
+  /** One of the claimants if the part is disputed. */
+  readonly owner: PeerKey;
   readonly isDisputed: boolean;
   /** Addresses that its owner has not given out, according to the ring's records. */
   readonly free: number;
+}
+
+/** An address that containers of several present hosts have, according to their records. */
+export interface DuplicateAddress {
+  readonly address: Ipv4;
+  readonly hosts: readonly PeerKey[];
 }
 
 /** A snapshot for the API and `weave status ipam`. */
@@ -210,8 +187,6 @@ export interface IpamStatus {
   readonly defaultSubnet: Cidr | undefined;
   readonly meshId: Uint8Array | undefined;
   readonly ipv6Prefix: Uint8Array | undefined;
-  /** First boot: how many peers must agree, and how many are known. */
-  readonly consensus: { readonly quorum: number; readonly known: number } | undefined;
   readonly owners: readonly {
     readonly key: PeerKey;
     readonly id: HostId;
@@ -226,7 +201,7 @@ export interface IpamStatus {
   readonly owned: readonly { readonly start: Ipv4; readonly end: Ipv4 }[];
   /** Undefined without a ring; the same object until an address has another owner. */
   readonly addressOwners: AddressOwners | undefined;
-  /** The host that may give out the address; undefined without a ring or an owner. */
+  /** The host that may give out the address; undefined without a ring, and in a dispute. */
   readonly ownerOf: (address: Ipv4) => PeerKey | undefined;
   /** The whole range in order; empty without a ring. */
   readonly parts: () => readonly RingPart[];
@@ -248,21 +223,22 @@ export interface IpamStatus {
   readonly refused: number;
   /** Inclusive ranges that several owners claim, so that none allocates there. */
   readonly disputed: readonly { readonly first: Ipv4; readonly last: Ipv4; readonly claimants: readonly PeerKey[] }[];
+  /** Ascending. O(hosts and their blocks of addresses). */
+  readonly duplicates: () => readonly DuplicateAddress[];
   readonly tokens: number;
   readonly records: number;
   /** Records merged since launch. */
   readonly merges: number;
-  readonly voters: readonly PeerKey[];
   /** The number of the newest decision. */
   readonly epoch: number;
 }
 
 /** How addresses came to `peer`. */
 export type Origin =
-  | { readonly kind: "first-boot"; readonly peer: PeerKey }
-  /** `from` gave them: a donation, a hand-over, or the end of a dispute. */
+  | { readonly kind: "founder"; readonly peer: PeerKey }
+  /** The admin `from` gave them: a donation, a hand-over, or the end of a dispute. */
   | { readonly kind: "gift"; readonly from: PeerKey; readonly peer: PeerKey }
-  /** The same in a closed mesh, until an admin confirms it: `from` can take them back. */
+  /** The same by a member, until an admin confirms it: `from` can take them back. */
   | { readonly kind: "unconfirmed"; readonly from: PeerKey; readonly peer: PeerKey }
   /** The admin `from` confirmed a gift of another host. */
   | { readonly kind: "confirmed"; readonly from: PeerKey; readonly peer: PeerKey }
@@ -303,7 +279,6 @@ export interface PeerExplanation {
   /** How many of them are given out, according to its records. */
   readonly used: number;
   readonly disputed: readonly { readonly range: Range; readonly claims: readonly ClaimExplanation[] }[];
-  readonly votes: boolean;
   /** The number of its valid records. */
   readonly records: number;
   /** Counts of the latest invalid records that it sent. */

@@ -9,16 +9,13 @@ import { type Cidr, cidrSize, type Ipv4, parseCidr } from "../base/address.ts";
 import { randomBelow } from "../base/random.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
+import { divide } from "./testing/started-world.ts";
 import { World, type WorldNode } from "./testing/world.ts";
 
 const range = parseCidr("10.9.0.0/26") as Cidr;
 
 function worldOf(seed: number, count: number): World {
-  return new World(seed, standInCrypto, count, () => ({
-    init: { kind: "consensus", peers: undefined },
-    initialPeerCount: count,
-    range,
-  }));
+  return new World(seed, standInCrypto, count, () => ({ range }));
 }
 
 /** Checks the invariants of a world that has been whole and quiet for a while. */
@@ -37,11 +34,11 @@ function violationsIn(world: World): string[] {
 }
 
 describe("a crash at a persist boundary", { timeout: 120_000 }, () => {
-  /** First boot, allocations, donations, releases, a claim and a restart: everything that persists. */
+  /** Founding, allocations, donations, releases, a claim and a restart: everything that persists. */
   function story(world: World): void {
     world.onFailure = (node) => world.at(1_000, () => world.start(node));
     for (const node of world.nodes) world.start(node);
-    world.runFor(8_000);
+    divide(world);
     for (let i = 0; i < 30; i++) {
       world.allocate(world.node(0), `a${i}`);
       if (i % 10 === 0) world.allocate(world.node(1), `b${i}`);
@@ -91,8 +88,7 @@ describe("a crash while space is donated", { timeout: 120_000 }, () => {
   function booted(): World {
     const world = worldOf(5, 2);
     for (const node of world.nodes) world.start(node);
-    world.runFor(8_000);
-    return world;
+    return divide(world);
   }
 
   it("gives nothing twice, even when no host remembers what was forgotten", () => {

@@ -3,11 +3,11 @@
  * and gets more from other hosts.
  *
  * `step` takes one input: a request, a message of another host, a change of reachable peers, or the time. Then
- * `#settle` lets each part continue: first boot, the store check, membership votes, waiting requests. Outputs leave in
+ * `#settle` lets each part continue: the store check, an admin's work, waiting requests. Outputs leave in
  * one order: writes to disk first, then answers and messages (outbox.ts). Nothing is signed or given before the store
  * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
  */
-import { type Cidr, formatCidr, subnetOf } from "../base/address.ts";
+import { type Cidr, formatCidr } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { DurableState, Machine } from "../base/machine.ts";
 import type { Random } from "../base/random.ts";
@@ -17,9 +17,8 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import type { AddressUsers } from "./address-users.ts";
 import { Allocator, type Moment } from "./allocator.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
-import { FirstBoot } from "./first-boot.ts";
 import { ForeignMeshes } from "./foreign-meshes.ts";
-import type { Genesis } from "./genesis.ts";
+import { type Genesis, newGenesis } from "./genesis.ts";
 import { GracefulLeave } from "./graceful-leave.ts";
 import type {
   Authority,
@@ -31,11 +30,9 @@ import type {
   IpamStatus,
   Ownership,
 } from "./ipam-types.ts";
-import { MembershipVote } from "./membership-vote.ts";
 import { Messages } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
 import { holdersOf, type Ownership as RingOwnership } from "./ownership.ts";
-import { Acceptors, Paxos } from "./paxos.ts";
 import { Reconciler } from "./reconcile.ts";
 import { Replica } from "./replica.ts";
 import { RingAdmin } from "./ring-admin.ts";
@@ -48,8 +45,7 @@ export interface IpamDeps {
   readonly random: Random;
   readonly crypto: Crypto;
   readonly durable: DurableState;
-  /** Absent: the mesh is not closed. */
-  readonly authority?: Authority;
+  readonly authority: Authority;
   /** Called for each part of the ring, so it must be cheap. */
   readonly idOf: (peer: PeerKey) => HostId;
   /** A host as errors name it. */
@@ -72,9 +68,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #outbox: Outbox;
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
-  readonly #paxos: Paxos;
-  readonly #firstBoot: FirstBoot;
-  readonly #membershipVote: MembershipVote;
   readonly #ringAdmin: RingAdmin;
   readonly #storeCheck: StoreCheck;
   readonly #spaceRequests: SpaceRequests;
@@ -97,38 +90,26 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#idOf = deps.idOf;
     this.#durable = durable;
     this.#roundTripMs = deps.roundTripMs;
-    const { identity, range, rangeExplicit } = options;
+    const { identity, range } = options;
     this.#self = identity.key;
     this.#present = new Set([identity.key]);
     this.#outbox = new Outbox();
     this.#storeCheck = new StoreCheck(random);
     this.#replica = new Replica(deps, identity, this.#outbox);
     this.#assigned = new AssignedAddresses(this.#outbox);
-    this.#paxos = new Paxos(new Acceptors(this.#outbox, durable), this.#outbox, {
-      self: identity.key,
-      meshId: () => this.#replica.meshId,
-      expected: () => this.#firstBoot.expected(),
-      range: rangeExplicit ? subnetOf(range) : undefined,
-    });
-    this.#firstBoot = new FirstBoot(this.#replica, random, options, this.#paxos);
-    const takeOver = (now: Millis, removed: PeerKey, number: number) => this.#reconciler.takeOver(now, removed, number);
-    this.#membershipVote = new MembershipVote(this.#replica, this.#paxos, this.#outbox, random, takeOver);
-    this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, takeOver);
+    this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, (...args) => this.#reconciler.takeOver(...args));
     this.#spaceRequests = new SpaceRequests(this.#outbox);
     this.#allocator = new Allocator(this.#replica, this.#assigned, this.#spaceRequests, this.#outbox, {
       range,
       defaultSubnet: options.defaultSubnet,
       nameOf: deps.labelOf,
     });
-    this.#reconciler = new Reconciler(this.#replica, this.#assigned, options);
+    this.#reconciler = new Reconciler(this.#replica, this.#assigned);
     this.#gracefulLeave = new GracefulLeave(this.#replica, this.#assigned, this.#outbox);
     this.#messages = new Messages({
       replica: this.#replica,
       assigned: this.#assigned,
       outbox: this.#outbox,
-      paxos: this.#paxos,
-      firstBoot: this.#firstBoot,
-      membershipVote: this.#membershipVote,
       storeCheck: this.#storeCheck,
       spaceRequests: this.#spaceRequests,
       gracefulLeave: this.#gracefulLeave,
@@ -146,7 +127,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       case "wake":
         break;
       case "peers":
-        this.#setPresent(now, input.present);
+        this.#setPresent(input.present);
         break;
       case "ring":
         this.#messages.ringDelta(now, input.source, input.payload);
@@ -169,7 +150,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         break;
       case "fenced":
         this.#storeCheck.fence();
-        this.#paxos.stop();
         break;
       case "fence-lifted":
         this.#storeCheck.liftFence();
@@ -177,11 +157,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         if (this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
         break;
       case "request":
-        this.#request(now, input.request, input.body);
+        this.#request(input.request, input.body);
         break;
       case "cancel":
         this.#allocator.cancel(now, input.request);
-        this.#membershipVote.cancel(input.request);
         this.#gracefulLeave.cancel(input.request);
         break;
     }
@@ -191,11 +170,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   wakeAt(): Millis {
     if (!this.#started) return 0;
-    const { ring } = this.#replica;
     return Math.min(
-      this.#paxos.wakeAt(),
-      this.#mayBoot ? this.#firstBoot.wakeAt() : never,
-      ring ? this.#membershipVote.wakeAt() : never,
       this.#mayGive ? this.#ringAdmin.wakeAt() : never,
       this.#storeCheck.wakeAt(),
       this.#spaceRequests.wakeAt(),
@@ -211,14 +186,12 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       self: this.#self,
       replica: this.#replica,
       assigned: this.#assigned,
-      boot: this.#replica.ring ? undefined : this.#firstBoot.boot(),
       present: this.#present,
       idOf: this.#idOf,
       defaultSubnet: this.#options.defaultSubnet,
       foreignMeshes: this.#foreignMeshes,
       pending: [
         ...[...this.#allocator.pending].map(([request, { kind }]) => ({ request, kind })),
-        ...this.#membershipVote.pending().map((request) => ({ request, kind: "remove-peer" as const })),
         ...this.#gracefulLeave.pending().map((request) => ({ request, kind: "leave" as const })),
       ],
     });
@@ -230,7 +203,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   /** Whether a request waits that needs a ring. */
   needsRing(): boolean {
-    return this.#isNeeded();
+    return [...this.#allocator.pending.values()].some(({ kind }) => ["allocate", "claim", "prime"].includes(kind));
   }
 
   /** Peers that own or dispute addresses. */
@@ -256,10 +229,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   #state(): IpamState {
     if (this.#gracefulLeave.left) return "left";
-    if (!this.#replica.ring) {
-      const waits = this.#allocator.pending.size > 0 || this.#paxos.running !== undefined;
-      return waits || this.#options.initialPeerCount > 1 ? "awaiting-consensus" : "idle";
-    }
+    if (!this.#replica.ring) return this.needsRing() || this.#options.hasTargets ? "awaiting-ring" : "idle";
     const { state } = this.#storeCheck;
     return state === "confirmed" ? "ready" : state;
   }
@@ -267,27 +237,19 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #start(now: Millis): void {
     this.#started = true;
     this.#assigned.open(this.#durable, now);
-    const { range, rangeExplicit } = this.#options;
-    const ring = this.#replica.ring;
-    const seeded = ring ? undefined : this.#firstBoot.immediate();
-    if (seeded) this.#becomePrimed(seeded);
-    const otherSeeds = (seeded?.members.length ?? 0) > 1;
-    const mayBeKnown = this.#options.init.kind === "seed" && this.#options.initialPeerCount > 1;
-    // Without a store we may be a new machine with the name of an old one: other hosts know which addresses that one
-    // gave away.
-    if (otherSeeds || mayBeKnown) this.#storeCheck.begin(now);
+    const { range, rangeExplicit, founds, hasTargets } = this.#options;
+    const { ring } = this.#replica;
+    if (founds) this.#found(range);
     if (!ring) return;
     if (rangeExplicit && formatCidr(range) !== formatCidr(ring.genesis.cidr)) {
       const facts = { configured: formatCidr(range), ring: formatCidr(ring.genesis.cidr) };
       this.#outbox.event("warn", "range-ignored", facts);
     }
-    if (this.#options.initialPeerCount > 1 || this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
+    if (hasTargets || this.#reconciler.knowsOthers()) this.#storeCheck.begin(now);
   }
 
-  #setPresent(now: Millis, present: ReadonlySet<PeerKey>): void {
+  #setPresent(present: ReadonlySet<PeerKey>): void {
     this.#present = present.has(this.#self) ? present : new Set([...present, this.#self]);
-    this.#firstBoot.setPresent(now, this.#present);
-    this.#membershipVote.setPresent(this.#present);
     this.#ringAdmin.setPresent(this.#present);
     this.#foreignMeshes.keepPresent(this.#present);
     this.#messages.setPresent(this.#present);
@@ -303,46 +265,28 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   }
 
   #found(range: Cidr): void {
-    if (!this.#mayBoot || !this.#replica.authority.isAdmin(this.#self)) return;
-    this.#becomePrimed(this.#firstBoot.alone(range));
-    this.#outbox.announceRing();
+    const { ring, crypto, authority } = this.#replica;
+    if (ring || this.#storeCheck.isFenced || !authority.isAdmin(this.#self)) return;
+    this.#becomePrimed(newGenesis(crypto, range, this.#self, this.#options.mode));
   }
 
   #becomePrimed(genesis: Genesis): void {
     this.#replica.adopt(genesis);
-    if (this.#paxos.running?.instance === 0) this.#paxos.stop();
-    this.#outbox.event("info", "ring-known", { range: formatCidr(genesis.cidr), members: genesis.members.length });
+    this.#outbox.event("info", "ring-known", { range: formatCidr(genesis.cidr) });
   }
 
-  #request(now: Millis, request: number, body: IpamRequest): void {
-    switch (body.kind) {
-      case "remove-peer":
-        this.#membershipVote.remove(now, request, body.peer, body.force);
-        return;
-      case "leave":
-        this.#gracefulLeave.request(request);
-        return;
-      case "allocate":
-      case "claim":
-      case "borrow":
-      case "lookup":
-      case "release":
-      case "prime":
-        this.#allocator.add(request, body);
-    }
+  #request(request: number, body: IpamRequest): void {
+    if (body.kind === "leave") this.#gracefulLeave.request(request);
+    else this.#allocator.add(request, body);
   }
 
   #settle(now: Millis): void {
-    this.#elect(now);
-    if (this.#mayBoot) {
-      this.#firstBoot.advance(now, this.#isNeeded());
-      this.#elect(now);
-    }
     if (this.#replica.ring) this.#settlePrimed(now);
     this.#gracefulLeave.advance(now, this.#storeCheck.mayGive, this.#foreignMeshes.without(this.#present));
     this.#allocator.serve(this.#moment(now));
     this.#spaceRequests.forgetIdle(now);
-    if (this.#replica.ring && this.#mayGive) this.#reconciler.writeUsage();
+    // Also after we left: the record then shows that our containers have no addresses.
+    if (this.#storeCheck.mayGive) this.#reconciler.writeUsage();
   }
 
   #settlePrimed(now: Millis): void {
@@ -354,33 +298,10 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       this.#outbox.event(state === "unconfirmed" ? "warn" : "info", `store-${state}`);
       if (this.#storeCheck.mayGive) this.#allocator.caughtUp(this.#moment(now));
     }
-    const mayGive = this.#mayGive;
-    if (mayGive) {
-      this.#ringAdmin.advance(now);
-      this.#reconciler.claimSeed();
-      this.#reconciler.yieldDisputed();
-    }
-    this.#membershipVote.advance(now, mayGive);
-    this.#elect(now);
-    if (mayGive) this.#reclaim(now);
-  }
-
-  /** There is no ring yet, and we may propose one. */
-  get #mayBoot(): boolean {
-    return !this.#replica.ring && !this.#storeCheck.isFenced;
-  }
-
-  #elect(now: Millis): void {
-    const outcome = this.#paxos.advance(now);
-    if (!outcome) return;
-    if (outcome.proposal.instance > 0) {
-      if (this.#replica.ring) this.#membershipVote.ended(now, outcome);
-      return;
-    }
-    const genesis = outcome.kind === "chosen" ? this.#firstBoot.decode(outcome.value) : undefined;
-    if (this.#replica.ring) return;
-    if (genesis && this.#adopt(genesis)) this.#outbox.announceRing();
-    else this.#firstBoot.failed(now, outcome.proposal);
+    if (!this.#mayGive) return;
+    this.#ringAdmin.advance(now);
+    this.#reconciler.yieldDisputed();
+    this.#reclaim(now);
   }
 
   #announce(): void {
@@ -415,10 +336,6 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
 
   get #mayGive(): boolean {
     return this.#storeCheck.mayGive && !this.#gracefulLeave.left;
-  }
-
-  #isNeeded(): boolean {
-    return [...this.#allocator.pending.values()].some(({ kind }) => ["allocate", "claim", "prime"].includes(kind));
   }
 
   #moment(now: Millis): Moment {

@@ -1,9 +1,9 @@
 /**
- * Messages of other hosts, and our answers: records of the ring, ballots, requests for space, questions about records,
+ * Messages of other hosts, and our answers: records of the ring, requests for space, questions about records,
  * hand-overs. Each message goes to the part that it concerns.
  *
- * We give addresses and vote only while our store is confirmed (store-check.ts); before, the answer is that we are busy or
- * unconfirmed. Messages of another mesh are ignored. Cost: O(records) a question, else O(message).
+ * We give addresses only while our store is confirmed (store-check.ts); before, the answer is that we are busy.
+ * Messages of another mesh are ignored. Cost: O(records) a question, else O(message).
  */
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -12,13 +12,10 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText, mayOwn } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import { donatedBlock, ephemeralGiftMax } from "./donation.ts";
-import type { FirstBoot } from "./first-boot.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
-import type { MembershipVote } from "./membership-vote.ts";
 import type { Outbox } from "./outbox.ts";
-import type { Paxos } from "./paxos.ts";
 import { alignedBlocks, rangeOf } from "./range.ts";
 import type { Replica } from "./replica.ts";
 import type { SpaceRequests } from "./space-request.ts";
@@ -34,9 +31,6 @@ export interface MessagesParts {
   readonly replica: Replica;
   readonly assigned: AssignedAddresses;
   readonly outbox: Outbox;
-  readonly paxos: Paxos;
-  readonly firstBoot: FirstBoot;
-  readonly membershipVote: MembershipVote;
   readonly storeCheck: StoreCheck;
   readonly spaceRequests: SpaceRequests;
   readonly gracefulLeave: GracefulLeave;
@@ -128,18 +122,8 @@ export class Messages {
   }
 
   #message(now: Millis, from: PeerKey, message: Message): void {
-    const { replica, paxos, firstBoot, spaceRequests, gracefulLeave } = this.#parts;
+    const { replica, spaceRequests, gracefulLeave } = this.#parts;
     switch (message.kind) {
-      case "prepare":
-      case "accept":
-        this.#ballot(now, from, message);
-        return;
-      case "promise":
-      case "accepted":
-      case "refused":
-        firstBoot.heard(now, from, message);
-        paxos.received(from, message);
-        return;
       case "space-request":
         this.#spaceRequest(now, from, message);
         return;
@@ -165,24 +149,6 @@ export class Messages {
         return;
       case "unknown":
         return;
-    }
-  }
-
-  #ballot(now: Millis, from: PeerKey, message: Of<"prepare" | "accept">): void {
-    const { replica, paxos, firstBoot, membershipVote, storeCheck } = this.#parts;
-    const { ring } = replica;
-    if (message.instance > 0) {
-      if (ring) membershipVote.received(from, message, storeCheck.mayGive);
-    } else if (ring) {
-      paxos.refuse(from, message, "outdated");
-      const { bytes: genesis } = ring.genesis;
-      this.#tell(from, { ...emptyAnswer, number: 0, genesis });
-    } else if (firstBoot.isObserver) paxos.refuse(from, message, "observer");
-    // A clone of this host would vote as well, for another mesh perhaps.
-    else if (storeCheck.isFenced) paxos.refuse(from, message, "unconfirmed");
-    else {
-      firstBoot.heard(now, from, message);
-      paxos.answer(from, message);
     }
   }
 

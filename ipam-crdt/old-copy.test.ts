@@ -1,8 +1,8 @@
 /** A host whose disk was restored to an earlier copy does not give out the same addresses again. */
 import { describe, expect, it } from "vitest";
 import { parseCidr } from "../base/address.ts";
-import type { IpamReply, IpamStatus } from "./ipam-types.ts";
-import { addressIn, allocated, consensus, small, started } from "./testing/started-world.ts";
+import type { IpamStatus } from "./ipam-types.ts";
+import { addressIn, allocated, divided, small, takeOver } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
 
 function statusOf(world: World, index: number): IpamStatus {
@@ -26,7 +26,7 @@ function restore(world: World, index: number, meanwhile: () => void): void {
 
 describe("an old copy of the store", () => {
   it("gives nothing twice while one neighbour lives", () => {
-    const world = started(2, consensus(2, small));
+    const world = divided(2, small);
     world.runFor(20_000);
     for (let i = 0; i < 5; i++) world.allocate(world.node(0), `old${i}`);
     world.runFor(5_000);
@@ -46,7 +46,7 @@ describe("an old copy of the store", () => {
   });
 
   it("gives neither its own addresses nor its twin's again after its fence has lifted", () => {
-    const world = started(2, consensus(2, small));
+    const world = divided(2, small);
     world.runFor(20_000);
     const node = world.node(0);
     // The twin's record is the newer one, and calls the original's addresses free.
@@ -69,7 +69,7 @@ describe("an old copy of the store", () => {
   });
 
   it("lets an address rest that was freed in the forgotten time", () => {
-    const world = started(2, consensus(2, small));
+    const world = divided(2, small);
     world.runFor(20_000);
     addressIn(allocated(world, 0, "first"));
     const copy = new Map(world.node(0).disk.values);
@@ -89,7 +89,7 @@ describe("an old copy of the store", () => {
   });
 
   it("gives nothing twice that no other host knew before the crash, though it began a new block", () => {
-    const world = started(2, consensus(2));
+    const world = divided(2);
     world.runFor(20_000);
     const copy = new Map(world.node(0).disk.values);
     for (let i = 0; i < 62; i++) world.allocate(world.node(0), `told${i}`);
@@ -109,17 +109,13 @@ describe("an old copy of the store", () => {
   });
 
   it("disputes nothing that a decision gave its host and that it gave away in the forgotten time", () => {
-    const world = started(3, consensus(3, small));
+    const world = divided(3, small);
     world.runFor(20_000);
     world.crash(world.node(2));
     world.runFor(60_000);
-    const replies: IpamReply[] = [];
-    world.request(world.node(0), { kind: "remove-peer", peer: world.keyOf(2), force: false }, (reply) => {
-      replies.push(reply);
-    });
-    world.runFor(20_000);
-    expect(replies).toMatchObject([{ ok: true }]);
-    const [heir = 0, other = 1] = [0, 1].toSorted((a, b) => owned(world, 0, b) - owned(world, 0, a));
+    takeOver(world, 0, 2);
+    expect(owned(world, 1, 2)).toBe(0);
+    const [heir, other] = [0, 1];
     const before = owned(world, other, heir);
     restore(world, heir, () => {
       for (let i = 0; i < 150; i++) world.allocate(world.node(other), `new${i}`);
@@ -132,7 +128,7 @@ describe("an old copy of the store", () => {
   });
 
   it("continues unconfirmed after 10 s without an answer", () => {
-    const world = started(2, consensus(2, small));
+    const world = divided(2, small);
     world.runFor(20_000);
     world.crash(world.node(1));
     world.crash(world.node(0));

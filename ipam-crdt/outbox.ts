@@ -22,7 +22,6 @@ export class Outbox {
   #writes = new Map<string, Uint8Array | undefined>();
   #records = new Map<string, RingRecord>();
   #rest: IpamOutput[] = [];
-  #announces = false;
   /** As of the last step. */
   #addressOwners: AddressOwners | undefined;
 
@@ -33,11 +32,6 @@ export class Outbox {
   /** Sends records of ours to all hosts, the newest of each key. */
   publish(records: readonly RingRecord[]): void {
     for (const record of records) this.#records.set(record.key, record);
-  }
-
-  /** Announces the ring to all hosts, even without a record. */
-  announceRing(): void {
-    this.#announces = true;
   }
 
   message(to: PeerKey, meshId: Uint8Array | undefined, message: KnownMessage): void {
@@ -60,10 +54,10 @@ export class Outbox {
   flush(ring: Ring | undefined): readonly IpamOutput[] {
     const writes: DurableWrite[] = [...this.#writes].map(([key, value]) => ({ key, value }));
     const outputs: IpamOutput[] = writes.length > 0 ? [{ kind: "persist", writes }] : [];
-    if (ring && (this.#records.size > 0 || this.#announces)) {
+    if (ring && this.#records.size > 0) {
       const { meshId, bytes: genesis } = ring.genesis;
       const records = [...this.#records.values()];
-      for (let at = 0; at < Math.max(1, records.length); at += recordsPerDelta) {
+      for (let at = 0; at < records.length; at += recordsPerDelta) {
         const payload = encodeRecords(records.slice(at, at + recordsPerDelta));
         outputs.push({ kind: "publish", payload: encodeRingDelta({ meshId, genesis, records: payload }) });
       }
@@ -74,7 +68,6 @@ export class Outbox {
     this.#writes = new Map();
     this.#records = new Map();
     this.#rest = [];
-    this.#announces = false;
     return outputs;
   }
 }

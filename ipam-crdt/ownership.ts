@@ -1,14 +1,14 @@
 /**
  * The owner of each address: a pure function of the ring's records, so hosts with the same records agree.
  *
- * An address belongs to the member that got it at first boot, until a newer token names another owner. A token is newer
+ * An address belongs to the founder, until a token names another owner. A token is newer
  * by its epoch, the number of the decision that last moved the address, then by its version. Only the owner gives
  * addresses away, with the next higher step of the version. Two tokens of one age come from a host that gave the same
  * addresses twice, because its disk was put back to an older copy. Then both owners claim them, and neither gives out
  * more.
  *
  * A gift changes only those addresses whose owner, by all older records, is its author. So it proves itself, and a
- * member of a closed mesh cannot take the addresses of another. Until an admin confirms the gift by a token
+ * member cannot take the addresses of another. Until an admin confirms the gift by a token
  * (ring-admin.ts), which is newer than the gift and older than the next one, the giver can contradict or replace it.
  *
  * A token removes the records that led to it, so by the older ones that remain a former owner still has the addresses.
@@ -24,14 +24,14 @@ export interface Claim extends Range {
   readonly owners: readonly PeerKey[];
   readonly epoch: number;
   readonly version: number;
-  /** The peer that signed the token; undefined: first boot gave them. */
+  /** The peer that signed the token; undefined: the founder has had them from the start. */
   readonly author: PeerKey | undefined;
-  /** Undefined: a token or first boot gave them. */
+  /** Undefined: a token or the genesis gave them. */
   readonly gift: RingRecord | undefined;
 }
 
 export interface Ownership {
-  /** Sorted and apart. */
+  /** Sorted and apart. They cover the range. */
   readonly claims: readonly Claim[];
   readonly disputes: readonly Claim[];
   /** Undisputed ranges by owner, sorted and joined. */
@@ -40,17 +40,8 @@ export interface Ownership {
   readonly provenGifts: readonly RingRecord[];
 }
 
-/** `membersOf` gives the keys of a member: none or several of one that is known by name. */
-export function ownershipOf(
-  genesis: Genesis,
-  membersOf: (index: number) => readonly PeerKey[],
-  tokens: readonly RingRecord[],
-): Ownership {
-  const claims: Claim[] = genesis.shares.flatMap((share, i) => {
-    const owners = membersOf(i);
-    const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
-    return share && owners.length > 0 ? [{ ...share, owners, ...unmoved }] : [];
-  });
+export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRecord[]): Ownership {
+  const claims: Claim[] = [{ ...range, owners: [founder], epoch: 0, version: 0, author: undefined, gift: undefined }];
   // Among records of equal age, tokens come first and the longest prefix last. So a token meets at most one claim of
   // its age.
   const prefixLength = ({ value }: RingRecord) => (isTransfer(value) ? value.prefix.prefixLength : 0);

@@ -101,21 +101,6 @@ export function largestAlignedBlock(range: Range): Range | undefined {
   return undefined;
 }
 
-/**
- * The shares of `count` owners in order: halves of halves, so that each share is an aligned block. With more owners
- * than addresses the last ones get none (undefined).
- */
-export function sharesOf(range: Range, count: number): (Range | undefined)[] {
-  if (count <= 1) return count === 1 ? [range] : [];
-  if (range.end - range.start < 2) return [range, ...Array.from({ length: count - 1 }, () => undefined)];
-  const middle = range.start + (range.end - range.start) / 2;
-  const left = Math.ceil(count / 2);
-  return [
-    ...sharesOf({ start: range.start, end: middle }, left),
-    ...sharesOf({ start: middle, end: range.end }, count - left),
-  ];
-}
-
 /** The range as the fewest aligned blocks, ascending, for use in routes. At most 62. */
 export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
   const blocks: Cidr[] = [];

@@ -1,14 +1,13 @@
 /**
  * Keeps the ring's records in step with this host: after other hosts' records changed, after addresses were given or freed,
- * after a decision made us the heir of a removed peer, and when our store turns out to be an old copy.
+ * when we take the addresses of a removed peer, and when our store turns out to be an old copy.
  */
 import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import type { IpamOptions } from "./ipam-types.ts";
 import type { Ownership } from "./ownership.ts";
-import { alignedBlocks, contains, isWithinAny, joined, overlaps, type Range, rangeOf, without } from "./range.ts";
+import { alignedBlocks, contains, isWithinAny, joined, overlapping, type Range, rangeOf, without } from "./range.ts";
 import { blockSize, type Usage, usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
@@ -18,13 +17,11 @@ const yieldedMax = 64;
 export class Reconciler {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
-  readonly #options: IpamOptions;
   #foreign: { readonly ownership: Ownership; readonly addresses: readonly Ipv4[] } | undefined;
 
-  constructor(replica: Replica, assigned: AssignedAddresses, options: IpamOptions) {
+  constructor(replica: Replica, assigned: AssignedAddresses) {
     this.#replica = replica;
     this.#assigned = assigned;
-    this.#options = options;
   }
 
   /** Whether the ring names any other host. */
@@ -32,42 +29,33 @@ export class Reconciler {
     const self = this.#replica.identity.key;
     const { ring } = this.#replica;
     if (!ring) return false;
-    if (ring.genesis.members.some((member) => member.kind === "name" || member.key !== self)) return true;
+    if (ring.genesis.founder !== self) return true;
     return [...ring.records.records()].some(
       ({ author, value }) => author !== self || (value.kind === "token" && value.owner !== self),
     );
   }
 
-  /** A seeded share belongs to the member of our name. The claim announces our key, before we write anything else. */
-  claimSeed(): void {
-    const { ring, identity } = this.#replica;
-    for (const member of ring?.genesis.members ?? []) {
-      if (member.kind !== "name" || (member.name !== this.#options.name && member.name !== identity.id)) continue;
-      if (ring?.records.at(`seed/${member.name}`).length !== 0) continue;
-      this.#replica.write({ kind: "seed-claim", name: member.name }, { epoch: 0, version: 1 });
-      return;
-    }
-  }
-
   /**
-   * Takes the addresses of a peer that was removed by the decision of this number. They rest like released ones: a
+   * Takes the addresses of removed peers by the decision of this number. They rest like released ones: a
    * container may run on, under a router that lost its state, and claims its address first.
    */
-  takeOver(now: Millis, removed: PeerKey, number: number): void {
+  takeOver(now: Millis, removed: ReadonlySet<PeerKey>, number: number): void {
     const self = this.#replica.identity.key;
-    const claims = this.#replica.ownership?.claims.filter(({ owners }) => owners.includes(removed)) ?? [];
-    const taken = claims.filter(({ owners }) => owners.length === 1);
-    for (const address of this.#replica.ring?.usageOf(removed)?.blocks.flatMap(usedIn) ?? [])
+    const claims =
+      this.#replica.ownership?.claims.filter(({ owners }) => owners.some((owner) => removed.has(owner))) ?? [];
+    const taken = claims.filter(({ owners }) => owners.every((owner) => removed.has(owner)));
+    const usedBlocks = [...removed].flatMap((peer) => this.#replica.ring?.usageOf(peer)?.blocks ?? []);
+    for (const address of usedBlocks.flatMap(usedIn))
       if (isWithinAny(taken, address)) this.#assigned.restUnused(address, now);
     // Merge with our own ranges into larger blocks, so that the number of tokens does not grow.
     const blocks = joined([...this.#replica.owned(), ...taken])
       .flatMap(alignedBlocks)
       .map(rangeOf)
-      .filter((block) => taken.some((range) => overlaps(range, block)));
+      .filter((block) => overlapping(taken, block).length > 0);
     this.#replica.assign(blocks, self, number);
     const before = this.#replica.ownership?.claims;
     for (const claim of claims) {
-      const other = claim.owners.find((owner) => owner !== removed);
+      const other = claim.owners.find((owner) => !removed.has(owner));
       if (other !== undefined) this.#replica.assign([claim], other, number, before);
     }
   }

@@ -1,11 +1,10 @@
 /**
  * The signed records that the ring is made of. All hosts keep the same ones (gossip/record-set.ts).
  *
- *   token        these addresses belong to this peer. If tokens overlap, the newest wins
- *   gift         the same, in a closed mesh, where only admins write tokens: counts where its author was the owner
+ *   token        these addresses belong to this peer, says an admin. If tokens overlap, the newest wins
+ *   gift         the same, by a member: counts where its author was the owner
  *   usage        the addresses that the author gave to its containers, and the floating ones that it reserves and borrows
- *   seed claim   the author is the seeded member of that name
- *   decision     a peer was removed, and who votes from now on (membership-vote.ts, ring-admin.ts)
+ *   decision     an admin is about to take the addresses of removed hosts (ring-admin.ts)
  *
  * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the decision
  * before it, and the usage of peers that own nothing. So the ring grows with the mesh and not with its history.
@@ -14,24 +13,22 @@ import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
-import { hostIdOfKeyHash, keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
-import type { Crypto } from "../crypto/crypto.ts";
+import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { RecordKind, SignedRecord } from "../gossip/record-set.ts";
 import type { Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import { covers, rangeOf } from "./range.ts";
-import { hex8, nameBytesMax } from "./wire.ts";
+import { hex8 } from "./wire.ts";
 
 export const ringKindName = "ring";
 /** Addresses in one bitmap of a usage record. */
 export const blockSize = 64;
 /** The most floating addresses that a usage record reserves, and the most that it borrows. */
 export const floatingMax = 1_024;
-export const votersMax = 256;
 /** The limit per author. Beyond it the oldest records are lost, so a host stops giving addresses away at half. */
 export const tokensMax = 4_096;
-/** A closed mesh's ring with this many records is crowded: see `Replica.hasRoomFor`. */
+/** A ring with this many records is crowded: see `Replica.hasRoomFor`. */
 export const crowdedRecords = 32_768;
 /** The step in the version between two gifts of the same addresses. It leaves room for tokens that confirm the first one. */
 export const versionStep = 16;
@@ -58,36 +55,28 @@ export type Usage = {
 };
 export type Decision = {
   readonly kind: "decision";
-  /** This peer is gone; its addresses belong to `heir`. */
-  readonly removed: PeerKey | undefined;
-  readonly heir: PeerKey | undefined;
-  readonly voters: ReadonlySet<PeerKey>;
   /**
    * By the first digits of its key, each peer that owns addresses, and the last decision that did not name it, or 0. Usage of
    * earlier epochs does not count any more.
    */
   readonly owners: ReadonlyMap<string, number>;
-  /** Made by one voter alone. */
-  readonly forced: boolean;
 };
-export type RingContent = Token | Gift | Usage | Decision | { readonly kind: "seed-claim"; readonly name: string };
+export type RingContent = Token | Gift | Usage | Decision;
 export type RingRecord = SignedRecord<RingContent>;
 
 /** Limits per author and in total. Admins write the tokens of all hosts. */
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
 const totalLimit = { records: 262_144, bytes: 268_435_456 };
 
-export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority): RecordKind<RingContent> {
-  const writesForAll = (author: PeerKey) => authority.isClosed() && authority.wasAdmin(author);
+export function ringKind(genesis: Genesis, authority: Authority): RecordKind<RingContent> {
   return {
     name: ringKindName,
-    read: (envelope) => read(crypto, genesis, envelope),
+    read: (envelope) => read(genesis, envelope),
     // A stored record stays even if a new recovery key does not know its author, because it records ownership.
-    mayWrite: (record, set) =>
-      !authority.isClosed() || mayWrite(authority, record) || set.at(record.key).some(({ id }) => id === record.id),
+    mayWrite: (record, set) => mayWrite(authority, record) || set.at(record.key).some(({ id }) => id === record.id),
     rivalsMax: 8,
     covering: {
-      groupOf: ({ value }) => (isTransfer(value) ? "tokens" : value.kind === "seed-claim" ? undefined : "hosts"),
+      groupOf: ({ value }) => (isTransfer(value) ? "tokens" : "hosts"),
       covers: ({ epoch, value: newer }, { epoch: before, author, value: older }) => {
         if (newer.kind === "token") return isTransfer(older) && covers(rangeOf(newer.prefix), rangeOf(older.prefix));
         return (
@@ -104,13 +93,13 @@ export function ringKind(crypto: Crypto, genesis: Genesis, authority: Authority)
         }
       },
     },
-    limit: ({ author }) => ({ ...(writesForAll(author) ? totalLimit : authorLimit), group: author }),
-    total: { ...totalLimit, isProtected: (author) => writesForAll(author as PeerKey) },
-    isRateLimited: (author) => !writesForAll(author),
+    limit: ({ author }) => ({ ...(authority.wasAdmin(author) ? totalLimit : authorLimit), group: author }),
+    total: { ...totalLimit, isProtected: (author) => authority.wasAdmin(author as PeerKey) },
+    isRateLimited: (author) => !authority.wasAdmin(author),
   };
 }
 
-/** The rule for a closed mesh. Gifts to peers that were never members would take the addresses out of the mesh. */
+/** Gifts to peers that were never members would take the addresses out of the mesh. */
 function mayWrite(authority: Authority, { author, value }: RingRecord): boolean {
   if (value.kind === "token" || value.kind === "decision") return authority.wasAdmin(author);
   return authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner));
@@ -130,8 +119,6 @@ export function keyOf(author: PeerKey, content: RingContent): string {
       return `gift/${content.prefix.address}/${content.prefix.prefixLength}/${author}`;
     case "usage":
       return `usage/${author}`;
-    case "seed-claim":
-      return `seed/${content.name}`;
     case "decision":
       return "decision";
   }
@@ -149,7 +136,6 @@ export function usedIn({ start, usedLow, usedHigh }: Block): readonly Ipv4[] {
 }
 
 function read(
-  crypto: Crypto,
   genesis: Genesis,
   { author, epoch, version, content: bytes }: Envelope,
 ): Result<{ readonly key: string; readonly value: RingContent }> {
@@ -159,21 +145,7 @@ function read(
   if (isTransfer(value) && !covers(genesis.range, rangeOf(value.prefix))) return failed("token-outside-range");
   if (value.kind === "gift" && version % versionStep !== 0) return failed("gift-version");
   if (value.kind === "decision" && (epoch < 1 || version !== 1)) return failed("decision-number");
-  if (value.kind === "seed-claim") {
-    const { name } = value;
-    if (epoch !== 0 || version !== 1) return failed("seed-claim-version");
-    if (!genesis.members.some((member) => member.kind === "name" && member.name === name))
-      return failed("seed-claim-unknown");
-    if (isOtherName(crypto, name, author)) return failed("seed-claim-name");
-  }
   return ok({ key: keyOf(author, value), value });
-}
-
-const hostId = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/;
-
-/** Only a key of that name may claim a member that is seeded by its peer name. */
-function isOtherName(crypto: Crypto, name: string, author: PeerKey): boolean {
-  return hostId.test(name) && hostIdOfKeyHash(crypto.sha256(keyBytes(author))) !== name;
 }
 
 export function encodeContent(content: RingContent): Uint8Array {
@@ -190,21 +162,8 @@ function contentOut(content: RingContent): ipam.Record.$Properties {
       return {
         usage: { blocks: [...content.blocks], floating: [...content.floating], borrowed: [...content.borrowed] },
       };
-    case "seed-claim":
-      return { seedClaim: { name: content.name } };
-    case "decision": {
-      const { removed, heir, voters, owners, forced } = content;
-      const keyOrNone = (key: PeerKey | undefined) => (key === undefined ? new Uint8Array(0) : keyBytes(key));
-      return {
-        decision: {
-          removed: keyOrNone(removed),
-          heir: keyOrNone(heir),
-          voters: [...voters].toSorted().map(keyBytes),
-          owners: ownersOut(owners),
-          forced,
-        },
-      };
-    }
+    case "decision":
+      return { decision: { owners: ownersOut(content.owners) } };
   }
 }
 
@@ -221,14 +180,10 @@ function ownersOut(owners: Decision["owners"]): Uint8Array {
 export function decodeContent(bytes: Uint8Array): RingContent | undefined {
   const decoded = decodeSafely(bytes, (input) => ipam.Record.decode(input));
   if (!decoded.ok) return undefined;
-  const { token, gift, usage, seedClaim, decision } = decoded.value;
+  const { token, gift, usage, decision } = decoded.value;
   if (token) return transferIn("token", token);
   if (gift) return transferIn("gift", gift);
   if (usage) return usageIn(usage);
-  if (seedClaim) {
-    const name = seedClaim.name ?? "";
-    return name.length === 0 || name.length > nameBytesMax ? undefined : { kind: "seed-claim", name };
-  }
   return decision ? decisionIn(decision) : undefined;
 }
 
@@ -254,26 +209,16 @@ function transferIn(
   return { kind, prefix, owner: peerKeyOf(owner) };
 }
 
-function decisionIn(decision: ipam.Decision.$Properties): Decision | undefined {
-  const [removed, heir, owners] = [decision.removed, decision.heir, decision.owners].map(
-    (bytes) => bytes ?? new Uint8Array(0),
-  ) as [Uint8Array, Uint8Array, Uint8Array];
-  const voters = decision.voters ?? [];
-  if (voters.length > votersMax || voters.some((key) => key.length !== 32)) return undefined;
-  if (![removed, heir].every(({ length }) => length === 0 || length === 32)) return undefined;
-  const digits = toHex(owners);
+function decisionIn({ owners }: ipam.Decision.$Properties): Decision {
+  const digits = toHex(owners ?? new Uint8Array(0));
   const entryDigits = ownerDigits + epochDigits;
   return {
     kind: "decision",
-    removed: removed.length === 32 ? peerKeyOf(removed) : undefined,
-    heir: heir.length === 32 ? peerKeyOf(heir) : undefined,
-    voters: new Set(voters.map(peerKeyOf)),
     owners: new Map(
       Array.from({ length: Math.floor(digits.length / entryDigits) }, (_, i) => {
         const entry = digits.slice(entryDigits * i, entryDigits * (i + 1));
         return [entry.slice(0, ownerDigits), Number.parseInt(entry.slice(ownerDigits), 16)];
       }),
     ),
-    forced: decision.forced ?? false,
   };
 }

@@ -13,7 +13,7 @@ import type { Identity } from "../crypto/identity.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";
 import { authorOf, decodeRecords, encodeRecords, isSigned } from "../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
-import { type Authority, openMesh } from "./ipam-types.ts";
+import type { Authority } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { compareAge, type Ownership } from "./ownership.ts";
 import { alignedBlocks, joined, overlapping, overlaps, type Range, rangeOf, sizeOf, without } from "./range.ts";
@@ -63,8 +63,8 @@ export class Replica {
     {
       crypto,
       durable,
-      authority = openMesh,
-    }: { readonly crypto: Crypto; readonly durable: DurableState; readonly authority?: Authority },
+      authority,
+    }: { readonly crypto: Crypto; readonly durable: DurableState; readonly authority: Authority },
     identity: Identity,
     outbox: Outbox,
   ) {
@@ -95,9 +95,8 @@ export class Replica {
     return this.ring?.genesis.meshId;
   }
 
-  /** Any host can invent a genesis. In a closed mesh it must come with a record that one of our admins signed for it. */
+  /** Any host can invent a genesis. So it must come with a record that one of our admins signed for it. */
   isAuthentic({ meshId }: Genesis, records: Uint8Array): boolean {
-    if (!this.authority.isClosed()) return true;
     const domain = { kind: ringKindName, context: meshId };
     return (decodeRecords(records) ?? []).some(
       (bytes) => this.authority.wasAdmin(authorOf(bytes)) && isSigned(this.crypto, domain, { bytes }),
@@ -108,7 +107,7 @@ export class Replica {
     return this.ring !== undefined && bytesEqual(this.ring.genesis.meshId, meshId);
   }
 
-  /** Takes a first ring: our own decision or another host's. */
+  /** Takes a first ring: our own or another host's. */
   adopt(genesis: Genesis): void {
     assert(!this.ring, "a ring is adopted once");
     this.ring = this.#ringOf(genesis);
@@ -162,11 +161,10 @@ export class Replica {
     return changes.added;
   }
 
-  /** Skips the write if nothing changed. A closed mesh needs even an empty record: see `isAuthentic`. */
+  /** Skips the write if nothing changed. Even an empty record counts: see `isAuthentic` and `Reconciler.knowsOthers`. */
   writeUsage(usage: Usage): void {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
-    const isEmpty = usage.blocks.length + usage.borrowed.length === 0;
-    if (known ? bytesEqual(known.content, encodeContent(usage)) : isEmpty && !this.authority.isClosed()) return;
+    if (known && bytesEqual(known.content, encodeContent(usage))) return;
     this.write(usage, { epoch: this.ring?.decision.number ?? 0 });
   }
 
@@ -184,7 +182,7 @@ export class Replica {
     const proof = (this.ownership?.provenGifts ?? []).filter(
       ({ value }) => isTransfer(value) && ranges.some((range) => overlaps(range, rangeOf(value.prefix))),
     );
-    const kind = this.mayDecide ? "token" : "gift";
+    const kind = this.#isAdmin ? "token" : "gift";
     const records = ranges.flatMap(alignedBlocks).flatMap((prefix) => {
       const before = overlapping(claims, rangeOf(prefix)).toSorted(compareAge).at(-1);
       const order =
@@ -196,14 +194,13 @@ export class Replica {
     return encodeRecords(records.length > 0 ? [...proof.slice(-proofMax), ...records] : []);
   }
 
-  /** Whether other hosts accept tokens and decisions of ours. */
-  get mayDecide(): boolean {
-    return !this.authority.isClosed() || this.authority.isAdmin(this.identity.key);
+  get #isAdmin(): boolean {
+    return this.authority.isAdmin(this.identity.key);
   }
 
   /** Whether other hosts have room for the tokens of more gifts. */
   get mayGiveMore(): boolean {
-    if (this.authority.isClosed() && this.mayDecide) return true;
+    if (this.#isAdmin) return true;
     return (this.ring?.records.usage(this.identity.key).records ?? 0) < tokensMax / 2;
   }
 
@@ -213,7 +210,7 @@ export class Replica {
    * not do: a member can make honest hosts the givers and the owners of its small blocks.
    */
   hasRoomFor(prefix: Cidr): boolean {
-    if (!this.ring || !this.authority.isClosed()) return true;
+    if (!this.ring) return true;
     if (!this.mayGiveMore) return false;
     const { records, genesis } = this.ring;
     if (records.size < crowdedRecords) return true;
@@ -225,7 +222,7 @@ export class Replica {
   #persist({ writes }: RecordChanges<RingContent>): void {
     for (const { key, value } of writes) this.#outbox.persist(key, value);
     const records = this.ring?.records.size ?? 0;
-    if (this.#wasCrowded || records < crowdedRecords || !this.authority.isClosed()) return;
+    if (this.#wasCrowded || records < crowdedRecords) return;
     this.#wasCrowded = true;
     this.#outbox.event("warn", "ring-crowded", { records });
   }

@@ -2,8 +2,7 @@
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { sizeOf } from "./range.ts";
-import { closedWorld } from "./testing/closed-world.ts";
-import { addressIn, allocated, consensus, started } from "./testing/started-world.ts";
+import { addressIn, allocated, divided, small, started } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
 
 /** Smaller than one block of a usage record. */
@@ -11,7 +10,7 @@ const tiny = parseCidr("10.9.0.0/27") as Cidr;
 
 /** Two hosts with 15 usable addresses each. */
 function pair(): World {
-  const world = started(2, consensus(2, tiny));
+  const world = divided(2, tiny);
   world.runFor(20_000);
   return world;
 }
@@ -44,7 +43,7 @@ test("a restored host uses the space that it gets from the same block, and leave
 });
 
 test("a restored host that owns no addresses uses the first that it gets", () => {
-  const { world } = closedWorld(2, 1);
+  const world = started(2, small);
   world.runFor(5_000);
   const copy = new Map(world.node(1).disk.values);
   addressIn(allocated(world, 1, "gone", tiny));
@@ -91,7 +90,7 @@ test("an address that a host claimed before its restart still rests when it arri
 });
 
 test("a restored host that crashes before it has caught up still skips the addresses that it may have assigned last", () => {
-  const world = started(3, consensus(3));
+  const world = divided(3);
   world.runFor(20_000);
   const copy = new Map(world.node(0).disk.values);
   for (let i = 0; i < 62; i++) world.allocate(world.node(0), `known${i}`);
@@ -103,7 +102,7 @@ test("a restored host that crashes before it has caught up still skips the addre
   world.node(0).disk.values = copy;
   world.partition([0, 0, 0]);
   world.start(world.node(0));
-  while (world.node(0).ipam?.status().state !== "quarantined" && world.now < 30_000) world.runFor(1);
+  while (world.node(0).ipam?.status().state !== "quarantined" && world.now < 60_000) world.runFor(1);
   expect(world.node(0).ipam?.status().state).toBe("quarantined");
   restart(world, 0);
   allocateMany(world, 0, 20);

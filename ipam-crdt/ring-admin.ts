@@ -1,5 +1,5 @@
 /**
- * The address ring of a closed mesh, where admins decide without a vote.
+ * An admin's work on the ring: it confirms gifts, and takes the addresses of ejected hosts.
  *
  * A member writes gifts (ownership.ts). The present admin of the lowest key confirms each by a token with the same owner and a
  * slightly higher version, which no later gift can have. So confirmation never competes with the owner, the giver can no
@@ -12,11 +12,10 @@
 import type { PeerKey } from "../base/host-id.ts";
 import { roundRobin } from "../base/lists.ts";
 import { type Millis, never } from "../base/time.ts";
-import { nextDecision } from "./membership-vote.ts";
 import type { Outbox } from "./outbox.ts";
-import { compareAge, type Ownership } from "./ownership.ts";
+import { type Claim, compareAge, type Ownership } from "./ownership.ts";
 import { alignedBlocks, overlapping, rangeOf, sizeOf } from "./range.ts";
-import { isTransfer, type RingContent, versionStep } from "./record.ts";
+import { type Decision, isTransfer, ownerId, type RingContent, versionStep } from "./record.ts";
 import type { Replica } from "./replica.ts";
 import type { Ring } from "./ring.ts";
 
@@ -24,9 +23,11 @@ const settleMs: Millis = 2_000;
 const confirmEveryMs: Millis = 2_000;
 /** Records that one step signs: the router does other work in between. */
 const confirmedMax = 256;
+/** Owners that a decision names. Other hosts write their usage records again. */
+const ownersMax = 4_096;
 
-/** Takes the addresses of a peer by the decision of this number. */
-type TakeOver = (now: Millis, removed: PeerKey, number: number) => void;
+/** Takes the addresses of these peers by the decision of this number. */
+type TakeOver = (now: Millis, removed: ReadonlySet<PeerKey>, number: number) => void;
 
 interface DueRecord {
   readonly content: RingContent;
@@ -67,7 +68,7 @@ export class RingAdmin {
   }
 
   wakeAt(): Millis {
-    if (!this.#replica.ring || !this.#replica.authority.isClosed()) return never;
+    if (!this.#replica.ring) return never;
     return Math.min(
       this.#ejected.size > 0 ? this.#decidesAt : never,
       this.#dueRecords().length > 0 ? this.#confirmsAt : never,
@@ -75,7 +76,6 @@ export class RingAdmin {
   }
 
   advance(now: Millis): void {
-    if (!this.#replica.authority.isClosed()) return;
     if (this.#ejected.size > 0 && now >= this.#decidesAt) this.#decide(now);
     if (now < this.#confirmsAt || this.#dueRecords().length === 0) return;
     this.#confirmsAt = now + confirmEveryMs;
@@ -95,10 +95,7 @@ export class RingAdmin {
     this.#decidesAt = now + settleMs + this.#outbox.roundTripMs;
     if (number === undefined) {
       const next = 1 + claims.reduce((newest, { epoch }) => Math.max(newest, epoch), ring.decision.number);
-      const written = this.#replica.write(nextDecision(this.#replica, this.#present, new Set()), {
-        epoch: next,
-        version: 1,
-      });
+      const written = this.#replica.write(this.#nextDecision(ring), { epoch: next, version: 1 });
       if (written.length > 0) this.#decision = next;
       return;
     }
@@ -107,14 +104,27 @@ export class RingAdmin {
     const isOurs = newest.every(({ epoch, author }) => epoch === number && author >= identity.key);
     // Another admin takes addresses now, perhaps these.
     if (!isOurs) this.#decidesAt = now + 2 * (settleMs + this.#outbox.roundTripMs);
-    else for (const peer of this.#ejected) this.#take(now, peer, number);
+    else this.#take(now, claims, number);
   }
 
-  #take(now: Millis, from: PeerKey, number: number): void {
-    const addresses = sizeOf(this.#replica.ownership?.claims.filter(({ owners }) => owners.includes(from)) ?? []);
-    if (addresses === 0) return;
-    this.#takeOver(now, from, number);
-    this.#outbox.event("info", "space-taken-over", { from, addresses });
+  /** Lists the owners whose usage records stay. */
+  #nextDecision(ring: Ring): Decision {
+    const claimants = ring.ownership.claims.flatMap(({ owners }) => owners);
+    const known = claimants.filter((key) => ring.usageOf(key) !== undefined || this.#present.has(key));
+    const ids = [...new Set([this.#replica.identity.key, ...known])].slice(0, ownersMax).map(ownerId);
+    const { number, value } = ring.decision;
+    // Records that a new owner wrote since the last decision stay valid, because it knew that decision.
+    const since = (id: string) => (value ? (value.owners.get(id) ?? number) : 0);
+    return { kind: "decision", owners: new Map(ids.map((id) => [id, since(id)])) };
+  }
+
+  /** Takes from all ejected hosts together, because the owners are computed again after each change. */
+  #take(now: Millis, claims: readonly Claim[], number: number): void {
+    this.#takeOver(now, this.#ejected, number);
+    for (const from of this.#ejected) {
+      const addresses = sizeOf(claims.filter(({ owners }) => owners.includes(from)));
+      if (addresses > 0) this.#outbox.event("info", "space-taken-over", { from, addresses });
+    }
   }
 
   /** The same list until owners, members or present peers change. */

@@ -11,16 +11,17 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
-import { proposeGenesis } from "./genesis.ts";
+import { newGenesis } from "./genesis.ts";
 import { contains, rangeOf } from "./range.ts";
 import { ownerId, type RingContent, type RingRecord } from "./record.ts";
 import { Ring } from "./ring.ts";
+import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
 const identities = Array.from({ length: 4 }, (_, i) => identityOf(crypto, seededRandom(i).bytes(32)));
 const keys = identities.map(({ key }) => key);
 const range = { address: 0x0a090000, prefixLength: 28 };
-const genesis = proposeGenesis(crypto, seededRandom(9), range, keys.slice(0, 2));
+const genesis = newGenesis(crypto, range, keys[0]!);
 
 const host = fc.nat(identities.length - 1);
 const prefix = fc
@@ -41,13 +42,9 @@ const content: fc.Arbitrary<RingContent> = fc.oneof(
     borrowed: [],
     blocks: [{ start: range.address, usedLow, usedHigh: 0 }],
   })),
-  fc.subarray(keys, { minLength: 1 }).map((voters) => ({
+  fc.subarray(keys, { minLength: 1 }).map((owners) => ({
     kind: "decision" as const,
-    removed: undefined,
-    heir: undefined,
-    voters: new Set(voters),
-    owners: new Map(voters.map((key) => [ownerId(key), 1])),
-    forced: false,
+    owners: new Map(owners.map((key) => [ownerId(key), 1])),
   })),
 );
 const record = fc
@@ -60,7 +57,7 @@ const records = fc.array(record, { maxLength: 14 }).map((lists) => lists.flat())
 
 function ringOf(given: readonly RingRecord[], self = 0): Ring {
   const identity = identities[self] as (typeof identities)[number];
-  const ring = new Ring(genesis, { crypto, identity, durable: new MemoryDisk() });
+  const ring = new Ring(genesis, { crypto, identity, durable: new MemoryDisk() }, allAdmins);
   for (const one of given) ring.merge(encodeRecords([one]));
   return ring;
 }
@@ -96,7 +93,7 @@ describe("the ring", () => {
     );
   });
 
-  it("gives an address to the owners whom its newest tokens name, else to first boot's", () => {
+  it("gives an address to the owners whom its newest tokens name, else to the founder", () => {
     fc.assert(
       fc.property(records, (given) => {
         const { ownership, addressOwners } = ringOf(given);
@@ -108,8 +105,7 @@ describe("the ring", () => {
           const owners = tokens
             .filter(({ epoch, version }) => epoch === newest?.epoch && version === newest.version)
             .flatMap(({ value }) => (value.kind === "token" ? [value.owner] : []));
-          const member = genesis.members[genesis.shares.findIndex((share) => share && contains(share, address))];
-          const expected = newest ? owners : member?.kind === "key" ? [member.key] : [];
+          const expected = newest ? owners : [genesis.founder];
           const claim = ownership.claims.find((one) => contains(one, address));
           expect(new Set(claim?.owners)).toEqual(new Set(expected));
           const ipv6 = ipv6Of(genesis.ipv6Prefix, { address, prefixLength: 32 }).replace(/\/.*/, "");

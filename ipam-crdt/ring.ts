@@ -1,6 +1,6 @@
 /**
  * The ring: the genesis, the signed records since, and the state derived from them. A conflict-free replicated data
- * type: hosts that have the same records agree on owners and voters, in whatever order the records came.
+ * type: hosts that have the same records agree on the owners, in whatever order the records came.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -8,15 +8,9 @@ import { type RecordChanges, RecordSet, type RecordSetDeps } from "../gossip/rec
 import { AddressOwners } from "./address-owners.ts";
 import { type AddressUsers, addressUsersOf } from "./address-users.ts";
 import type { Genesis } from "./genesis.ts";
-import { type Authority, openMesh } from "./ipam-types.ts";
+import type { Authority } from "./ipam-types.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
 import { type Decision, encodeContent, isTransfer, keyOf, type RingContent, ringKind, type Usage } from "./record.ts";
-
-export interface Voters {
-  readonly keys: ReadonlySet<PeerKey>;
-  /** Votes that are needed for a decision. */
-  readonly majority: number;
-}
 
 export class Ring {
   readonly genesis: Genesis;
@@ -26,10 +20,10 @@ export class Ring {
   #addressOwners: AddressOwners | undefined;
   #addressUsers: AddressUsers | undefined;
 
-  constructor(genesis: Genesis, deps: RecordSetDeps, authority: Authority = openMesh) {
+  constructor(genesis: Genesis, deps: RecordSetDeps, authority: Authority) {
     this.genesis = genesis;
     this.#identity = deps.identity;
-    this.records = new RecordSet(ringKind(deps.crypto, genesis, authority), deps, genesis.meshId);
+    this.records = new RecordSet(ringKind(genesis, authority), deps, genesis.meshId);
   }
 
   merge(payload: Uint8Array): RecordChanges<RingContent> {
@@ -60,11 +54,10 @@ export class Ring {
     return changes;
   }
 
-  /** The same object until tokens, seed claims or decisions change. */
+  /** The same object until tokens, gifts or decisions change. */
   get ownership(): Ownership {
     this.#ownership ??= ownershipOf(
       this.genesis,
-      (index) => this.#keysOfMember(index),
       [...this.records.records()].filter(({ value }) => isTransfer(value)),
     );
     return this.#ownership;
@@ -82,34 +75,10 @@ export class Ring {
     return this.#addressUsers;
   }
 
-  /** A member's key, or for a member that is seeded by name, the peers that claim the name. */
-  #keysOfMember(index: number): readonly PeerKey[] {
-    const member = this.genesis.members[index];
-    if (member === undefined) return [];
-    return member.kind === "key"
-      ? [member.key]
-      : this.records
-          .at(`seed/${member.name}`)
-          .map(({ author }) => author)
-          .toSorted();
-  }
-
-  /** The newest decision; its number is 0 before the first. A voted decision wins over a forced one with the same number. */
+  /** The newest decision; its number is 0 before the first. */
   get decision(): { readonly number: number; readonly value: Decision | undefined } {
-    const records = this.records.at("decision");
-    const values = records.flatMap(({ value }) => (value.kind === "decision" ? [value] : []));
-    return { number: records[0]?.epoch ?? 0, value: values.find(({ forced }) => !forced) ?? values[0] };
-  }
-
-  /**
-   * At first the members, later those that the newest decision names. A member whose key is not known, or that two keys
-   * claim, counts for the majority and cannot vote.
-   */
-  get voters(): Voters {
-    const { value } = this.decision;
-    const members = this.genesis.members.map((_, index) => this.#keysOfMember(index));
-    const keys = value?.voters ?? new Set(members.flatMap((claimants) => (claimants.length === 1 ? claimants : [])));
-    return { keys, majority: Math.floor((value ? keys.size : members.length) / 2) + 1 };
+    const [record] = this.records.at("decision");
+    return { number: record?.epoch ?? 0, value: record?.value.kind === "decision" ? record.value : undefined };
   }
 
   usageOf(peer: PeerKey): Usage | undefined {

@@ -7,11 +7,11 @@ import type { HostId, PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { usedByOwner } from "./allocator.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
+import { duplicatesIn } from "./duplicates.ts";
 import { explainAddress, explainPeer } from "./explain.ts";
-import type { Boot } from "./first-boot.ts";
 import type { ForeignMeshes } from "./foreign-meshes.ts";
 import type { IpamState, IpamStatus, RingPart } from "./ipam-types.ts";
-import { firstEndingAfter, type Range, sizeOf, without } from "./range.ts";
+import { firstEndingAfter, type Range, sizeOf } from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
@@ -22,7 +22,6 @@ export interface StatusParts {
   readonly self: PeerKey;
   readonly replica: Replica;
   readonly assigned: AssignedAddresses;
-  readonly boot: Boot | undefined;
   readonly present: ReadonlySet<PeerKey>;
   readonly idOf: (peer: PeerKey) => HostId;
   readonly pending: IpamStatus["pending"];
@@ -36,7 +35,6 @@ export function statusOf({
   state,
   replica,
   assigned,
-  boot,
   present,
   idOf,
   pending,
@@ -52,7 +50,6 @@ export function statusOf({
     defaultSubnet: genesis && (defaultSubnet ?? genesis.cidr),
     meshId: genesis?.meshId,
     ipv6Prefix: genesis?.ipv6Prefix,
-    consensus: boot,
     get owners() {
       return ownersOf(replica, present, idOf);
     },
@@ -76,10 +73,10 @@ export function statusOf({
       last: end - 1,
       claimants: owners,
     })),
+    duplicates: () => duplicatesIn(replica.ring?.usages() ?? new Map(), present),
     tokens: replica.ownership?.claims.length ?? 0,
     records: set?.records ?? 0,
     merges: replica.merges,
-    voters: [...(replica.ring?.voters.keys ?? [])],
     epoch: replica.ring?.decision.number ?? 0,
   };
 }
@@ -118,12 +115,10 @@ function ownersOf(
 function ringParts({ ring }: Replica): readonly RingPart[] {
   if (ring === undefined) return [];
   const { owned, disputes } = ring.ownership;
-  const known = [
+  const parts = [
     ...[...owned].flatMap(([owner, ranges]) => ranges.map((one) => ({ ...one, owner, isDisputed: false }))),
-    ...disputes.map(({ start, end, owners }) => ({ start, end, owner: owners[0], isDisputed: true })),
+    ...disputes.map(({ start, end, owners }) => ({ start, end, owner: owners[0] as PeerKey, isDisputed: true })),
   ].toSorted(inOrder);
-  const unowned = without(ring.genesis.range, known).map((one) => ({ ...one, owner: undefined, isDisputed: false }));
-  const parts = [...known, ...unowned].toSorted(inOrder);
   const used = parts.map(() => 0);
   for (const [peer, { blocks }] of ring.usages()) {
     for (const address of blocks.flatMap(usedIn)) {

@@ -7,7 +7,7 @@
  * `patienceMs` the router goes on as `unconfirmed`, and still asks peers that come later. A router that knows no other host does not
  * ask. So the check needs one reachable neighbour that has the newer records.
  *
- * A fenced router, of which a clone runs, gives no addresses and no votes until the fence lifts. Then it checks its store again.
+ * A fenced router, of which a clone runs, gives no addresses until the fence lifts. Then it checks its store again.
  */
 import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";

@@ -1,4 +1,4 @@
-/** A member of a closed mesh sends gifts that were not requested, while no admin runs, and takes them back later. */
+/** A member sends gifts that were not requested, while no admin runs, and takes them back later. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, networkOf } from "../base/address.ts";
@@ -6,8 +6,7 @@ import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { contains, isWithinAny, rangeOf } from "./range.ts";
 import { encodeContent, ringKindName } from "./record.ts";
-import { closedWorld } from "./testing/closed-world.ts";
-import { addressIn, allocated, small } from "./testing/started-world.ts";
+import { addressIn, allocated, small, started } from "./testing/started-world.ts";
 import { encodeRingDelta } from "./wire.ts";
 
 const [admin, honest, hostile] = [0, 1, 2];
@@ -16,7 +15,7 @@ const honestPart = { address: small.address + 128, prefixLength: 28 };
 
 /** Only the honest host runs. It owns 16 confirmed addresses, and the hostile one owns lower ones. */
 function mesh() {
-  const { world } = closedWorld(3, 1);
+  const world = started(3, small);
   world.runFor(5_000);
   for (const index of [admin, hostile]) world.crash(world.node(index));
   world.runFor(1_000);

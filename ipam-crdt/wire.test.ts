@@ -11,14 +11,14 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
-import { decodeGenesis, proposeGenesis, seededGenesis } from "./genesis.ts";
+import { decodeGenesis, newGenesis } from "./genesis.ts";
 import { Ipam } from "./ipam.ts";
 import type { IpamInput } from "./ipam-types.ts";
 import { decodeContent, encodeContent, type RingContent } from "./record.ts";
 import { Ring } from "./ring.ts";
+import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 import {
-  decodeAcceptor,
   decodeAllocation,
   decodeMessage,
   decodeRingDelta,
@@ -30,27 +30,11 @@ import {
 const none = new Uint8Array(0);
 const key = (byte: number) => toHex(new Uint8Array(32).fill(byte)) as PeerKey;
 const meshId = new Uint8Array(16).fill(0xee);
-const ballot = { round: 3, proposer: key(0x11) };
 const range = { address: 0x0a090000, prefixLength: 24 };
 const identity = identityOf(crypto, seededRandom(4).bytes(32));
-const genesis = proposeGenesis(crypto, seededRandom(8), range, [identity.key, key(0x22)]);
+const genesis = newGenesis(crypto, range, identity.key);
 
 const messages: readonly KnownMessage[] = [
-  { kind: "prepare", instance: 0, ballot, removes: undefined },
-  { kind: "prepare", instance: 2, ballot, removes: key(0x22) },
-  { kind: "promise", instance: 0, ballot, accepted: undefined, expected: 3, range: undefined },
-  {
-    kind: "promise",
-    instance: 1,
-    ballot,
-    accepted: { ballot: { round: 2, proposer: key(0x22) }, value: Uint8Array.of(1, 2) },
-    expected: 0,
-    range,
-  },
-  { kind: "accept", instance: 1, ballot, value: Uint8Array.of(9) },
-  { kind: "accepted", instance: 1, ballot },
-  { kind: "refused", instance: 1, ballot, promised: undefined, reason: "observer" },
-  { kind: "refused", instance: 1, ballot, promised: { round: 9, proposer: key(0x22) }, reason: "promised" },
   { kind: "space-request", number: 5, address: 0x0a090000, prefixLength: 24 },
   {
     kind: "space-answer",
@@ -95,14 +79,9 @@ const contents: readonly RingContent[] = [
     floating: [1, 2],
     borrowed: [3],
   },
-  { kind: "seed-claim", name: "h1" },
   {
     kind: "decision",
-    removed: key(0x22),
-    heir: identity.key,
-    voters: new Set([key(0x33)]),
     owners: new Map([[key(0x33).slice(0, 16), 7]]),
-    forced: false,
   },
 ];
 
@@ -126,28 +105,20 @@ describe("messages and records", () => {
 
 describe("a mesh that routes", () => {
   it("says so in its genesis", () => {
-    const routed = proposeGenesis(crypto, seededRandom(1), range, [key(0x22)], "routed");
+    const routed = newGenesis(crypto, range, key(0x22), "routed");
     expect(decodeGenesis(crypto, routed.bytes)).toEqual({ ok: true, value: routed });
     expect(routed).toMatchObject({ mode: "routed", cidr: range });
-    const names = ["h1", "h2"];
-    const seeded = seededGenesis(crypto, range, names, "routed");
-    expect(seeded.mode).toBe("routed");
-    expect(seeded.meshId).not.toEqual(seededGenesis(crypto, range, names).meshId);
+    expect(routed.meshId).not.toEqual(newGenesis(crypto, range, key(0x22)).meshId);
   });
+});
 
-  it("is no mesh when it names a range of the other kind as well", () => {
-    const both = { address: range.address, prefixLength: range.prefixLength };
-    const { ipv6Prefix, nonce, members } = ipam.Genesis.decode(genesis.bytes);
-    const bytes = ipam.Genesis.encode({
-      rangeAddress: both.address,
-      rangePrefixLength: both.prefixLength,
-      routed: both,
-      ipv6Prefix,
-      nonce,
-      members,
-    }).finish();
-    expect(decodeGenesis(crypto, bytes)).toEqual({ ok: false, error: "genesis-range" });
-  });
+it.each([
+  ["genesis-founder", { founder: new Uint8Array(31) }],
+  ["genesis-range", { address: range.address + 1 }],
+  ["genesis-range", { prefixLength: 31 }],
+])("a genesis is refused with %s", (error, wrong) => {
+  const bytes = ipam.Genesis.encode({ ...range, founder: identity.publicKey, ...wrong }).finish();
+  expect(decodeGenesis(crypto, bytes)).toEqual({ ok: false, error });
 });
 
 /** Good bytes with a few of them changed, cut or repeated, and bytes that never were good. */
@@ -165,7 +136,7 @@ function strange(good: readonly Uint8Array[]): fc.Arbitrary<Uint8Array> {
 
 describe("strange bytes", () => {
   const disk = new MemoryDisk();
-  const ring = new Ring(genesis, { crypto, identity, durable: disk });
+  const ring = new Ring(genesis, { crypto, identity, durable: disk }, allAdmins);
   const records = contents.flatMap(
     (content, i) => ring.write(content, { epoch: i && 1, version: content.kind === "gift" ? 16 : 1 }).added,
   );
@@ -185,7 +156,7 @@ describe("strange bytes", () => {
         if (delta.ok) expect(decodeRingDelta(encodeRingDelta(delta.value))).toEqual(delta);
         const content = decodeContent(bytes);
         if (content) expect(decodeContent(encodeContent(content))).toEqual(content);
-        for (const decoded of [decodeGenesis(crypto, bytes), decodeAcceptor(bytes), decodeAllocation(bytes)]) {
+        for (const decoded of [decodeGenesis(crypto, bytes), decodeAllocation(bytes)]) {
           if (!decoded.ok) expect(decoded.error).toMatch(/^[a-z0-9-]+$/);
         }
       }),
@@ -199,20 +170,25 @@ describe("strange bytes", () => {
     fc.assert(
       fc.property(fc.boolean(), fc.array(input, { maxLength: 12 }), (hasRing, inputs) => {
         const ipam = new Ipam(
-          { idOf: () => identity.id, labelOf: String, random: seededRandom(1), crypto, durable: new MemoryDisk() },
+          {
+            idOf: () => identity.id,
+            labelOf: String,
+            random: seededRandom(1),
+            crypto,
+            durable: new MemoryDisk(),
+            authority: allAdmins,
+          },
           {
             identity,
-            name: "h1",
             range,
             rangeExplicit: false,
-            init: { kind: "consensus", peers: undefined },
-            initialPeerCount: 2,
+            founds: false,
+            hasTargets: true,
           },
         );
         const present: ReadonlySet<PeerKey> = new Set([identity.key, source]);
         ipam.step(0, { kind: "peers", present });
-        const delta = encodeRingDelta({ meshId: genesis.meshId, genesis: genesis.bytes, records: none });
-        if (hasRing) ipam.step(1, { kind: "ring", source, payload: delta });
+        if (hasRing) ipam.step(1, { kind: "found", range });
         inputs.forEach((given, i) => {
           const received: IpamInput = { ...given, source };
           ipam.step(10 * i, received);

@@ -73,7 +73,7 @@ export type MeshInput =
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly records: Uint8Array }
   /** A delivery of gossip on the channel `topology`. */
   | { readonly kind: "topology"; readonly source: PeerKey; readonly payload: Uint8Array }
-  /** First boot, or a ring that we adopted, decided the mesh id (16 bytes), range and mode. Sent in every handshake from now on. */
+  /** The genesis fixed the mesh id (16 bytes), range and mode. Sent in every handshake from now on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array; readonly range?: string; readonly mode?: string }
   /** `MeshDeps.members` may answer otherwise from now on. */
   | { readonly kind: "members-changed" }

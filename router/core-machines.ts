@@ -81,12 +81,11 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     { crypto, random, durable, authority: members, idOf, labelOf, roundTripMs },
     {
       identity,
-      name,
       range: options.range,
       rangeExplicit: options.rangeExplicit,
       mode: options.mode,
-      init: options.init,
-      initialPeerCount: targets.length + 1,
+      founds: options.founds,
+      hasTargets: targets.length > 0,
       ...(options.defaultSubnet && { defaultSubnet: options.defaultSubnet }),
     },
   );

@@ -12,12 +12,10 @@ import type { DataSuite } from "../datapath/suite.ts";
 import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../gossip/shared-values.ts";
 import type { SurveyInput, SurveyOutput } from "../gossip/survey/survey-types.ts";
 import type { MeshMode } from "../ipam-crdt/genesis.ts";
-import type { IpamInit, IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
+import type { IpamOutput, IpamReply, IpamRequest } from "../ipam-crdt/ipam-types.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import type { MeshDeps, MeshInput, MeshOutput, TransportInput } from "../mesh/mesh-types.ts";
-
-export type { IpamInit } from "../ipam-crdt/ipam-types.ts";
 
 export interface RouterDeps {
   readonly crypto: Crypto;
@@ -61,7 +59,8 @@ export interface RouterOptions {
   readonly mode?: MeshMode | undefined;
   /** For requests that name no subnet; absent: the whole range. */
   readonly defaultSubnet?: Cidr;
-  readonly init: IpamInit;
+  /** Without a ring this host makes one at its start. Needs `membership.found`. */
+  readonly founds: boolean;
   /** Absent: no fast path, and none is spoken of. */
   readonly fastPath?: FastPathOptions;
 }

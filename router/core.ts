@@ -233,7 +233,6 @@ class Core implements RouterCore {
   }
 
   #request(request: number, body: RouterRequest): void {
-    if (body.kind === "remove-peer") this.#check([body.peer]);
     if (isAboutMembers(body)) {
       this.#post({ to: "members", input: { kind: "request", request, body } });
       return;

@@ -67,7 +67,7 @@ type Granted = Extract<IpamReply, { readonly ok: true }>;
 /** A host that attaches more containers than this at once waits in its callers. */
 const requestsMax = 1_024;
 const inputsKept = 64;
-/** An address may need a peer's donation, and first boot other hosts. */
+/** An address may need a peer's donation, and a new mesh other hosts. */
 const requestTimeoutMs: Millis = 55_000;
 /** Node's timers hold 31 bits; waking for nothing once an hour costs nothing. */
 const sleepMsMax = 3_600_000;

@@ -7,7 +7,7 @@ import type { RouterInput } from "./core-types.ts";
 import type { Drive } from "./drive.ts";
 import { peerKeyOf } from "./status/peer-lookup.ts";
 
-/** First boot waits until enough hosts have met. */
+/** A new mesh with a password waits until all hosts have met. */
 const ringTimeoutMs = 3_600_000;
 
 export function meshContextOf(

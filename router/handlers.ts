@@ -8,8 +8,6 @@ import { version } from "../api/version.ts";
 import { type Endpoint, formatCidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
 import { formatTarget } from "../base/dial-target.ts";
-import { WeaveError } from "../base/error.ts";
-import type { PeerKey } from "../base/host-id.ts";
 import { keyBytes } from "../base/host-id.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import type { FastPathCounters } from "../datapath/kernel/fast-path-entries.ts";
@@ -29,7 +27,7 @@ import type { Drive } from "./drive.ts";
 import type { FeatureList } from "./feature-list.ts";
 import type { Features } from "./features.ts";
 import type { RouterLog } from "./log.ts";
-import { awaitAnswersOrLoss, hostsHandlers } from "./map/hosts-handlers.ts";
+import { hostsHandlers } from "./map/hosts-handlers.ts";
 import { MeshMap } from "./map/mesh-map.ts";
 import { assertOutsideOverlay } from "./own-traffic.ts";
 import { storeRecoveryPhrase } from "./recovery-phrase-file.ts";
@@ -126,21 +124,6 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       parts.addresses.forget(targets);
       return drive.request({ kind: "forget", targets }).then(() => done);
     },
-    "DELETE /v1/peers/{peer}": async ({ peer: text, force }, signal) => {
-      const peer = context.peerKeyOf(text);
-      if (!force && peer !== context.self && isConnected(drive.status(), peer)) {
-        // In a large mesh the question itself may leave late.
-        context.check([peer]);
-        await awaitAnswersOrLoss({ drive, now, survey: () => parts.survey() }, [peer]);
-      }
-      try {
-        const { takenOver } = await drive.request({ kind: "remove-peer", peer, force }, undefined, signal);
-        return { takenOver };
-      } catch (error) {
-        if (!(error instanceof WeaveError) || error.code !== "IPAM_PEER_SEEN") throw error;
-        throw new WeaveError(error.code, `${lastHeard(await status(), peer)}${error.message}`, error.facts, error);
-      }
-    },
     "POST /v1/found": async () => {
       const { founding, ipam } = drive.status();
       if (!founding && !ipam.range)
@@ -223,13 +206,6 @@ function meshMapOf(
       routed: context.ipam().mode === "routed" ? await features.flows.exchanged(context.ipam().parts()) : undefined,
     }),
   });
-}
-
-/** Empty: unknown. */
-function lastHeard({ peers, datapath }: StatusView, key: PeerKey): string {
-  const peer = peers.find((one) => one.key === key);
-  const heardMs = datapath.peers.find(({ id }) => id === peer?.id)?.heardMs ?? null;
-  return heardMs === null ? "" : `${peer?.name || peer?.id} was last heard ${Math.round(heardMs / 1_000)} s ago: `;
 }
 
 const noShellFacts: ShellFacts = {

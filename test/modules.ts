@@ -57,7 +57,7 @@ export const modules: Readonly<Record<string, Module>> = {
     packages: [protobuf],
   },
   "ipam-crdt": {
-    job: "the ring, the allocator, first-boot consensus",
+    job: "the ring, the allocator, the store check",
     imports: ["base", "crypto", "gossip"],
     shells: {},
     packages: [protobuf],

@@ -16,7 +16,7 @@ import { digestHash } from "../gossip/digest-hash.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
 import { signRecord } from "../gossip/signed-record.ts";
-import { proposeGenesis } from "../ipam-crdt/genesis.ts";
+import { newGenesis } from "../ipam-crdt/genesis.ts";
 import { encodeContent } from "../ipam-crdt/record.ts";
 import { OwnLaunch } from "../mesh/connections/launch-proof.ts";
 import { type Role, secretProofOf } from "../mesh/connections/secret-proof.ts";
@@ -42,7 +42,7 @@ export type Vectors = Readonly<Record<string, Readonly<Record<string, string>>>>
 const [one, two] = [identityOf(crypto, bytes(32, 1)), identityOf(crypto, bytes(32, 2))];
 const password = stretchPassword("correct horse");
 const range = { address: 0x0a200000, prefixLength: 12 };
-const genesis = proposeGenesis(crypto, drawn(7), range, [one.key, two.key]);
+const genesis = newGenesis(crypto, range, one.key);
 
 export function protocolVectors(): Vectors {
   return {

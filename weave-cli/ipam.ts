@@ -34,7 +34,6 @@ function peerTexts(found: PeerExplainView): readonly string[] {
       ["Key", found.key],
       ["Mesh", found.otherMeshId === null ? undefined : `another one, ${found.otherMeshId}`],
       ["Ranges", found.ranges.length === 0 ? undefined : someOf(found.ranges)],
-      ["Votes", found.votes ? "yes" : "no"],
       ["Records", String(found.records)],
     ],
     width,

@@ -117,7 +117,7 @@ test("a launch neither ignores a token, nor deletes an identity without a way ba
 
 test("codes have their exit status", () => {
   expect(
-    ["API_UNREACHABLE", "ROUTER_ALREADY_RUNNING", "IPAM_PEER_SEEN", "ANY_UNKNOWN", "ELSE"].map(exitStatusOf),
+    ["API_UNREACHABLE", "ROUTER_ALREADY_RUNNING", "IPAM_NO_SPACE", "ANY_UNKNOWN", "ELSE"].map(exitStatusOf),
   ).toEqual([7, 3, 5, 4, 1]);
 });
 

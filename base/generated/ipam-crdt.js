@@ -126,19 +126,16 @@ export const ipam = $root.ipam = (() => {
     ipam.Genesis = (function() {
 
         const Genesis = function (properties) {
-            this.members = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Genesis.prototype.rangeAddress = 0;
-        Genesis.prototype.rangePrefixLength = 0;
-        Genesis.prototype.ipv6Prefix = $util.newBuffer([]);
-        Genesis.prototype.nonce = $util.newBuffer([]);
-        Genesis.prototype.members = $util.emptyArray;
-        Genesis.prototype.routed = null;
+        Genesis.prototype.address = 0;
+        Genesis.prototype.prefixLength = 0;
+        Genesis.prototype.founder = $util.newBuffer([]);
+        Genesis.prototype.routed = false;
 
         Genesis.encode = function (message, writer, _depth) {
             if (!writer)
@@ -147,19 +144,14 @@ export const ipam = $root.ipam = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.rangeAddress != null && $Object.hasOwnProperty.call(message, "rangeAddress") && message.rangeAddress !== 0)
-                writer.uint32(13).fixed32(message.rangeAddress);
-            if (message.rangePrefixLength != null && $Object.hasOwnProperty.call(message, "rangePrefixLength") && message.rangePrefixLength !== 0)
-                writer.uint32(16).uint32(message.rangePrefixLength);
-            if (message.ipv6Prefix != null && $Object.hasOwnProperty.call(message, "ipv6Prefix") && message.ipv6Prefix.length)
-                writer.uint32(26).bytes(message.ipv6Prefix);
-            if (message.nonce != null && $Object.hasOwnProperty.call(message, "nonce") && message.nonce.length)
-                writer.uint32(34).bytes(message.nonce);
-            if (message.members != null && message.members.length)
-                for (let i = 0; i < message.members.length; ++i)
-                    $root.ipam.Member.encode(message.members[i], writer.uint32(42).fork(), _depth + 1).ldelim();
-            if (message.routed != null && $Object.hasOwnProperty.call(message, "routed"))
-                $root.ipam.RoutedRange.encode(message.routed, writer.uint32(98).fork(), _depth + 1).ldelim();
+            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
+                writer.uint32(13).fixed32(message.address);
+            if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
+                writer.uint32(16).uint32(message.prefixLength);
+            if (message.founder != null && $Object.hasOwnProperty.call(message, "founder") && message.founder.length)
+                writer.uint32(26).bytes(message.founder);
+            if (message.routed != null && $Object.hasOwnProperty.call(message, "routed") && message.routed !== false)
+                writer.uint32(32).bool(message.routed);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -197,50 +189,36 @@ export const ipam = $root.ipam = (() => {
                         if (wireType !== 5)
                             break;
                         if (value = reader.fixed32())
-                            message.rangeAddress = value;
+                            message.address = value;
                         else
-                            delete message.rangeAddress;
+                            delete message.address;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.rangePrefixLength = value;
+                            message.prefixLength = value;
                         else
-                            delete message.rangePrefixLength;
+                            delete message.prefixLength;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.ipv6Prefix = value;
+                            message.founder = value;
                         else
-                            delete message.ipv6Prefix;
+                            delete message.founder;
                         continue;
                     }
                 case 4: {
-                        if (wireType !== 2)
+                        if (wireType !== 0)
                             break;
-                        if ((value = reader.bytes()).length)
-                            message.nonce = value;
+                        if (value = reader.bool())
+                            message.routed = value;
                         else
-                            delete message.nonce;
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.members && message.members.length))
-                            message.members = [];
-                        message.members.push($root.ipam.Member.decode(reader, reader.size(), $undefined, _depth + 1));
-                        continue;
-                    }
-                case 12: {
-                        if (wireType !== 2)
-                            break;
-                        message.routed = $root.ipam.RoutedRange.decode(reader, reader.size(), $undefined, _depth + 1, message.routed);
+                            delete message.routed;
                         continue;
                     }
                 }
@@ -269,206 +247,6 @@ export const ipam = $root.ipam = (() => {
         return Genesis;
     })();
 
-    ipam.RoutedRange = (function() {
-
-        const RoutedRange = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        RoutedRange.prototype.address = 0;
-        RoutedRange.prototype.prefixLength = 0;
-
-        RoutedRange.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address !== 0)
-                writer.uint32(13).fixed32(message.address);
-            if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
-                writer.uint32(16).uint32(message.prefixLength);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        RoutedRange.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.RoutedRange();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 5)
-                            break;
-                        if (value = reader.fixed32())
-                            message.address = value;
-                        else
-                            delete message.address;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.prefixLength = value;
-                        else
-                            delete message.prefixLength;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        RoutedRange.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.RoutedRange";
-        };
-
-        return RoutedRange;
-    })();
-
-    ipam.Member = (function() {
-
-        const Member = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Member.prototype.key = $util.newBuffer([]);
-        Member.prototype.name = "";
-
-        Member.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key.length)
-                writer.uint32(10).bytes(message.key);
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
-                writer.uint32(18).string(message.name);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Member.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Member();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.key = value;
-                        else
-                            delete message.key;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.name = value;
-                        else
-                            delete message.name;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Member.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Member";
-        };
-
-        return Member;
-    })();
-
     ipam.Record = (function() {
 
         const Record = function (properties) {
@@ -480,14 +258,13 @@ export const ipam = $root.ipam = (() => {
 
         Record.prototype.token = null;
         Record.prototype.usage = null;
-        Record.prototype.seedClaim = null;
         Record.prototype.decision = null;
         Record.prototype.gift = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(Record.prototype, "what", {
-            get: $util.oneOfGetter($oneOfFields = ["token", "usage", "seedClaim", "decision", "gift"]),
+            get: $util.oneOfGetter($oneOfFields = ["token", "usage", "decision", "gift"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -502,12 +279,10 @@ export const ipam = $root.ipam = (() => {
                 $root.ipam.Token.encode(message.token, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.usage != null && $Object.hasOwnProperty.call(message, "usage"))
                 $root.ipam.Usage.encode(message.usage, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.seedClaim != null && $Object.hasOwnProperty.call(message, "seedClaim"))
-                $root.ipam.SeedClaim.encode(message.seedClaim, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.decision != null && $Object.hasOwnProperty.call(message, "decision"))
-                $root.ipam.Decision.encode(message.decision, writer.uint32(34).fork(), _depth + 1).ldelim();
+                $root.ipam.Decision.encode(message.decision, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.gift != null && $Object.hasOwnProperty.call(message, "gift"))
-                $root.ipam.Token.encode(message.gift, writer.uint32(42).fork(), _depth + 1).ldelim();
+                $root.ipam.Token.encode(message.gift, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -558,18 +333,11 @@ export const ipam = $root.ipam = (() => {
                 case 3: {
                         if (wireType !== 2)
                             break;
-                        message.seedClaim = $root.ipam.SeedClaim.decode(reader, reader.size(), $undefined, _depth + 1, message.seedClaim);
-                        message.what = "seedClaim";
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
                         message.decision = $root.ipam.Decision.decode(reader, reader.size(), $undefined, _depth + 1, message.decision);
                         message.what = "decision";
                         continue;
                     }
-                case 5: {
+                case 4: {
                         if (wireType !== 2)
                             break;
                         message.gift = $root.ipam.Token.decode(reader, reader.size(), $undefined, _depth + 1, message.gift);
@@ -951,109 +719,16 @@ export const ipam = $root.ipam = (() => {
         return Block;
     })();
 
-    ipam.SeedClaim = (function() {
-
-        const SeedClaim = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        SeedClaim.prototype.name = "";
-
-        SeedClaim.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
-                writer.uint32(10).string(message.name);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        SeedClaim.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.SeedClaim();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.name = value;
-                        else
-                            delete message.name;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        SeedClaim.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.SeedClaim";
-        };
-
-        return SeedClaim;
-    })();
-
     ipam.Decision = (function() {
 
         const Decision = function (properties) {
-            this.voters = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Decision.prototype.removed = $util.newBuffer([]);
-        Decision.prototype.heir = $util.newBuffer([]);
-        Decision.prototype.voters = $util.emptyArray;
         Decision.prototype.owners = $util.newBuffer([]);
-        Decision.prototype.forced = false;
 
         Decision.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1062,17 +737,8 @@ export const ipam = $root.ipam = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.removed != null && $Object.hasOwnProperty.call(message, "removed") && message.removed.length)
-                writer.uint32(10).bytes(message.removed);
-            if (message.heir != null && $Object.hasOwnProperty.call(message, "heir") && message.heir.length)
-                writer.uint32(18).bytes(message.heir);
-            if (message.voters != null && message.voters.length)
-                for (let i = 0; i < message.voters.length; ++i)
-                    writer.uint32(26).bytes(message.voters[i]);
             if (message.owners != null && $Object.hasOwnProperty.call(message, "owners") && message.owners.length)
-                writer.uint32(34).bytes(message.owners);
-            if (message.forced != null && $Object.hasOwnProperty.call(message, "forced") && message.forced !== false)
-                writer.uint32(40).bool(message.forced);
+                writer.uint32(10).bytes(message.owners);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1110,44 +776,9 @@ export const ipam = $root.ipam = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.bytes()).length)
-                            message.removed = value;
-                        else
-                            delete message.removed;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.heir = value;
-                        else
-                            delete message.heir;
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if (!(message.voters && message.voters.length))
-                            message.voters = [];
-                        message.voters.push(reader.bytes());
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
                             message.owners = value;
                         else
                             delete message.owners;
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.bool())
-                            message.forced = value;
-                        else
-                            delete message.forced;
                         continue;
                     }
                 }
@@ -1186,11 +817,6 @@ export const ipam = $root.ipam = (() => {
         };
 
         Message.prototype.meshId = $util.newBuffer([]);
-        Message.prototype.prepare = null;
-        Message.prototype.promise = null;
-        Message.prototype.accept = null;
-        Message.prototype.accepted = null;
-        Message.prototype.refused = null;
         Message.prototype.spaceRequest = null;
         Message.prototype.spaceAnswer = null;
         Message.prototype.recordQuestion = null;
@@ -1201,7 +827,7 @@ export const ipam = $root.ipam = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(Message.prototype, "body", {
-            get: $util.oneOfGetter($oneOfFields = ["prepare", "promise", "accept", "accepted", "refused", "spaceRequest", "spaceAnswer", "recordQuestion", "recordAnswer", "handOver", "merged"]),
+            get: $util.oneOfGetter($oneOfFields = ["spaceRequest", "spaceAnswer", "recordQuestion", "recordAnswer", "handOver", "merged"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -1214,28 +840,18 @@ export const ipam = $root.ipam = (() => {
                 throw $Error("max depth exceeded");
             if (message.meshId != null && $Object.hasOwnProperty.call(message, "meshId") && message.meshId.length)
                 writer.uint32(10).bytes(message.meshId);
-            if (message.prepare != null && $Object.hasOwnProperty.call(message, "prepare"))
-                $root.ipam.Prepare.encode(message.prepare, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.promise != null && $Object.hasOwnProperty.call(message, "promise"))
-                $root.ipam.Promise.encode(message.promise, writer.uint32(26).fork(), _depth + 1).ldelim();
-            if (message.accept != null && $Object.hasOwnProperty.call(message, "accept"))
-                $root.ipam.Accept.encode(message.accept, writer.uint32(34).fork(), _depth + 1).ldelim();
-            if (message.accepted != null && $Object.hasOwnProperty.call(message, "accepted"))
-                $root.ipam.Accepted.encode(message.accepted, writer.uint32(42).fork(), _depth + 1).ldelim();
-            if (message.refused != null && $Object.hasOwnProperty.call(message, "refused"))
-                $root.ipam.Refused.encode(message.refused, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.spaceRequest != null && $Object.hasOwnProperty.call(message, "spaceRequest"))
-                $root.ipam.SpaceRequest.encode(message.spaceRequest, writer.uint32(58).fork(), _depth + 1).ldelim();
+                $root.ipam.SpaceRequest.encode(message.spaceRequest, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.spaceAnswer != null && $Object.hasOwnProperty.call(message, "spaceAnswer"))
-                $root.ipam.SpaceAnswer.encode(message.spaceAnswer, writer.uint32(66).fork(), _depth + 1).ldelim();
+                $root.ipam.SpaceAnswer.encode(message.spaceAnswer, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.recordQuestion != null && $Object.hasOwnProperty.call(message, "recordQuestion"))
-                $root.ipam.RecordQuestion.encode(message.recordQuestion, writer.uint32(74).fork(), _depth + 1).ldelim();
+                $root.ipam.RecordQuestion.encode(message.recordQuestion, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.recordAnswer != null && $Object.hasOwnProperty.call(message, "recordAnswer"))
-                $root.ipam.RecordAnswer.encode(message.recordAnswer, writer.uint32(82).fork(), _depth + 1).ldelim();
+                $root.ipam.RecordAnswer.encode(message.recordAnswer, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.handOver != null && $Object.hasOwnProperty.call(message, "handOver"))
-                $root.ipam.HandOver.encode(message.handOver, writer.uint32(90).fork(), _depth + 1).ldelim();
+                $root.ipam.HandOver.encode(message.handOver, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.merged != null && $Object.hasOwnProperty.call(message, "merged"))
-                $root.ipam.Merged.encode(message.merged, writer.uint32(98).fork(), _depth + 1).ldelim();
+                $root.ipam.Merged.encode(message.merged, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1281,74 +897,39 @@ export const ipam = $root.ipam = (() => {
                 case 2: {
                         if (wireType !== 2)
                             break;
-                        message.prepare = $root.ipam.Prepare.decode(reader, reader.size(), $undefined, _depth + 1, message.prepare);
-                        message.body = "prepare";
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        message.promise = $root.ipam.Promise.decode(reader, reader.size(), $undefined, _depth + 1, message.promise);
-                        message.body = "promise";
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        message.accept = $root.ipam.Accept.decode(reader, reader.size(), $undefined, _depth + 1, message.accept);
-                        message.body = "accept";
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 2)
-                            break;
-                        message.accepted = $root.ipam.Accepted.decode(reader, reader.size(), $undefined, _depth + 1, message.accepted);
-                        message.body = "accepted";
-                        continue;
-                    }
-                case 6: {
-                        if (wireType !== 2)
-                            break;
-                        message.refused = $root.ipam.Refused.decode(reader, reader.size(), $undefined, _depth + 1, message.refused);
-                        message.body = "refused";
-                        continue;
-                    }
-                case 7: {
-                        if (wireType !== 2)
-                            break;
                         message.spaceRequest = $root.ipam.SpaceRequest.decode(reader, reader.size(), $undefined, _depth + 1, message.spaceRequest);
                         message.body = "spaceRequest";
                         continue;
                     }
-                case 8: {
+                case 3: {
                         if (wireType !== 2)
                             break;
                         message.spaceAnswer = $root.ipam.SpaceAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.spaceAnswer);
                         message.body = "spaceAnswer";
                         continue;
                     }
-                case 9: {
+                case 4: {
                         if (wireType !== 2)
                             break;
                         message.recordQuestion = $root.ipam.RecordQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.recordQuestion);
                         message.body = "recordQuestion";
                         continue;
                     }
-                case 10: {
+                case 5: {
                         if (wireType !== 2)
                             break;
                         message.recordAnswer = $root.ipam.RecordAnswer.decode(reader, reader.size(), $undefined, _depth + 1, message.recordAnswer);
                         message.body = "recordAnswer";
                         continue;
                     }
-                case 11: {
+                case 6: {
                         if (wireType !== 2)
                             break;
                         message.handOver = $root.ipam.HandOver.decode(reader, reader.size(), $undefined, _depth + 1, message.handOver);
                         message.body = "handOver";
                         continue;
                     }
-                case 12: {
+                case 7: {
                         if (wireType !== 2)
                             break;
                         message.merged = $root.ipam.Merged.decode(reader, reader.size(), $undefined, _depth + 1, message.merged);
@@ -1379,693 +960,6 @@ export const ipam = $root.ipam = (() => {
         };
 
         return Message;
-    })();
-
-    ipam.Ballot = (function() {
-
-        const Ballot = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Ballot.prototype.round = 0;
-        Ballot.prototype.proposer = $util.newBuffer([]);
-
-        Ballot.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.round != null && $Object.hasOwnProperty.call(message, "round") && message.round !== 0)
-                writer.uint32(8).uint32(message.round);
-            if (message.proposer != null && $Object.hasOwnProperty.call(message, "proposer") && message.proposer.length)
-                writer.uint32(18).bytes(message.proposer);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Ballot.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Ballot();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.round = value;
-                        else
-                            delete message.round;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.proposer = value;
-                        else
-                            delete message.proposer;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Ballot.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Ballot";
-        };
-
-        return Ballot;
-    })();
-
-    ipam.Prepare = (function() {
-
-        const Prepare = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Prepare.prototype.instance = 0;
-        Prepare.prototype.ballot = null;
-        Prepare.prototype.removes = $util.newBuffer([]);
-
-        Prepare.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.instance != null && $Object.hasOwnProperty.call(message, "instance") && message.instance !== 0)
-                writer.uint32(8).uint32(message.instance);
-            if (message.ballot != null && $Object.hasOwnProperty.call(message, "ballot"))
-                $root.ipam.Ballot.encode(message.ballot, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.removes != null && $Object.hasOwnProperty.call(message, "removes") && message.removes.length)
-                writer.uint32(26).bytes(message.removes);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Prepare.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Prepare();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.instance = value;
-                        else
-                            delete message.instance;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.ballot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.ballot);
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.removes = value;
-                        else
-                            delete message.removes;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Prepare.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Prepare";
-        };
-
-        return Prepare;
-    })();
-
-    ipam.Promise = (function() {
-
-        const Promise = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Promise.prototype.instance = 0;
-        Promise.prototype.ballot = null;
-        Promise.prototype.acceptedBallot = null;
-        Promise.prototype.acceptedValue = $util.newBuffer([]);
-        Promise.prototype.expected = 0;
-        Promise.prototype.rangeAddress = 0;
-        Promise.prototype.rangePrefixLength = 0;
-
-        Promise.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.instance != null && $Object.hasOwnProperty.call(message, "instance") && message.instance !== 0)
-                writer.uint32(8).uint32(message.instance);
-            if (message.ballot != null && $Object.hasOwnProperty.call(message, "ballot"))
-                $root.ipam.Ballot.encode(message.ballot, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.acceptedBallot != null && $Object.hasOwnProperty.call(message, "acceptedBallot"))
-                $root.ipam.Ballot.encode(message.acceptedBallot, writer.uint32(26).fork(), _depth + 1).ldelim();
-            if (message.acceptedValue != null && $Object.hasOwnProperty.call(message, "acceptedValue") && message.acceptedValue.length)
-                writer.uint32(34).bytes(message.acceptedValue);
-            if (message.expected != null && $Object.hasOwnProperty.call(message, "expected") && message.expected !== 0)
-                writer.uint32(40).uint32(message.expected);
-            if (message.rangeAddress != null && $Object.hasOwnProperty.call(message, "rangeAddress") && message.rangeAddress !== 0)
-                writer.uint32(53).fixed32(message.rangeAddress);
-            if (message.rangePrefixLength != null && $Object.hasOwnProperty.call(message, "rangePrefixLength") && message.rangePrefixLength !== 0)
-                writer.uint32(56).uint32(message.rangePrefixLength);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Promise.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Promise();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.instance = value;
-                        else
-                            delete message.instance;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.ballot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.ballot);
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        message.acceptedBallot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.acceptedBallot);
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.acceptedValue = value;
-                        else
-                            delete message.acceptedValue;
-                        continue;
-                    }
-                case 5: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.expected = value;
-                        else
-                            delete message.expected;
-                        continue;
-                    }
-                case 6: {
-                        if (wireType !== 5)
-                            break;
-                        if (value = reader.fixed32())
-                            message.rangeAddress = value;
-                        else
-                            delete message.rangeAddress;
-                        continue;
-                    }
-                case 7: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.rangePrefixLength = value;
-                        else
-                            delete message.rangePrefixLength;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Promise.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Promise";
-        };
-
-        return Promise;
-    })();
-
-    ipam.Accept = (function() {
-
-        const Accept = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Accept.prototype.instance = 0;
-        Accept.prototype.ballot = null;
-        Accept.prototype.value = $util.newBuffer([]);
-
-        Accept.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.instance != null && $Object.hasOwnProperty.call(message, "instance") && message.instance !== 0)
-                writer.uint32(8).uint32(message.instance);
-            if (message.ballot != null && $Object.hasOwnProperty.call(message, "ballot"))
-                $root.ipam.Ballot.encode(message.ballot, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.value != null && $Object.hasOwnProperty.call(message, "value") && message.value.length)
-                writer.uint32(26).bytes(message.value);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Accept.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Accept();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.instance = value;
-                        else
-                            delete message.instance;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.ballot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.ballot);
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.value = value;
-                        else
-                            delete message.value;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Accept.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Accept";
-        };
-
-        return Accept;
-    })();
-
-    ipam.Accepted = (function() {
-
-        const Accepted = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Accepted.prototype.instance = 0;
-        Accepted.prototype.ballot = null;
-
-        Accepted.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.instance != null && $Object.hasOwnProperty.call(message, "instance") && message.instance !== 0)
-                writer.uint32(8).uint32(message.instance);
-            if (message.ballot != null && $Object.hasOwnProperty.call(message, "ballot"))
-                $root.ipam.Ballot.encode(message.ballot, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Accepted.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Accepted();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.instance = value;
-                        else
-                            delete message.instance;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.ballot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.ballot);
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Accepted.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Accepted";
-        };
-
-        return Accepted;
-    })();
-
-    ipam.Refused = (function() {
-
-        const Refused = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        Refused.prototype.instance = 0;
-        Refused.prototype.ballot = null;
-        Refused.prototype.promised = null;
-        Refused.prototype.reason = "";
-
-        Refused.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.instance != null && $Object.hasOwnProperty.call(message, "instance") && message.instance !== 0)
-                writer.uint32(8).uint32(message.instance);
-            if (message.ballot != null && $Object.hasOwnProperty.call(message, "ballot"))
-                $root.ipam.Ballot.encode(message.ballot, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.promised != null && $Object.hasOwnProperty.call(message, "promised"))
-                $root.ipam.Ballot.encode(message.promised, writer.uint32(26).fork(), _depth + 1).ldelim();
-            if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
-                writer.uint32(34).string(message.reason);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        Refused.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.Refused();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 0)
-                            break;
-                        if (value = reader.uint32())
-                            message.instance = value;
-                        else
-                            delete message.instance;
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.ballot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.ballot);
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        message.promised = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.promised);
-                        continue;
-                    }
-                case 4: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.stringVerify()).length)
-                            message.reason = value;
-                        else
-                            delete message.reason;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        Refused.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.Refused";
-        };
-
-        return Refused;
     })();
 
     ipam.SpaceRequest = (function() {
@@ -2886,112 +1780,6 @@ export const ipam = $root.ipam = (() => {
         };
 
         return Allocation;
-    })();
-
-    ipam.AcceptorState = (function() {
-
-        const AcceptorState = function (properties) {
-            if (properties)
-                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
-                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
-                        this[keys[i]] = properties[keys[i]];
-        };
-
-        AcceptorState.prototype.promised = null;
-        AcceptorState.prototype.acceptedBallot = null;
-        AcceptorState.prototype.acceptedValue = $util.newBuffer([]);
-
-        AcceptorState.encode = function (message, writer, _depth) {
-            if (!writer)
-                writer = $Writer.create();
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $util.recursionLimit)
-                throw $Error("max depth exceeded");
-            if (message.promised != null && $Object.hasOwnProperty.call(message, "promised"))
-                $root.ipam.Ballot.encode(message.promised, writer.uint32(10).fork(), _depth + 1).ldelim();
-            if (message.acceptedBallot != null && $Object.hasOwnProperty.call(message, "acceptedBallot"))
-                $root.ipam.Ballot.encode(message.acceptedBallot, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.acceptedValue != null && $Object.hasOwnProperty.call(message, "acceptedValue") && message.acceptedValue.length)
-                writer.uint32(26).bytes(message.acceptedValue);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
-            return writer;
-        };
-
-        AcceptorState.decode = function (reader, length, _end, _depth, _target) {
-            if (!(reader instanceof $Reader))
-                reader = $Reader.create(reader);
-            if (_depth === $undefined)
-                _depth = 0;
-            if (_depth > $Reader.recursionLimit)
-                throw $Error("max depth exceeded");
-            let end, message, value;
-            if (length === $undefined)
-                end = reader.len;
-            else {
-                end = reader.pos + length;
-                if (end > reader.len)
-                    throw $RangeError("index out of range");
-                length = reader.len;
-                reader.len = end;
-            }
-            message = _target || new $root.ipam.AcceptorState();
-            while (reader.pos < end) {
-                let start = reader.pos;
-                let tag = reader.tag();
-                if (tag === _end) {
-                    _end = $undefined;
-                    break;
-                }
-                let wireType = tag & 7;
-                switch (tag >>>= 3) {
-                case 1: {
-                        if (wireType !== 2)
-                            break;
-                        message.promised = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.promised);
-                        continue;
-                    }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.acceptedBallot = $root.ipam.Ballot.decode(reader, reader.size(), $undefined, _depth + 1, message.acceptedBallot);
-                        continue;
-                    }
-                case 3: {
-                        if (wireType !== 2)
-                            break;
-                        if ((value = reader.bytes()).length)
-                            message.acceptedValue = value;
-                        else
-                            delete message.acceptedValue;
-                        continue;
-                    }
-                }
-                reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
-            }
-            if (length !== $undefined) {
-                if (reader.pos !== end)
-                    throw $RangeError("index out of range");
-                reader.len = length;
-            }
-            if (_end !== $undefined)
-                throw $Error("missing end group");
-            return message;
-        };
-
-        AcceptorState.getTypeUrl = function(prefix) {
-            if (prefix === $undefined)
-                prefix = "type.googleapis.com";
-            return prefix + "/ipam.AcceptorState";
-        };
-
-        return AcceptorState;
     })();
 
     return ipam;

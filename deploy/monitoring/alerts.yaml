@@ -63,12 +63,12 @@ groups:
         annotations:
           summary: "More than one host claims the same addresses."
           remedy: weave status ipam, then weave ipam RANGE
-      - alert: WeaveWaitsForConsensus
-        expr: weave_ipam_state{state="awaiting-consensus"} == 1
+      - alert: WeaveWaitsForRing
+        expr: weave_ipam_state{state="awaiting-ring"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Containers on {{ $labels.instance }} wait for addresses: too few hosts of the new mesh are running."
+          summary: "Containers on {{ $labels.instance }} wait for addresses: the host has not joined its mesh, or the mesh is not founded yet."
           remedy: weave status ipam
       - alert: WeaveAddressesComeLate
         expr: histogram_quantile(0.9, sum by (instance, le) (rate(weave_ipam_allocation_seconds_bucket[10m]))) > 2

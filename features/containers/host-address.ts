@@ -92,7 +92,7 @@ export class HostAddress {
     return [`this host has no address on the mesh, so its programs cannot reach containers: ${this.#failure.reason}`];
   }
 
-  /** Returns the address when the bridge has it. Starts the first-boot consensus if needed. @throws the errors of an allocation */
+  /** Returns the address when the bridge has it. A lone host founds its mesh for it. @throws the errors of an allocation */
   async take(): Promise<Cidr> {
     this.#takers++;
     try {

@@ -11,7 +11,6 @@ const start = parseIpv4("10.32.0.0") as number;
 const parts: readonly RingPart[] = [
   { start, end: start + 256, owner: here, isDisputed: false, free: 0 },
   { start: start + 256, end: start + 512, owner: there, isDisputed: false, free: 0 },
-  { start: start + 512, end: start + 768, owner: undefined, isDisputed: false, free: 0 },
 ];
 const flow = (client: string, server: string, out: number, back: number) =>
   ({ client, server, out: { bytes: out }, in: { bytes: back } }) as Flow;

@@ -2,20 +2,45 @@
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import type { IpamReply } from "../ipam-types.ts";
-import { type NodeOptions, World } from "./world.ts";
+import { sizeOf } from "../range.ts";
+import { encodeMessage } from "../wire.ts";
+import { World, type WorldNode } from "./world.ts";
 
 export const range = parseCidr("10.32.0.0/12") as Cidr;
 export const small = parseCidr("10.9.0.0/24") as Cidr;
 
-export function consensus(initialPeerCount: number, of: Cidr = range): () => NodeOptions {
-  return () => ({ init: { kind: "consensus", peers: undefined }, initialPeerCount, range: of });
-}
-
-/** A world in which all nodes have been started. */
-export function started(count: number, options: (index: number) => NodeOptions, seed = 1): World {
-  const world = new World(seed, standInCrypto, count, options);
+/** A world in which all nodes have been started. The first has founded the mesh, and the first `admins` are admins. */
+export function started(count: number, of: Cidr = range, { admins = 1, seed = 1 } = {}): World {
+  const world = new World(seed, standInCrypto, count, () => ({ range: of }));
+  for (const { identity } of world.nodes.slice(0, admins)) world.roles.admins.add(identity.key);
   for (const node of world.nodes) world.start(node);
   return world;
+}
+
+/** As `started`, and each node owns a part of the range. */
+export function divided(...args: Parameters<typeof started>): World {
+  return divide(started(...args));
+}
+
+/** Each node but the first gets the upper half of the largest part. Of two nodes the first keeps the lower half. */
+export function divide(world: World): World {
+  world.runFor(4_000);
+  const ownedBy = ({ ipam }: WorldNode) => sizeOf(ipam?.status().owned ?? []);
+  for (const node of world.nodes.slice(1)) {
+    const [giver = node] = world.nodes.toSorted((a, b) => ownedBy(b) - ownedBy(a));
+    const payload = encodeMessage(undefined, { kind: "space-request", number: 0, ...node.options.range });
+    world.step(giver, { kind: "unicast", source: node.identity.key, payload });
+    world.runFor(200);
+  }
+  // An admin confirms the gifts.
+  world.runFor(2_500);
+  return world;
+}
+
+/** The admin `by` takes the addresses of a node that it has ejected. */
+export function takeOver(world: World, by: number, removed: number): void {
+  world.step(world.node(by), { kind: "take-over", peers: [world.keyOf(removed)] });
+  world.runFor(3_000);
 }
 
 export function allocated(world: World, node: number, container: string, subnet?: Cidr, within = 12_000): IpamReply {

@@ -14,15 +14,8 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf, type Identity, identityOf } from "../../crypto/identity.ts";
 import type { MeshMode } from "../genesis.ts";
 import { Ipam } from "../ipam.ts";
-import type {
-  AddressOwner,
-  Authority,
-  IpamInit,
-  IpamInput,
-  IpamOutput,
-  IpamReply,
-  IpamRequest,
-} from "../ipam-types.ts";
+import type { AddressOwner, IpamInput, IpamOutput, IpamReply, IpamRequest } from "../ipam-types.ts";
+import { Roles } from "./roles.ts";
 
 export class MemoryDisk implements DurableState {
   values = new Map<string, Uint8Array>();
@@ -41,14 +34,11 @@ export class MemoryDisk implements DurableState {
 }
 
 export interface NodeOptions {
-  readonly init: IpamInit;
-  readonly initialPeerCount: number;
+  /** Undefined: only the first node does. A founder is an admin. */
+  readonly founds?: boolean;
   readonly defaultSubnet?: Cidr;
   readonly range: Cidr;
-  /** Undefined: `h1` for the first, and so on. */
-  readonly name?: string | undefined;
   readonly mode?: MeshMode | undefined;
-  readonly authority?: Authority;
 }
 
 export class WorldNode {
@@ -67,8 +57,12 @@ export class WorldNode {
     this.options = options;
   }
 
+  get founds(): boolean {
+    return this.options.founds ?? this.index === 0;
+  }
+
   get name(): string {
-    return this.options.name ?? `h${this.index + 1}`;
+    return `h${this.index + 1}`;
   }
 }
 
@@ -78,6 +72,8 @@ export class World {
   readonly random: Random;
   readonly crypto: Crypto;
   readonly nodes: WorldNode[] = [];
+  /** All nodes are members. */
+  readonly roles = new Roles();
   /** Group of each node; nodes of one group reach each other. */
   groups: number[] = [];
   loss = 0;
@@ -103,6 +99,8 @@ export class World {
       const identity = identityOf(crypto, seededRandom(1000 + i).bytes(32));
       this.nodes.push(new WorldNode(i, identity, options(i)));
       this.groups.push(0);
+      this.roles.members.add(identity.key);
+      if (this.node(i).founds) this.roles.admins.add(identity.key);
     }
   }
 
@@ -115,25 +113,24 @@ export class World {
   }
 
   start(node: WorldNode): void {
-    const { identity, name } = node;
-    const { range, init, initialPeerCount, defaultSubnet, mode, authority } = node.options;
+    const { identity } = node;
+    const { range, defaultSubnet, mode } = node.options;
     node.failAfter = undefined;
     node.ipam = new Ipam(
       {
         idOf: (peer) => hostIdOf(this.crypto, keyBytes(peer)),
-        labelOf: (peer) => this.nodes.find(({ identity }) => identity.key === peer)?.name ?? peer,
+        labelOf: (peer) => this.nodes.find((other) => other.identity.key === peer)?.name ?? peer,
         random: this.random,
         crypto: this.crypto,
         durable: node.disk,
-        ...(authority && { authority }),
+        authority: this.roles,
       },
       {
         identity,
-        name,
         range,
         rangeExplicit: false,
-        init,
-        initialPeerCount,
+        founds: node.founds,
+        hasTargets: this.nodes.length > 1,
         mode,
         ...(defaultSubnet && { defaultSubnet }),
       },

@@ -48,8 +48,8 @@ export function startAdminPeer(
       overlayMtu: undefined,
       // The same at each start. Otherwise a node could show a launch proof of an earlier start as that of a clone, and fence its admin.
       bootNonce: new Uint8Array(8),
-      // A seeded ring is the same each time, so a crash during first boot cannot leave two meshes.
-      init: founds ? { kind: "seed", peers: [keys.admin.id] } : { kind: "observer" },
+      // The genesis is the same each time, so a crash during the first start cannot leave two meshes.
+      founds,
     },
   );
   const driver = drive(core, {

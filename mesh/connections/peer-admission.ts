@@ -40,7 +40,7 @@ export class PeerAdmission {
     this.#mode = options.mode;
   }
 
-  /** Sets the values that first boot, or a ring that we adopted, decided. */
+  /** Sets the values of the genesis. */
   found(meshId: Uint8Array, range: string, mode: string | undefined): void {
     this.#mode = mode;
     this.meshId = new Uint8Array(meshId);

@@ -105,10 +105,6 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#invitation = decodeCredentials(deps.durable.get(invitationKey) ?? none).invitation;
   }
 
-  isClosed(): boolean {
-    return true;
-  }
-
   isMember(peer: PeerKey): boolean {
     // The next key counts too: a thief of the old one may have ejected the hosts that have the new records.
     return (this.#mesh?.membership.isMember(peer) ?? false) || this.#next?.mesh.membership.isMember(peer) === true;

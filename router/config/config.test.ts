@@ -68,8 +68,6 @@ describe("configuration", () => {
     [["--ipalloc-default-subnet=10.48.0.0/24"]],
     [["--ipalloc-default-subnet=10.0.0.0/8"]],
     [["--ipalloc-default-subnet=10.32.1.0/31"]],
-    [["--ipalloc-init=consensus=0"]],
-    [["--ipalloc-init=seed="]],
     [["--name=a b"]],
     [["--flows=maybe"]],
     [["--relay=0"]],

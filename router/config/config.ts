@@ -22,7 +22,6 @@ import { linkLocalAddress } from "../../host/bridge.ts";
 import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
-import type { IpamInit } from "../core-types.ts";
 import { readProxy } from "./proxy.ts";
 import {
   choice,
@@ -60,7 +59,6 @@ export interface RouterConfig extends ServerOptions {
   readonly mode: MeshMode | undefined;
   /** Where containers that ask for no subnet get their addresses; undefined: the whole range. */
   readonly defaultSubnet: Cidr | undefined;
-  readonly init: IpamInit;
   /** The name that this host asks for at its first admission. */
   readonly name: string;
   /** False: it is the machine's host name. */
@@ -173,7 +171,6 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     rangeExplicit,
     mode: mode && choice(mode, meshModes),
     defaultSubnet: checkDefaultSubnet(settings.given("ipalloc-default-subnet"), learnsRange ? undefined : range),
-    init: checkInit(settings.given("ipalloc-init")),
     name: checkName(settings.given("name"), sources.hostName ?? hostname()),
     isNameGiven: settings.given("name") !== undefined,
     // Only a router renews keys, and they may end 9 minutes after it stopped (datapath/session.ts).
@@ -293,23 +290,6 @@ function checkDefaultSubnet(setting: Setting | undefined, range: Cidr | undefine
   if (range === undefined || (subnet.prefixLength >= range.prefixLength && cidrContains(range, subnet.address)))
     return subnet;
   throw invalidSetting(source, `${value} is not inside the range ${formatCidr(range)} (ipalloc-range)`);
-}
-
-function checkInit(setting: Setting | undefined): IpamInit {
-  if (setting === undefined) return { kind: "consensus", peers: undefined };
-  const [kind = "", ...rest] = setting.value.split("=");
-  const argument = rest.join("=");
-  if (kind === "observer" && argument === "") return { kind };
-  if (kind === "consensus") {
-    const peers = argument === "" ? undefined : integer({ ...setting, value: argument }, 1, 10_000);
-    return { kind, peers };
-  }
-  const peers = argument.split(",").filter((name) => name !== "");
-  if (kind === "seed" && peers.length > 0 && peers.length <= targetsMax) return { kind, peers };
-  throw invalidSetting(
-    setting.source,
-    `${setting.value} is not valid. Use consensus, consensus=N, seed=NAME,… or observer`,
-  );
 }
 
 function checkFastPath({ value, source }: Setting): FastPathChoice {

@@ -33,7 +33,6 @@ export function coreOptions(
     mode: config.mode,
     ...(config.defaultSubnet && { defaultSubnet: config.defaultSubnet }),
     membership,
-    // The founder has the whole range at first, and a host that joins gets addresses from others.
-    init: membership.found ? { kind: "found" } : { kind: "observer" },
+    founds: membership.found !== undefined,
   };
 }

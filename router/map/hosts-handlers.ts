@@ -97,7 +97,7 @@ async function askHosts(
 }
 
 /** An idle mesh may not know yet that a host is dead. Waits until each of these has answered or was dropped, for about 10 s. */
-export async function awaitAnswersOrLoss(parts: SurveyParts, hosts: readonly PeerKey[]): Promise<void> {
+async function awaitAnswersOrLoss(parts: SurveyParts, hosts: readonly PeerKey[]): Promise<void> {
   const silent = await askHosts(parts, answersMsMax, hosts);
   // A question is lost while routes change.
   if (silent.length > 0) await askHosts(parts, lossMsMax - answersMsMax, silent);

@@ -139,7 +139,7 @@ function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named
     parts: ipam.parts().map(({ start, end, owner, isDisputed, free }) => ({
       first: formatIpv4(start),
       last: formatIpv4(end - 1),
-      owner: owner === undefined ? "" : named(owner).id,
+      owner: named(owner).id,
       free,
       disputed: isDisputed,
     })),

@@ -13,7 +13,7 @@ import type { Reading } from "./reading.ts";
 import { timeMetrics } from "./times.ts";
 
 const connectionStates = ["connecting", "pending", "established", "retrying", "failed", "stale", "not-needed"];
-const ipamStates = ["idle", "awaiting-consensus", "confirming", "ready", "quarantined", "unconfirmed", "left"];
+const ipamStates = ["idle", "awaiting-ring", "confirming", "ready", "quarantined", "unconfirmed", "left"];
 /** Totals that have a metric of their own. */
 const namedTotals = new Set(
   "framesFromTap bytesFromTap framesToTap bytesToTap datagramsIn bytesIn datagramsOut bytesOut".split(" "),

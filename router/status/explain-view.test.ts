@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
+import { divided, takeOver } from "../../ipam-crdt/testing/started-world.ts";
 import { World } from "../../ipam-crdt/testing/world.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
@@ -11,13 +12,7 @@ import type { RouterStatus } from "./router-status.ts";
 const range = parseCidr("10.9.0.0/24") as Cidr;
 const owner = (container: string) => ({ container, interface: "ethwe" });
 
-function meshOf(count: number): World {
-  const options = { init: { kind: "consensus", peers: undefined }, initialPeerCount: count, range } as const;
-  const world = new World(1, standInCrypto, count, () => options);
-  for (const node of world.nodes) world.start(node);
-  world.runFor(6_000);
-  return world;
-}
+const meshOf = (count: number, admins = 1) => divided(count, range, { admins });
 
 /** The answer of `node`, as its API would give it. */
 function explain(world: World, node: number, about: string, refusedRecords: MeshStatus["refusedRecords"] = []) {
@@ -51,7 +46,7 @@ describe("an address", () => {
     expect(seen.sentence).toMatch(new RegExp(`^${held} was given to a container by h1$`));
     expect(seen.address).toMatchObject({ holding: "elsewhere", saidUsedBy: [{ name: "h1" }] });
     expect(seen.address?.claims).toMatchObject([{ name: "h1", self: false, range: expect.stringMatching(/^10\./) }]);
-    expect(seen.address?.claims[0]?.origin).toMatch(/^first boot gave it to h1$/);
+    expect(seen.address?.claims[0]?.origin).toMatch(/^h1 has owned it since it founded the mesh$/);
     world.request(world.node(0), { kind: "release", owner: owner("web"), address: undefined });
     world.runFor(1_000);
     expect(explain(world, 0, held).sentence).toMatch(/was released; this host gives it out again in (59|60) s/);
@@ -66,28 +61,28 @@ describe("an address", () => {
     const wanted = (given?.start ?? 0) + 5;
     const claim = { kind: "claim", owner: owner("web"), address: { address: wanted, prefixLength: 24 } } as const;
     world.request(world.node(1), claim);
-    world.runFor(2_000);
+    world.runFor(4_000);
     const text = formatIpv4(wanted);
-    expect(explain(world, 0, text).address?.claims[0]?.origin).toMatch(/^h3 gave it to h2$/);
+    expect(explain(world, 0, text).address?.claims[0]?.origin).toMatch(
+      /^another host gave it to h2, and the admin h1 confirmed that$/,
+    );
     world.crash(world.node(1));
     world.runFor(500);
-    world.request(world.node(0), { kind: "remove-peer", peer: world.keyOf(1), force: false });
-    world.runFor(5_000);
+    takeOver(world, 0, 1);
     const { origin } = explain(world, 2, text).address?.claims[0] ?? {};
     expect(origin).toMatch(/^decision \d+ gave it to h1, because its owner was removed$/);
     expect(explain(world, 0, "h2").sentence).toMatch(/h2 owns no addresses, and is not reachable$/);
   });
 
   test("two owners claim: both with their ways, and what to do", () => {
-    const world = meshOf(3);
-    // Two voters each remove the same host by force, and neither knows of the other.
+    const world = meshOf(3, 2);
+    // Two admins each remove the same host, and neither knows of the other.
     const text = formatIpv4((world.node(2).ipam?.status().owned[0]?.start ?? 0) + 3);
     world.crash(world.node(2));
     world.partition([0, 1, 2]);
     world.runFor(500);
     for (const node of [0, 1]) {
-      world.request(world.node(node), { kind: "remove-peer", peer: world.keyOf(2), force: true });
-      world.runFor(500);
+      takeOver(world, node, 2);
       const body = { kind: "claim", owner: owner(`c${node}`) } as const;
       const address = (parseCidr(`${text}/32`)?.address ?? 0) as number;
       world.request(world.node(node), { ...body, address: { address, prefixLength: 24 } });
@@ -104,8 +99,7 @@ describe("an address", () => {
   });
 
   test("without a ring", () => {
-    const options = { init: { kind: "observer" }, initialPeerCount: 2, range } as const;
-    const world = new World(1, standInCrypto, 1, () => options);
+    const world = new World(1, standInCrypto, 1, () => ({ range, founds: false }));
     world.start(world.node(0));
     world.runFor(100);
     expect(explain(world, 0, "10.9.0.1").sentence).toBe("there is no ring yet, so no host owns 10.9.0.1");
@@ -113,7 +107,7 @@ describe("an address", () => {
 });
 
 describe("a peer", () => {
-  test("its ranges, its vote, and what it sent that is kept apart", () => {
+  test("its ranges, and what it sent that is kept apart", () => {
     const world = meshOf(2);
     allocated(world, 1, "web");
     const { meshId } = world.node(0).ipam?.status() ?? {};
@@ -122,7 +116,7 @@ describe("a peer", () => {
     world.step(world.node(0), { kind: "unicast", source: world.keyOf(1), payload });
     const answer = explain(world, 0, "h2");
     expect(answer.sentence).toMatch(/h2 owns 128 addresses in 1 range \(50\.0% of the range, 1 in use\)/);
-    expect(answer.peer).toMatchObject({ votes: true, self: false, addresses: 128, used: 1, otherMeshId: null });
+    expect(answer.peer).toMatchObject({ self: false, addresses: 128, used: 1, otherMeshId: null });
     expect(answer.peer?.quarantined).toEqual([{ reason: expect.any(String), count: 1, meaning: "it is malformed" }]);
     expect(answer.attention).toBe(true);
     const refused = [{ peer: world.keyOf(0), reason: "record-signature", count: 3 }];

@@ -61,8 +61,7 @@ function addressSentence(found: AddressExplanation, status: RouterStatus, name: 
     return `${text} is outside the mesh's range ${formatCidr(ipam.range)}${bearer ? `; ${bearer} uses it, because the user asked for it` : ", so no host gives it out"}`;
   const owners = [...new Set(found.claims.map(({ owner }) => owner))];
   const [owner] = owners;
-  if (owner === undefined) return `no host owns ${text} yet: a host that the first boot named has not joined`;
-  if (owners.length > 1)
+  if (owner === undefined || owners.length > 1)
     return `${text} is claimed by ${listed(owners.map(name))}: no host gives it out${bearer ? `; ${bearer} uses it` : ""}`;
   const isOurs = owner === status.mesh.key;
   const owning = isOurs ? "this host" : name(owner);
@@ -142,8 +141,8 @@ function claimView({ owner, range, origin }: ClaimExplanation, status: RouterSta
 
 function originText(origin: Origin, name: Shown): string {
   switch (origin.kind) {
-    case "first-boot":
-      return `first boot gave it to ${name(origin.peer)}`;
+    case "founder":
+      return `${name(origin.peer)} has owned it since it founded the mesh`;
     case "gift":
       return `${name(origin.from)} gave it to ${name(origin.peer)}`;
     case "unconfirmed":
@@ -184,7 +183,6 @@ function peerAnswer(status: RouterStatus, about: string, key: PeerKey): ExplainV
         range: rangeText(range),
         claims: claims.map((claim) => claimView(claim, status)),
       })),
-      votes: found.votes,
       records: found.records,
       quarantined: quarantinedOf(found, status),
     },

@@ -9,7 +9,7 @@ export function describeIpam({ ipam, founding, mesh }: Pick<RouterStatus, "ipam"
   if (refusal !== undefined) return refusal;
   switch (ipam.state) {
     case "idle":
-    case "awaiting-consensus":
+    case "awaiting-ring":
       return foundingText(founding);
     case "confirming":
       return "asking the other hosts whether this host's records are the newest";

@@ -24,7 +24,7 @@ function statusOf({ process = true, ipam = "ready", fenced = false, established 
       fenced: fenced ? { reason: "a twin", addresses: [] } : undefined,
       connections: established.map((peer) => ({ state: "established", peer })),
     },
-    ipam: { state: ipam, consensus: undefined, pending: [], owners: [] },
+    ipam: { state: ipam, pending: [], owners: [] },
     datapath: {
       asOf,
       process: process ? { pid: 7, answeredMs } : undefined,

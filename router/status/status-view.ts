@@ -29,6 +29,7 @@ import type { DatapathPeerStatus, DatapathStatus, FastPathProbes } from "../../d
 import type { FastPathCounters } from "../../datapath/kernel/fast-path-entries.ts";
 import type { PortDrops } from "../../host/spoof.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
+import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
 import { otherMeshesView, otherMeshWarnings } from "./other-meshes-view.ts";
@@ -112,6 +113,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
     warnings.push(
       "the front on this host does not report its clients' addresses, so one stranger can lock out all of them. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/https.md)",
     );
+  warnings.push(...duplicateWarnings(ipam.duplicates(), labelsIn(status)));
   const [disputed] = ipam.disputed;
   if (disputed)
     warnings.push(
@@ -292,6 +294,10 @@ function ipamView(
     allocated: ipam.allocations.reduce((sum, allocation) => sum + allocation.addresses.length, 0),
     otherMeshes,
     disputed: ipam.disputed.map(({ first, last }) => `${formatIpv4(first)}-${formatIpv4(last)}`),
+    duplicates: ipam.duplicates().map(({ address, hosts }) => ({
+      address: formatIpv4(address),
+      hosts: hosts.map(named).map(({ id, name }) => ({ id, name })),
+    })),
     owners: owners.sort((a, b) => Number(b.self) - Number(a.self) || compare(a.name, b.name)),
   };
 }

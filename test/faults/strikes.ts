@@ -25,7 +25,7 @@ export interface StrikeDeps {
 /** Others see a dead host for as long as its restart window, and a majority may be apart until all is healed. */
 const removalMsMax = 120_000;
 /** Errors of a removal while the other hosts do not agree yet. */
-const notYet = /^(API_|IPAM_(PEER_SEEN|NO_MAJORITY|NO_VOTER|NO_RING|BUSY|TIMEOUT)|PEER_UNKNOWN)/;
+const notYet = /^(API_|PEER_UNKNOWN)/;
 
 export class Strikes {
   readonly #deps: StrikeDeps;
@@ -123,11 +123,9 @@ export class Strikes {
     for (const deadline = performance.now() + removalMsMax; performance.now() < deadline; await sleep(500)) {
       for (const operator of operators.filter((one) => one.isUp && one !== host)) {
         try {
-          if (admin) {
-            await operator.client().call("POST /v1/members/eject", { peer: name, releaseSeconds: 0 });
-            // The ejection cancelled the invitation by which the host came.
-            await inviteHosts(lab, admin);
-          } else await operator.client().call("DELETE /v1/peers/{peer}", { peer: name, force: false });
+          await operator.client().call("POST /v1/members/eject", { peer: name, releaseSeconds: 0 });
+          // The ejection cancelled the invitation by which the host came.
+          if (admin) await inviteHosts(lab, admin);
           return ledger.note(`${operator.host.name} removed ${name} of ${host.host.name}`);
         } catch (error) {
           answer = `${operator.host.name}: ${(error as WeaveError).code}`;

@@ -63,7 +63,6 @@ test("all options of a launch can be values, but for those that the pods decide"
     "join",
     "open",
     "expect-policy",
-    "ipalloc-init",
     "kubernetes",
     "log-file",
     "name",

@@ -20,8 +20,8 @@ export function membershipOptions(
   { found, join, password }: NonNullable<RouterOptions["membership"]>,
   disk: DurableState,
   unixMs: number,
-): Pick<RouterOptions, "membership" | "init"> {
+): Pick<RouterOptions, "membership" | "founds"> {
   return found && closedMeshOf(disk) === undefined
-    ? { membership: { found, unixMs }, init: { kind: "found" } }
-    : { membership: { join, password, unixMs }, init: { kind: "observer" } };
+    ? { membership: { found, unixMs }, founds: true }
+    : { membership: { join, password, unixMs }, founds: false };
 }

@@ -3,6 +3,7 @@
  * all the while. In any order, some of them more than once, or in parts that are merged with each other: the result is
  * the same (commutative, idempotent, associative).
  */
+
 import { toHex } from "../../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Random, shuffled } from "../../base/random.ts";
@@ -13,6 +14,7 @@ import { encodeRecords } from "../../gossip/signed-record.ts";
 import { decodeGenesis } from "../../ipam-crdt/genesis.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { Ring } from "../../ipam-crdt/ring.ts";
+import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import { Topology } from "../../mesh/topology.ts";
 import type { World } from "./world.ts";
 
@@ -39,7 +41,7 @@ function checkRingMerges(world: World, random: Random): void {
   const identity = identityOf(world.crypto, random.bytes(32));
   const durable = { get: () => undefined, keys: () => [] };
   const ringOf = (merged: readonly Uint8Array[]) => {
-    const ring = new Ring(genesis.value, { crypto: world.crypto, identity, durable });
+    const ring = new Ring(genesis.value, { crypto: world.crypto, identity, durable }, allAdmins);
     for (const bytes of merged) ring.merge(encodeRecords([{ bytes }]));
     return ring;
   };

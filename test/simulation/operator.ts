@@ -2,6 +2,7 @@
  * The person who runs the mesh: invites hosts, ejects them, and recovers the mesh when its admin is lost. A command can be
  * lost with its admin's disk, so the operator reads the status again and again, and repeats lost commands.
  */
+
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
@@ -11,6 +12,7 @@ import { type Identity, identityOf } from "../../crypto/identity.ts";
 import { Outbox } from "../../ipam-crdt/outbox.ts";
 import { type Range, without } from "../../ipam-crdt/range.ts";
 import { Replica } from "../../ipam-crdt/replica.ts";
+import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import { tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import type { HostStatus, MembersRequest } from "../../mesh/members/members-types.ts";
 import type { AddressLedger } from "./address-ledger.ts";
@@ -232,7 +234,10 @@ export class Operator {
 }
 
 function ownedOnDisk({ crypto }: World, { disk, identity }: Host, owner: PeerKey): readonly Range[] {
-  return new Replica({ crypto, durable: disk }, identity, new Outbox()).ownership?.owned.get(owner) ?? [];
+  return (
+    new Replica({ crypto, durable: disk, authority: allAdmins }, identity, new Outbox()).ownership?.owned.get(owner) ??
+    []
+  );
 }
 
 /** The peer's line in `weave host ls` on the host. */

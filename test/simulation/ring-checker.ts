@@ -3,6 +3,7 @@
  * nothing is disputed, and everything is owned. Then the disks are read as by a restarted router: each has the same
  * ring, its owners' ranges cover the range without overlap, and every container's address is in its host's space.
  */
+
 import { formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -10,6 +11,7 @@ import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { Outbox } from "../../ipam-crdt/outbox.ts";
 import { contains, type Range, sizeOf } from "../../ipam-crdt/range.ts";
 import { Replica } from "../../ipam-crdt/replica.ts";
+import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
@@ -34,7 +36,7 @@ function checkDatapaths(world: World): void {
     for (const { start, end, owner, isDisputed } of router?.ipamStatus().parts() ?? []) {
       const isRight = (address: number) => {
         const users = twin.usersOf(address);
-        return owner === undefined ? users.length === 0 : users.includes(owner) && (isDisputed || users.length === 1);
+        return users.includes(owner) && (isDisputed || users.length === 1);
       };
       if (!isRight(start) || !isRight(end - 1)) world.violate(`the datapath of ${name} has other owners than its ring`);
     }
@@ -89,7 +91,11 @@ function checkDisks(world: World): ReadonlyMap<Host, Owned> {
   let model: { readonly digest: string; readonly name: string } | undefined;
   for (const host of world.runningHosts) {
     const { name } = host;
-    const { ring } = new Replica({ crypto: world.crypto, durable: host.disk }, host.identity, new Outbox());
+    const { ring } = new Replica(
+      { crypto: world.crypto, durable: host.disk, authority: allAdmins },
+      host.identity,
+      new Outbox(),
+    );
     if (!ring) {
       world.violate(`${name} has no ring on its disk`);
       continue;

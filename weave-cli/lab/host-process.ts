@@ -52,7 +52,6 @@ export function launchArguments(lab: Lab, host: LabHost): readonly string[] {
     "launch",
     "--foreground",
     `--name=${host.name}`,
-    `--ipalloc-init=consensus=${lab.hosts}`,
     ...membershipFlags(lab, host, isFounder),
     ...lab.launchFlags,
     // The founder of a closed mesh has no host to connect to.

@@ -75,7 +75,7 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
                 </td>
                 <td>
                   <span class="swatch" style={{ "--hue": String(hue) }} />{" "}
-                  {part.owner === "" ? owner : <a href={addressOf({ host: part.owner })}>{owner}</a>}
+                  <a href={addressOf({ host: part.owner })}>{owner}</a>
                 </td>
                 <td class="number">{inUse.toLocaleString("en-GB")}</td>
                 <td class="number">{part.free.toLocaleString("en-GB")}</td>
@@ -127,7 +127,7 @@ function drawnOf(ring: MapRingView, { hosts }: Mesh): readonly Drawn[] {
     const hue = Math.round(210 + 137.5 * owners.indexOf(part.owner)) % 360;
     return {
       part,
-      owner: titleOf(hosts, part.owner) || "no host yet",
+      owner: titleOf(hosts, part.owner),
       size,
       used: size - part.free,
       from,

@@ -1,8 +1,7 @@
-/** The address ring of a closed mesh: its founder, gifts with and without an admin, and ejected hosts. */
+/** The ring and its admins: the founder, gifts with and without an admin, and ejected hosts. */
 import { expect, test } from "vitest";
 import { sizeOf } from "./range.ts";
-import { closedWorld } from "./testing/closed-world.ts";
-import { addressIn, allocated, small } from "./testing/started-world.ts";
+import { addressIn, allocated, small, started } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
 
@@ -21,7 +20,7 @@ function checkWhole(world: World): void {
 }
 
 test("the founder has the whole range at once, and the others get theirs from it", () => {
-  const { world } = closedWorld(3, 1);
+  const world = started(3, small);
   expect(ownedBy(world, 0)).toBe(256);
   expect(addressIn(allocated(world, 0, "first"))).toBe("10.9.0.1/24");
   for (const index of [1, 2]) expect(addressIn(allocated(world, index, "c"))).toMatch(/^10\.9\.0\.\d+\/24$/);
@@ -30,7 +29,7 @@ test("the founder has the whole range at once, and the others get theirs from it
 });
 
 test("hosts give addresses while no admin is there, and an admin confirms the gifts when it is back", () => {
-  const { world } = closedWorld(4, 1);
+  const world = started(4, small);
   allocated(world, 1, "c");
   world.partition([0, 1, 1, 1]);
   for (const index of [2, 3]) expect(addressIn(allocated(world, index, "c"))).toMatch(/^10/);
@@ -49,7 +48,7 @@ test("hosts give addresses while no admin is there, and an admin confirms the gi
 
 test("two admins that take an ejected host's addresses at the same time give none twice and lose none", () => {
   for (let seed = 1; seed <= 20; seed++) {
-    const { world } = closedWorld(4, 2, seed);
+    const world = started(4, small, { admins: 2, seed });
     for (const index of [1, 2, 3]) for (const name of ["a", "b"]) allocated(world, index, name, undefined, 5_000);
     const ejected = world.node(2 + (seed % 2));
     world.forgetHoldings(ejected);
@@ -66,20 +65,11 @@ test("two admins that take an ejected host's addresses at the same time give non
   }
 });
 
-test("`weave host rm` is refused", () => {
-  const { world } = closedWorld(2, 1);
-  const replies: unknown[] = [];
-  world.request(world.node(0), { kind: "remove-peer", peer: world.keyOf(1), force: true }, (reply) => {
-    replies.push(reply);
-  });
-  expect(replies).toMatchObject([{ code: "IPAM_CLOSED_MESH" }]);
-});
-
 test("another admin confirms what a dismissed one wrote", () => {
-  const { world, roles } = closedWorld(3, 2);
+  const world = started(3, small, { admins: 2 });
   for (const index of [1, 2]) allocated(world, index, "c");
   const before = [1, 2].map((index) => ownedBy(world, index, 1));
-  roles.dismissed.add(world.keyOf(0));
+  world.roles.dismissed.add(world.keyOf(0));
   world.crash(world.node(0));
   for (const node of world.nodes) world.step(node, { kind: "members-changed" });
   world.runFor(10_000);
@@ -91,8 +81,8 @@ const subnet = { address: small.address + 64, prefixLength: 28 };
 const confined = { networks: [{ name: "robots", subnet }], ephemeralSeconds: undefined };
 
 test("a confined host gets addresses only in its subnet, even if it asks for more or another host leaves", () => {
-  const { world, roles } = closedWorld(3, 1);
-  roles.terms.set(world.keyOf(2), confined);
+  const world = started(3, small);
+  world.roles.terms.set(world.keyOf(2), confined);
   expect(allocated(world, 2, "other")).toMatchObject({ code: "NETWORK_REFUSED" });
   expect(addressIn(allocated(world, 2, "robot", subnet))).toMatch(/^10\.9\.0\.7\d\/28$/);
   const owned = ownedBy(world, 2);
@@ -108,8 +98,8 @@ test("a confined host gets addresses only in its subnet, even if it asks for mor
 });
 
 test("an ephemeral host gets a small block first, and larger ones when it needs them", () => {
-  const { world, roles } = closedWorld(2, 1);
-  roles.terms.set(world.keyOf(1), { networks: undefined, ephemeralSeconds: 60 });
+  const world = started(2, small);
+  world.roles.terms.set(world.keyOf(1), { networks: undefined, ephemeralSeconds: 60 });
   allocated(world, 1, "first");
   expect(ownedBy(world, 1)).toBe(16);
   for (let at = 0; at < 40; at++) expect(addressIn(allocated(world, 1, `c${at}`))).toMatch(/^10/);

@@ -1,5 +1,5 @@
 /**
- * The ring of a closed mesh with a member that signs anything. Honest hosts give addresses to each other, exchange a
+ * The ring with a member that signs anything. Honest hosts give addresses to each other, exchange a
  * part of their records in any order, and an admin confirms gifts. An honest host keeps the addresses that it did not
  * give away. That includes those it got from the liar, once the admins have had their turn. For a long run set
  * `WEAVE_TEST_CASES` and pass `--testTimeout 0`.
@@ -13,9 +13,8 @@ import { seededRandom } from "../base/random.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
-import { proposeGenesis } from "./genesis.ts";
+import { newGenesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
-import { openMesh } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
 import { type Claim, compareAge } from "./ownership.ts";
 import { alignedBlocks, contains, covers, isWithinAny, type Range, rangeOf, sizeOf, within } from "./range.ts";
@@ -23,6 +22,7 @@ import { ownerId, type RingContent, type RingRecord, versionStep } from "./recor
 import { Replica } from "./replica.ts";
 import { Ring } from "./ring.ts";
 import { RingAdmin } from "./ring-admin.ts";
+import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
 /** The first two are admins, the last one lies. */
@@ -31,8 +31,7 @@ const keys = identities.map(({ key }) => key);
 const honest = identities.slice(0, -1);
 const liar = honest.length;
 const authority: Authority = {
-  ...openMesh,
-  isClosed: () => true,
+  ...allAdmins,
   isAdmin: (peer) => keys.indexOf(peer) === 0 || keys.indexOf(peer) === 1,
   wasAdmin: (peer) => authority.isAdmin(peer),
   wasMember: (peer) => keys.includes(peer),
@@ -41,11 +40,20 @@ const range = { address: 0x0a090000, prefixLength: 28 };
 const size = 16;
 const addresses = Array.from({ length: size }, (_, at) => range.address + at);
 /** Every host owns a part: the worst case, as after the conversion of a mesh with a password. */
-const genesis = proposeGenesis(crypto, seededRandom(9), range, keys);
+const genesis = newGenesis(crypto, range, keys[0]!);
 
-const liarsShare = genesis.shares[
-  genesis.members.findIndex((one) => one.kind === "key" && one.key === keys[liar])
-] as Range;
+/** Each host's addresses at the start. */
+const shares = [0, 4, 8, 10, 12].map((at, i, all) => ({
+  start: range.address + at,
+  end: range.address + (all[i + 1] ?? size),
+}));
+const liarsShare = shares[liar] as Range;
+const firstTokens = encodeRecords(
+  shares.flatMap((share, i) => {
+    const ring = new Ring(genesis, { crypto, identity: identities[0]!, durable: new MemoryDisk() }, authority);
+    return ring.write({ kind: "token", prefix: alignedBlocks(share)[0]!, owner: keys[i]! }, { version: 1 }).added;
+  }),
+);
 
 const host = fc.nat(honest.length - 1);
 const prefix = fc
@@ -63,9 +71,8 @@ const lie = fc
     const owner = keys[index] as (typeof keys)[number];
     if (kind === "gift" || kind === "token") return { content: { kind, prefix: where, owner }, ...order };
     if (kind === "usage") return { content: { kind, blocks: [], floating: [], borrowed: [] }, ...order };
-    const decision = { removed: undefined, heir: undefined, voters: new Set([owner]), forced: false } as const;
     const owners = new Map([[ownerId(owner), 0]]);
-    return { content: { kind: "decision", ...decision, owners }, epoch: order.epoch + 1, version: 1 };
+    return { content: { kind: "decision", owners }, epoch: order.epoch + 1, version: 1 };
   });
 /** A gift that is likely to count: 2^`bits` addresses around one of the liar's share, `steps` newer than their claim. */
 const aimedGift = fc.record({
@@ -100,14 +107,12 @@ class Mesh {
   readonly replicas = honest.map((identity) => {
     const replica = new Replica({ crypto, durable: new MemoryDisk(), authority }, identity, new Outbox());
     replica.adopt(genesis);
+    replica.merge(genesis.founder, firstTokens);
     return replica;
   });
   readonly admins = this.replicas.slice(0, 2).map((replica) => new RingAdmin(replica, new Outbox(), () => {}));
   /** The owner of each address. `liar` includes addresses that were the liar's since the last `settle`. */
-  readonly owners = Array.from({ length: size }, (_, at) => {
-    const member = genesis.members[genesis.shares.findIndex((share) => share && contains(share, range.address + at))];
-    return member?.kind === "key" ? keys.indexOf(member.key) : -1;
-  });
+  readonly owners = addresses.map((address) => shares.findIndex((share) => contains(share, address)));
   #now = 0;
 
   at(index: number): Replica {
@@ -161,7 +166,8 @@ class Mesh {
       case "lie": {
         const records = one.lies.flatMap(({ content, ...order }) => {
           const identity = identities[liar] as (typeof identities)[number];
-          return new Ring(genesis, { crypto, identity, durable: new MemoryDisk() }).write(content, order).added;
+          return new Ring(genesis, { crypto, identity, durable: new MemoryDisk() }, allAdmins).write(content, order)
+            .added;
         });
         this.at(one.to).merge(keys[liar] as (typeof keys)[number], encodeRecords(records));
       }

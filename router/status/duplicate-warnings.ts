@@ -1,0 +1,21 @@
+/** Warnings about addresses that containers of several hosts have. The router cannot choose which container must go. */
+import { formatIpv4 } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
+import type { DuplicateAddress } from "../../ipam-crdt/ipam-types.ts";
+
+/** More would hide the other warnings. */
+const namedMax = 20;
+
+export function duplicateWarnings(
+  duplicates: readonly DuplicateAddress[],
+  label: (host: PeerKey) => string,
+): readonly string[] {
+  const warnings = duplicates.slice(0, namedMax).map(({ address, hosts }) => {
+    const text = formatIpv4(address);
+    return `containers on ${hosts.map(label).toSorted().join(" and ")} have the same address ${text}. Run weave ipam ${text} on these hosts to find the containers, and create all but one of them again`;
+  });
+  const more = duplicates.length - namedMax;
+  return more > 0
+    ? [...warnings, `${more} more addresses are in use twice; all are in the output of weave status --json`]
+    : warnings;
+}
