@@ -289,6 +289,15 @@ export const mutants: readonly Mutant[] = [
     replace: "",
   },
   {
+    name: "a container that is attached again keeps its former name",
+    seed: 1,
+    features: true,
+    faults: ["kill", "suspend"],
+    file: "features/dns/host-names.ts",
+    find: "if (this.#own.hasOwner(containerId)) this.#keepAttached().catch(() => {});",
+    replace: "",
+  },
+  {
     name: "a withdrawn policy stays in force",
     seed: 1,
     features: true,

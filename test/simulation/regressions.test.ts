@@ -14,15 +14,6 @@ function outcomeOf(steps: readonly Step[]): Promise<Outcome> {
   return inOwnTask(() => play(scenario, { crypto: standInCrypto }));
 }
 
-it("a container that is attached again at once loses its former name", async () => {
-  const start = { kind: "start-container", host: 1, container: "c0", network: "weave", app: "web" } as const;
-  const outcome = await outcomeOf([
-    { at: 5_000, use: { ...start, name: "web" } },
-    { at: 8_000, use: { ...start, name: "db" } },
-  ]);
-  expect(outcome).toMatchObject({ violations: [], eventsByName: { "start-container": 2 } });
-});
-
 it("a restored host uses the LAN settings that the mesh returns to it", async () => {
   const outcome = await outcomeOf([
     { at: 3_000, use: { kind: "create-network", host: 0, network: "red" } },
