@@ -128,6 +128,13 @@ describe("hosts launched apart with --open", () => {
     await Promise.all(["h1", "h2"].map((host) => lab.ok(host, "weave", "forget", underlayOf("h3"), underlayOf("h4"))));
   });
 
+  // First, because a host that the mesh dials would join it.
+  test("are not dialled at addresses that the mesh shared before they left", async () => {
+    await expect
+      .poll(() => lab.ok("h1", "weave", "status", "targets"), { timeout: 30_000, interval: 500 })
+      .not.toMatch(/10\.99\.0\.[34]/);
+  });
+
   test.runIf(isFull)("with other ranges refuse each other before there is a ring", async () => {
     const launch = (host: string, range: string, ...peers: string[]) =>
       lab.ok(host, "weave", "launch", "--open", `--name=${host}`, `--ipalloc-range=${range}`, ...peers);
@@ -136,12 +143,6 @@ describe("hosts launched apart with --open", () => {
     await refused("h4", "h3", "other-range");
     await refused("h3", "h4", "other-range");
     await Promise.all(["h3", "h4"].map((host) => lab.ok(host, "weave", "reset", "--force")));
-  });
-
-  test("are not dialled at addresses that the mesh shared before they left", async () => {
-    await expect
-      .poll(() => lab.ok("h1", "weave", "status", "targets"), { timeout: 30_000, interval: 500 })
-      .not.toMatch(/10\.99\.0\.[34]/);
   });
 
   test("with a ring each are told both meshes and the way out at both ends, and go on", async () => {
