@@ -37,7 +37,9 @@ function holdingOf({ now, replica, assigned }: ExplanationParts, address: Ipv4):
   if (assigned.isWithheld(address)) return { kind: "withheld" };
   const peers = [...(replica.ring?.usages() ?? [])]
     .filter(([key, { blocks }]) => key !== replica.identity.key && blocks.flatMap(usedIn).includes(address))
-    .map(([key]) => key);
+    .map(([key]) => key)
+    // The usage record of a removed host stays until the next decision.
+    .filter((key) => replica.ownership?.claims.some(({ owners }) => owners.includes(key)));
   if (peers.length > 0) return { kind: "elsewhere", peers };
   const leftMs = assigned.restsFor(address, now);
   return leftMs > 0 ? { kind: "resting", leftMs } : { kind: "free" };
