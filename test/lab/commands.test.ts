@@ -176,8 +176,9 @@ describe("launch", () => {
   });
 
   test("returns when the router is ready, and its supervisor starts it again", async () => {
-    const launched = await json<StatusView>("launch", "h2", "--name=first");
-    expect(launched.router).toMatchObject({ name: "first", encryption: true, port: 6783, mtu: 1376 });
+    const launched = await json<StatusView>("launch", "h2");
+    expect(launched.router).toMatchObject({ name: "h1", encryption: true, port: 6783, mtu: 1376 });
+    await done("host", "rename", "h1", "first");
     const { router } = await json<StatusView>("status");
     expect(router.pid).toBe(launched.router.pid);
     process.kill(router.pid, "SIGKILL");
@@ -197,9 +198,13 @@ describe("connect and forget", () => {
   const targets = async () => (await json<TargetView[]>("status", "targets")).map(({ target }) => target).toSorted();
 
   test("change what the router keeps trying", async () => {
-    expect(await done("connect", "10.99.0.77", "10.99.0.78:7000")).toBe("");
+    expect(await on("h1", "connect", "10.99.0.77", "10.99.0.78:7000")).toMatchObject({
+      status: 0,
+      stdout: "",
+      stderr: expect.stringContaining("10.99.0.78:7000 is not connected yet; the router keeps trying"),
+    });
     expect(await targets()).toEqual(["10.99.0.77", "10.99.0.78:7000", "h2"]);
-    expect(await json("connect", "--replace", "h2", "10.99.0.77")).toEqual({ done: true });
+    expect(await mesh.json("h1", "connect", "--replace", "h2", "10.99.0.77")).toEqual({ done: true });
     expect(await targets()).toEqual(["10.99.0.77", "h2"]);
     expect(await json("forget", "10.99.0.77")).toEqual({ done: true });
     expect(await targets()).toEqual(["h2"]);
@@ -271,7 +276,7 @@ describe("status, report, logs and version", () => {
     const text = await done("status");
     expect(text).toMatch(/^first is ready .*range 10\.32\.0\.0\/12/);
     expect(text).toMatch(/^h2 .* direct +yes /m);
-    expect(await done("host", "ls")).toMatch(new RegExp(`^h1 +${whole.router.id} +admin`, "m"));
+    expect(await done("host", "ls")).toMatch(new RegExp(`^first +${whole.router.id} +admin`, "m"));
     const views: Readonly<Record<string, readonly string[]>> = {
       peers: ["first", "h2", "10.99.0.2"],
       connections: ["10.99.0.2", "established", "encrypted", "h2"],
@@ -331,30 +336,31 @@ describe("status, report, logs and version", () => {
 
 describe("set", () => {
   const router = async () => (await mesh.client("h1").call("GET /v1/status")).router;
-  const windowMs = async () => (await mesh.client("h1").call("GET /v1/report")).options["restartWindowMs"];
+  const limit = async () => (await router()).connectionLimit;
 
   test("changes an option while traffic continues, and keeps the old settings if the router refuses", async () => {
     await mesh.ok("h1", "sh", "-c", "echo '# mine' >>/etc/weave/weave.conf");
     await mesh.ok("h1c1", "ping", "-c1", "-w30", mesh.address("h2c1"));
     await othersRemembered(async () => [await mesh.client("h1").call("GET /v1/status")]);
     const ping = await startPing(mesh, "h1c1", "h2c1");
-    expect(await json("set", "restart-window=100")).toEqual({ restarted: true });
+    const usual = await limit();
+    expect(await json("set", "conn-limit=70")).toEqual({ restarted: true });
     const [{ pid }, text] = [await router(), await stored()];
-    expect(await windowMs()).toBe(100_000);
-    expect(text).toMatch(/^restart-window = 100$/m);
+    expect(await limit()).toBe(70);
+    expect(text).toMatch(/^conn-limit = 70$/m);
     expect(text).toMatch(/^# mine$/m);
-    expect(await done("set")).toMatch(/^restart-window +100 /m);
+    expect(await done("set")).toMatch(/^conn-limit +70 /m);
 
     for (const wrong of ["mtu=12", "name=second", "identity=keep", "state-dir=/var/lib/weave/other"])
       expect(await statusOf("h1", "set", wrong), wrong).toBe(2);
     expect((await router()).pid).toBe(pid);
     // Only the router knows that its mesh is encrypted.
-    const refused = await on("h1", "set", "restart-window=90", "open=true");
+    const refused = await on("h1", "set", "conn-limit=90", "open=true");
     expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining("previous settings") });
-    expect([await windowMs(), await stored()]).toEqual([100_000, text]);
+    expect([await limit(), await stored()]).toEqual([70, text]);
 
-    await json("set", "--default", "restart-window");
-    expect(await windowMs()).toBe(120_000);
+    await json("set", "--default", "conn-limit");
+    expect(await limit()).toBe(usual);
     expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
   });
 });
@@ -378,9 +384,9 @@ describe("stop, launch and reset", () => {
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
 
     // The configuration file supplies the options that no flag sets.
-    await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nrestart-window = 100\\npeers = h2\\n' >/etc/weave/weave.conf");
-    const launched = await json<StatusView>("launch", "--restart-window=110");
-    expect((await mesh.client("h1").call("GET /v1/report")).options["restartWindowMs"]).toBe(110_000);
+    await inside("h1", "sh", "-c", "printf 'mtu = 1200\\nconn-limit = 70\\npeers = h2\\n' >/etc/weave/weave.conf");
+    const launched = await json<StatusView>("launch", "--conn-limit=80");
+    expect(launched.router.connectionLimit).toBe(80);
     expect(launched.router).toMatchObject({ id: router.id, name: router.name, mtu: 1200 });
     expect(launched.targets.map(({ target }) => target)).toEqual(["h2"]);
     expect(await address()).toEqual(before);
