@@ -1,3 +1,4 @@
+/** Settings survive encoding, and no invalid input does harm. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeSettings, encodeSettings, type SessionSettings } from "./session-settings.ts";

@@ -1,3 +1,4 @@
+/** The order in which a container's networks are searched for a name. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseAddressWithPrefix } from "../../base/address.ts";
