@@ -2,9 +2,11 @@
  * Many machines of membership and the network between them: partitions, messages that are lost, late, repeated and out of
  * order, and handshakes as the router makes them. A test moves the time.
  */
+
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
+import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { MembersOptions } from "../../mesh/members/members-types.ts";
 import { type Sent, SimHost } from "./sim-host.ts";
 
@@ -95,7 +97,7 @@ export class SimWorld {
     return this.#inFlight.filter(({ kind }) => kind === "merge").length;
   }
 
-  /** A handshake, and an exchange if both accept. */
+  /** `a` dials `b`: a handshake, and an exchange if both accept. */
   meet(a: SimHost, b: SimHost): boolean {
     if (!this.canReach(a, b)) return false;
     // A host that has not joined is in no topology, so two such hosts never dial each other.
@@ -109,16 +111,33 @@ export class SimWorld {
     const last = this.#refusals.get(a)?.get(b);
     // A refusal that changed nothing is repeated only after news or after some minutes, as a router's back-off does it.
     if (last?.states[0] === states[0] && last.states[1] === states[1] && this.nowMs < last.retryAtMs) return false;
-    const [ours, theirs] = [a.members.credentials(), b.members.credentials()];
-    const refusals = [a.members.whyRefuse(b.key, theirs), b.members.whyRefuse(a.key, ours)];
-    if (refusals.some((code) => code !== undefined && code !== "admission-pending"))
+    const refusal = this.#introduce(a, b);
+    if (refusal !== undefined && refusal !== "admission-pending")
       this.#refusals.set(a, (this.#refusals.get(a) ?? new Map()).set(b, { states, retryAtMs: this.nowMs + 300_000 }));
-    const proofs = [a.members.refusalProof(b.key, theirs), b.members.refusalProof(a.key, ours)] as const;
-    if (refusals[0]) a.step(this.nowMs, { kind: "credentials", peer: b.key, name: b.name, credentials: theirs });
-    if (refusals[1]) b.step(this.nowMs, { kind: "credentials", peer: a.key, name: a.name, credentials: ours });
-    if (refusals[0]) b.step(this.nowMs, { kind: "credentials", peer: a.key, name: a.name, credentials: proofs[0] });
-    if (refusals[1]) a.step(this.nowMs, { kind: "credentials", peer: b.key, name: b.name, credentials: proofs[1] });
     return false;
+  }
+
+  /** The order of mesh/connections/introductions.ts. Returns the refusal, if there is one. */
+  #introduce(dialer: SimHost, listener: SimHost): RefusalCode | undefined {
+    const none = new Uint8Array(0);
+    if (listener.members.whyRefuse(dialer.key, none) !== undefined) {
+      if (dialer.members.whyRefuse(listener.key, none) === "ejected") return this.#judge(dialer, listener, none);
+      const refusal = this.#judge(listener, dialer, dialer.members.credentials());
+      if (refusal) return refusal;
+    }
+    return this.#judge(dialer, listener, listener.members.credentials());
+  }
+
+  #judge(host: SimHost, peer: SimHost, credentials: Uint8Array): RefusalCode | undefined {
+    if (host.members.isMember(peer.key)) return undefined;
+    const [first, proof] = [
+      host.members.whyRefuse(peer.key, credentials),
+      host.members.refusalProof(peer.key, credentials),
+    ];
+    host.step(this.nowMs, { kind: "credentials", peer: peer.key, name: peer.name, credentials });
+    if (first === undefined || first === "admission-pending") return host.members.whyRefuse(peer.key, credentials);
+    peer.step(this.nowMs, { kind: "credentials", peer: host.key, name: host.name, credentials: proof });
+    return first;
   }
 
   sendTo(from: SimHost, to: SimHost, payload: Uint8Array): void {
