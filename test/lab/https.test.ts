@@ -213,7 +213,7 @@ test("the front now sends no PROXY line: hosts connect, and the public host warn
 
 test("without a front, the router answers at port 443 itself", async () => {
   await nginx.stop();
-  await sh("h1", "weave set tls-port=443");
+  await sh("h1", "weave stop; weave launch --name=h1 --tls-port=443");
   for (const host of ["h2", "h3"])
     expect(await until(() => connection(host, "h1"), { what: `${host} to connect` })).toMatchObject({ remote: front });
   await reaches("h2c1", "h3c1");
