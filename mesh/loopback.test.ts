@@ -21,7 +21,7 @@ class Router {
     this.#tcp = tcp;
   }
 
-  static async start(port: number, targets: readonly string[], password: Uint8Array | undefined): Promise<Router> {
+  static async start(port: number, targets: readonly string[], password: Uint8Array): Promise<Router> {
     const identity = identityOf(realCrypto, systemRandom.bytes(32));
     const bootNonce = systemRandom.bytes(8);
     const durable = { get: () => undefined, keys: () => [] };
@@ -31,7 +31,7 @@ class Router {
         random: systemRandom,
         durable,
         nameOf: () => "h",
-        secrets: () => (password ? [password] : []),
+        secrets: () => [password],
       },
       {
         identity,
@@ -144,22 +144,22 @@ async function until(condition: () => boolean): Promise<void> {
 }
 
 describe("three routers on loopback", () => {
-  for (const password of [undefined, new Uint8Array(32).fill(7)])
-    it(`form a full mesh ${password ? "with" : "without"} a password, and one with another is refused`, async () => {
-      // Below the ephemeral ports, and not used by another test.
-      const base = 20_000 + (process.pid % 2_900) + (password ? 10 : 0);
-      for (let i = 0; i < 3; i++)
-        routers.push(await Router.start(base + i, i === 0 ? [] : [`localhost:${base + i - 1}`], password));
-      const established = (router: Router) =>
-        router.mesh.status().connections.filter(({ state }) => state === "established").length;
-      await until(() => routers.every((router) => established(router) === 2));
-      await until(() =>
-        routers.every((router) => [...router.mesh.view.peers.values()].filter((peer) => peer.reachable).length === 3),
-      );
-      const stranger = await Router.start(base + 5, [`127.0.0.1:${base}`], new Uint8Array(32).fill(8));
-      routers.push(stranger);
-      await until(() => stranger.mesh.status().connections[0]?.reason?.code === "wrong-password");
-      expect(routers[0]?.mesh.status().counters["ended wrong-password"]).toBeGreaterThan(0);
-      expect(routers.slice(0, 3).map(established)).toEqual([2, 2, 2]);
-    });
+  it("form a full mesh, and one with another password is refused", async () => {
+    const password = new Uint8Array(32).fill(7);
+    // Below the ephemeral ports, and not used by another test.
+    const base = 20_000 + (process.pid % 2_900);
+    for (let i = 0; i < 3; i++)
+      routers.push(await Router.start(base + i, i === 0 ? [] : [`localhost:${base + i - 1}`], password));
+    const established = (router: Router) =>
+      router.mesh.status().connections.filter(({ state }) => state === "established").length;
+    await until(() => routers.every((router) => established(router) === 2));
+    await until(() =>
+      routers.every((router) => [...router.mesh.view.peers.values()].filter((peer) => peer.reachable).length === 3),
+    );
+    const stranger = await Router.start(base + 5, [`127.0.0.1:${base}`], new Uint8Array(32).fill(8));
+    routers.push(stranger);
+    await until(() => stranger.mesh.status().connections[0]?.reason?.code === "wrong-password");
+    expect(routers[0]?.mesh.status().counters["ended wrong-password"]).toBeGreaterThan(0);
+    expect(routers.slice(0, 3).map(established)).toEqual([2, 2, 2]);
+  });
 });

@@ -171,7 +171,7 @@ export interface MeshDeps {
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;
-  /** At most 2 secrets. Called for each handshake, which succeeds if the peer has one of them. */
+  /** One or two secrets. Called for each handshake, which succeeds if the peer has one of them. */
   readonly secrets: () => readonly Uint8Array[];
   /** The signed name of a host, this one included; empty: unknown. */
   readonly nameOf: (peer: PeerKey) => string;

@@ -94,7 +94,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     return this.#known.view;
   }
 
-  /** Whether `status().refusedAs` is set, without the cost of a status. */
   /** A neighbour's clock minus ours; undefined: unknown. */
   clockAheadMs(peer: PeerKey): number | undefined {
     return this.#neighbours.active.get(peer)?.clockAheadMs;
@@ -174,10 +173,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     const deps = {
       crypto,
       random,
-      secrets: () => {
-        const secrets = this.#deps.secrets();
-        return secrets.length > 0 ? secrets : [new Uint8Array(0)];
-      },
+      secrets: this.#deps.secrets,
       launch: { proof: () => this.#launch.proof(), acceptTwin: (proof: LaunchProof) => this.#launch.acceptTwin(proof) },
       admission: this.#admission,
       listener: this.#neighbourListener(),

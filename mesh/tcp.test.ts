@@ -186,6 +186,13 @@ describe("TLS", () => {
 });
 
 describe("the transport", () => {
+  it.each([16_384, 32_768, 40_000])("delivers a last write of %i bytes before it reports the end", async (length) => {
+    const { inputs, tcp } = await transport(() => {});
+    client(tcp.port).resume().end("x".repeat(length));
+    await until(() => kindsOf(inputs).includes("closed"));
+    expect(bytesOf(inputs)).toHaveLength(length);
+  });
+
   it("reports no backlog for large writes that the kernel takes", async () => {
     const { inputs, tcp } = await transport(() => {});
     let received = 0;

@@ -54,6 +54,7 @@ const lingerMs = 1_000;
 const lingerBytesMax = 524_288;
 /** A backlog is reported from this size on, whenever it has doubled, and as 0 once it is below. */
 const backlogReportedFrom = 65_536;
+const tlsRecordBytesMax = 16_384;
 const endpointsMax = 7;
 /** A site with a proxy may drop DNS queries for outside names. */
 const lookupBeforeProxyMs = 3_000;
@@ -291,8 +292,8 @@ export class TcpTransport {
     }
     held.socket = socket;
     held.isSecured = true;
-    socket.on("data", (chunk) => {
-      if (this.#held.has(connection)) this.#onInput({ kind: "bytes", connection, bytes: viewOf(chunk) });
+    readWholeWrites(socket, (bytes) => {
+      if (this.#held.has(connection)) this.#onInput({ kind: "bytes", connection, bytes });
     });
     socket.on("drain", () => this.#reportBacklog(connection, 0));
     this.#onInput({ kind: "secured", connection, channel });
@@ -377,6 +378,23 @@ export class TcpTransport {
     socket.end();
     socket.resume();
   }
+}
+
+/**
+ * TLS splits a large write into records, and reports each by itself. Joins them again, because each input costs the router a step.
+ * A record that is not full ends a write. Full ones wait until the end of the turn at most.
+ */
+function readWholeWrites(socket: TLSSocket, onBytes: (bytes: Uint8Array) => void): void {
+  const records: Buffer[] = [];
+  const flush = () => {
+    const [first, ...more] = records.splice(0);
+    if (first) onBytes(viewOf(more.length > 0 ? Buffer.concat([first, ...more]) : first));
+  };
+  socket.on("data", (record: Buffer) => {
+    records.push(record);
+    if (record.length !== tlsRecordBytesMax) flush();
+    else if (records.length === 1) setImmediate(flush);
+  });
 }
 
 /** `code`: OpenSSL's, for a handshake that failed. */

@@ -34,7 +34,6 @@ const roundTripMsMax: Millis = 15_000;
 export interface NeighbourDeps {
   readonly crypto: Crypto;
   readonly random: Random;
-  /** At least one. */
   readonly secrets: () => readonly Uint8Array[];
   readonly admission: IntroductionDeps["admission"];
   readonly launch: Pick<OwnLaunch, "proof" | "acceptTwin">;

@@ -82,7 +82,7 @@ export class ToyHost {
         crypto: world.crypto,
         random: drawingFirst(random, options.shortId),
         durable: durableOf(this.durable),
-        secrets: () => options.secrets ?? [],
+        secrets: () => options.secrets ?? [new Uint8Array(32)],
         members: options.members,
         nameOf: (peer) => world.hostNames.get(peer) ?? "",
       },
