@@ -121,9 +121,20 @@ export class HostAddresses implements Feature {
     const all = this.#shared
       .all()
       .flatMap(([{ host: author }, { addresses }]) => addresses.map((one) => ({ ...one, author })));
-    const belongs = (host: PeerKey) => this.#parts.isMember(host);
+    const belongs = this.#membership();
     const counts = ({ author, peer }: Statement) => author !== this.#context.self && belongs(author) && belongs(peer);
     return chosen(all.filter(counts), this.#context.isAdmin);
+  }
+
+  /**
+   * With a password, a host that was reset would join again if it were dialled. It stays in the list of members, so there it has left
+   * when it is in neither the topology nor the ring.
+   */
+  #membership(): (host: PeerKey) => boolean {
+    const { members, ipam, peers } = this.#context;
+    if (members().admission === "invitation") return (host) => this.#parts.isMember(host);
+    const owners = new Set(ipam().owners.flatMap(({ key, addresses }) => (addresses > 0 ? [key] : [])));
+    return (host) => this.#parts.isMember(host) && (owners.has(host) || peers()?.has(host) === true);
   }
 
   #toShare(): readonly Statement[] {
