@@ -151,7 +151,10 @@ describe("hosts launched apart with --open", () => {
     await lab.ok("h4", "weave", "launch", "--open", "--name=h4", "--ipalloc-range=10.40.0.0/16");
     expect(withoutPrefix((await attach("h4")).addresses[0])).toMatch(/^10\.40\./);
     const pings = await pingAllPairs(lab, ["h1c1", "h2c1"]);
-    await lab.ok("h4", "weave", "connect", underlayOf("h1"));
+    expect(await lab.exec("h4", "weave", "connect", underlayOf("h1"))).toMatchObject({
+      status: 5,
+      stderr: expect.stringContaining("To make one mesh of the two: on h4"),
+    });
     for (const [host, other] of [
       ["h1", "h4"],
       ["h4", "h1"],
