@@ -101,5 +101,5 @@ function drawRemoval(random: Random, hosts: number): Fault {
   const by = between(random, 0, host - 1);
   const afterMs = between(random, 11_000, 14_000);
   // Derived and not drawn, so that other scenarios do not change.
-  return { kind: "remove", host, by, afterMs, leaves: afterMs % 3 === 0 };
+  return { kind: "remove", host, by, afterMs, leaves: afterMs % 3 === 0, isAbandoned: afterMs % 3 === 1 };
 }

@@ -66,6 +66,8 @@ export type Fault =
       readonly by: number;
       readonly afterMs: Millis;
       readonly leaves: boolean;
+      /** The operator never removes it, so the other hosts must notice and forget it by themselves. */
+      readonly isAbandoned?: boolean;
     };
 
 /** The containers of a host that was restored to an earlier state: gone, found on the bridge at launch, or running unseen. */

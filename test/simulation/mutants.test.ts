@@ -28,7 +28,7 @@ async function firstFailure(mutant: Mutant): Promise<SeedReport | undefined> {
   return failed[0];
 }
 
-function jobOf({ connectionLimit, hosts, faults, features }: Mutant, seed: number): SeedJob {
+function jobOf({ connectionLimit, hosts = 4, faults, features }: Mutant, seed: number): SeedJob {
   return {
     seed,
     hosts,

@@ -23,10 +23,11 @@ export function checkRings(world: World): void {
   checkTakeOvers(world);
 }
 
-/** Every host that is permanently gone was replaced. */
+/** Every host that is permanently gone was replaced, unless the operator abandoned it. */
 function checkTakeOvers(world: World): void {
   for (const host of world.hosts) {
-    if (host.removed) world.violate(`${host.name} is gone for good, and no host could take its space over`);
+    if (host.removed && !world.abandoned.has(host))
+      world.violate(`${host.name} is gone for good, and no host could take its space over`);
   }
 }
 

@@ -150,7 +150,7 @@ function checkAllocation(world: World): void {
 
 /**
  * Few addresses are left for so many hosts, and some of them rest although no container has them; or an ejected host
- * owns them for another day.
+ * owns them for another day, or an abandoned one.
  */
 function isRightlyRefused(world: World, { launch, router }: Host, code: string): boolean {
   const { ledger, hosts, runningHosts, time } = world;

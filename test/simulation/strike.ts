@@ -225,14 +225,15 @@ function snapshot(world: World, { host: index, containers, afterMs, forMs }: Fau
   });
 }
 
-function remove(world: World, { host: index, by, afterMs, leaves }: FaultOf<"remove">): void {
+function remove(world: World, { host: index, by, afterMs, leaves, isAbandoned }: FaultOf<"remove">): void {
   const host = world.host(index);
   const { key } = host.identity;
   const end = () => {
     if (host.removed || host.identity.key !== key) return;
     host.powerCut(false);
     host.removed = true;
-    world.time.after(afterMs, () => world.takeOver(index, key, by));
+    if (isAbandoned) world.abandoned.add(host);
+    else world.time.after(afterMs, () => world.takeOver(index, key, by));
   };
   if (!leaves) {
     end();

@@ -62,6 +62,8 @@ export class World {
   readonly samples = new RecordSamples();
   /** Identities whose space an admin takes over. */
   readonly takenOver = new Set<PeerKey>();
+  /** Hosts that are gone for good, and that the operator does not remove. */
+  readonly abandoned = new Set<Host>();
   readonly ownership: OwnershipChecker;
   readonly operator: Operator;
   readonly trace = new Trace();
