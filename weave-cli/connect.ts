@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import { parseConfigFile } from "../api/config-file.ts";
+import { findHost } from "../api/host-lookup.ts";
 import { configFile } from "../api/launch-options.ts";
 import type { ConnectionView, StatusView } from "../api/status.ts";
 import { formatTarget, parseTarget } from "../base/dial-target.ts";
@@ -96,7 +97,7 @@ function keepStoredPeers(isKept: (peer: string) => boolean): void {
 
 /**
  * The target as it was given to launch or connect; or, by a host's name or id, all targets that lead to it.
- * @throws PEER_UNKNOWN
+ * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
  */
 export function targetsOf(
   peer: string,
@@ -113,8 +114,8 @@ export function targetsOf(
 ): readonly string[] {
   const known = targets.map(({ target }) => target);
   if (known.includes(peer)) return [peer];
-  const isMeant = ({ id, name }: { readonly id: string | null; readonly name: string | null }) =>
-    peer === id || peer === name;
+  const host = findHost(peer, peers);
+  const isMeant = ({ id }: { readonly id: string | null }) => id === host?.id;
   const withPort = (place: string) => {
     const endpoint = parseTarget(place, router.port);
     return endpoint && formatTarget(endpoint);

@@ -3,6 +3,7 @@
 import type { RouteView } from "../api/announced-routes.ts";
 import { WeaveClient } from "../api/client.ts";
 import { hostLabel } from "../api/host-label.ts";
+import type { MembersView } from "../api/members.ts";
 import { escapeControls } from "../base/printable.ts";
 import { type EjectOptions, eject, membersText } from "./members.ts";
 import { note, print } from "./output.ts";
@@ -17,14 +18,15 @@ export async function rename(host: string, name: string, { json = false }: { rea
 }
 
 export async function remove(hosts: readonly string[], options: EjectOptions): Promise<void> {
-  const { routes } = await new WeaveClient().call("GET /v1/routes");
+  const client = new WeaveClient();
+  const { routes } = await client.call("GET /v1/routes");
   await eject(hosts, options);
-  if (options.undo !== true) noteLostRoutes(hosts, routes);
+  if (options.undo !== true) noteLostRoutes(await client.call("GET /v1/members"), routes);
 }
 
 /** `routes`: from before the removal. */
-function noteLostRoutes(hosts: readonly string[], routes: readonly RouteView[]): void {
-  const isRemoved = ({ host }: RouteView) => hosts.includes(host.id) || hosts.includes(host.name);
+function noteLostRoutes({ members }: MembersView, routes: readonly RouteView[]): void {
+  const isRemoved = ({ host }: RouteView) => members.some(({ id, state }) => id === host.id && state === "ejected");
   const approved = routes.filter(({ state }) => state !== "unapproved");
   for (const { network, host, twoWay } of approved.filter(isRemoved)) {
     const other = approved.find((one) => one.network === network && one.state !== "down" && !isRemoved(one));

@@ -50,11 +50,16 @@ test("a host is forgotten by the target as given, by id and by name, and one tha
       connection("10.0.0.3:7000", "h3"),
       connection("10.0.0.9:41", "h4", false),
     ],
-    peers: [{ id: "02:03", name: "h3", underlay: "[fd00::3]:7000" }],
+    peers: [
+      { key: "2", id: "02:02", name: "h2", underlay: null },
+      { key: "3", id: "02:03", name: "h3", underlay: "[fd00::3]:7000" },
+      ...["02:05", "02:06"].map((id) => ({ key: id, id, name: "twice", underlay: null })),
+    ],
   } as never;
   expect(targetsOf("db.example", status)).toEqual(["db.example"]);
-  for (const same of ["h2", "10.0.0.2:6783"]) expect(targetsOf(same, status)).toEqual(["10.0.0.2"]);
+  for (const same of ["h2", "H2", "10.0.0.2:6783"]) expect(targetsOf(same, status)).toEqual(["10.0.0.2"]);
   expect(targetsOf("h3", status)).toEqual(["10.0.0.3:7000", "[fd00::3]:7000"]);
+  expect(() => targetsOf("twice", status)).toThrow(/02:05 .*02:06/);
   for (const unknown of ["h4", "h9", "", "10.0.0.3"])
     expect(() => targetsOf(unknown, status)).toThrow(expect.objectContaining({ code: "PEER_UNKNOWN" }));
 });

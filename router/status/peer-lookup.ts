@@ -1,34 +1,25 @@
-/** Finds the host that a user names. Pure; O(hosts). */
+/** The hosts that the router knows, for a user who names one. Pure; O(hosts). */
 
 import { apiError } from "../../api/error.ts";
+import { findHost, keyDigitsMin } from "../../api/host-lookup.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** A shorter beginning of a key is a name. */
-const keyDigitsMin = 12;
-
 /**
- * By id, by the beginning of a key, or by name in upper or lower case. An ejected host's name is free, so a name means an
+ * As `findHost`. An ejected host's name is free, so a name means an
  * ejected host only if no member has it, or if `isEjected` asks for one.
  * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
  */
 export function peerKeyOf(status: RouterStatus, peer: string, isEjected = false): PeerKey {
-  const text = peer.toLowerCase();
-  const known = [...knownHosts(status)];
   const states = new Map(status.members.hosts.map((host) => [host.peer, host.state]));
-  const exact = known.filter(([key, { id }]) => id === text || (text.length >= keyDigitsMin && key.startsWith(text)));
-  const called = known.filter(([, { name }]) => name !== "" && name.toLowerCase() === text);
-  const preferred = called.filter(([key]) => (states.get(key) === "ejected") === isEjected);
-  const matches = [exact, preferred].find((found) => found.length > 0) ?? called;
-  const [only] = matches;
-  if (only === undefined)
-    throw apiError("PEER_UNKNOWN", `no host is called ${peer}; weave host ls lists the hosts`, { peer });
-  if (matches.length === 1) return only[0];
-  const list = matches.map(([key, { id }]) => `${id} is ${isConnected(status, key) ? "running" : "down"}`).join(", ");
-  throw apiError("PEER_AMBIGUOUS", `several hosts are called ${peer}: ${list}. Use the id instead of the name`, {
-    peer,
-    matches: matches.map(([, { id }]) => id).join(", "),
-  });
+  const known = Array.from(knownHosts(status), ([key, named]) => ({
+    key,
+    ...named,
+    reachable: isConnected(status, key),
+  }));
+  const found = findHost(peer, known, ({ key }) => (states.get(key) === "ejected") === isEjected);
+  if (found) return found.key;
+  throw apiError("PEER_UNKNOWN", `no host is called ${peer}; weave host ls lists the hosts`, { peer });
 }
 
 /** All hosts that are or were members, own addresses or take part in the mesh, this host included. */

@@ -1,0 +1,10 @@
+/** Members for tests of connections and topology: every peer is one. */
+import type { MeshMembers } from "../mesh-types.ts";
+
+export const allMembers: MeshMembers = {
+  isMember: () => true,
+  credentials: () => new Uint8Array(0),
+  whyRefuse: () => undefined,
+  expiryText: () => undefined,
+  refusalProof: () => new Uint8Array(0),
+};
