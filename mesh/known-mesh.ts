@@ -220,7 +220,7 @@ export class KnownMesh {
   }
 
   #isMember(peer: PeerKey): boolean {
-    return this.#deps.members?.isMember(peer) ?? true;
+    return this.#deps.members.isMember(peer);
   }
 
   #take(now: Millis, source: PeerKey, outcome: MergeOutcome): void {

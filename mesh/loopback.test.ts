@@ -7,6 +7,7 @@ import { type GossipInput, gossipDefaults } from "../gossip/gossip-types.ts";
 import { Mesh } from "./mesh.ts";
 import type { MeshInput } from "./mesh-types.ts";
 import { TcpTransport } from "./tcp.ts";
+import { allMembers } from "./testing/all-members.ts";
 
 class Router {
   readonly mesh: Mesh;
@@ -30,6 +31,7 @@ class Router {
         crypto: realCrypto,
         random: systemRandom,
         durable,
+        members: allMembers,
         nameOf: () => "h",
         secrets: () => [password],
       },

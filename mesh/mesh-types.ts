@@ -177,8 +177,7 @@ export interface MeshDeps {
   readonly nameOf: (peer: PeerKey) => string;
   /** Absent: each record is decoded as it comes. */
   readonly records?: RecordReader | undefined;
-  /** If absent, every peer that connects may take part. */
-  readonly members?: MeshMembers | undefined;
+  readonly members: MeshMembers;
 }
 
 /** The router's configuration has the defaults. */

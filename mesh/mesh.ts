@@ -331,7 +331,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   #introduced(connection: Connection): void {
     const { remote, hello } = connection;
     if (!remote || !hello || this.#admission.isOfOtherMesh(hello)) return;
-    if (this.#deps.members?.isMember(remote.key) === false) this.#credentialsShown(connection, hello.credentials);
+    if (!this.#deps.members.isMember(remote.key)) this.#credentialsShown(connection, hello.credentials);
   }
 
   #whyRefuse(connection: Connection): Refusal | undefined {
@@ -355,7 +355,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   /** Disconnects and forgets hosts that are no longer members. Other hosts may have become members. */
   #dropStrangers(): void {
-    const isMember = (peer: PeerKey) => this.#deps.members?.isMember(peer) ?? true;
+    const isMember = (peer: PeerKey) => this.#deps.members.isMember(peer);
     for (const connection of Array.from(this.#neighbours.connections)) {
       const refusal =
         connection.remote && connection.isAdmitted && this.#admission.refusalOfMembers(connection.remote.key);

@@ -62,7 +62,7 @@ export class PeerAdmission {
       ...(this.#mode !== undefined && { mode: this.#mode }),
       meshId: this.meshId,
       summary: this.isWelcome(connection) ? this.#summary() : undefined,
-      ...(this.#deps.members && { credentials: this.#deps.members.credentials() }),
+      credentials: this.#deps.members.credentials(),
     };
   }
 
@@ -70,7 +70,7 @@ export class PeerAdmission {
   isWelcome({ remote, hello }: Connection): boolean {
     if (!remote) return false;
     if (remote.key === this.#options.identity.key) return true;
-    return this.#deps.members?.whyRefuse(remote.key, hello?.credentials ?? none) === undefined;
+    return this.#deps.members.whyRefuse(remote.key, hello?.credentials ?? none) === undefined;
   }
 
   /** Two meshes can have the same recovery key, so the credentials of such a peer must not reach our members. */
@@ -81,7 +81,7 @@ export class PeerAdmission {
   /** Why our members refuse the peer, with the records that prove it. */
   refusalOfMembers(peer: PeerKey, credentials: Uint8Array = none): Refusal | undefined {
     const { members } = this.#deps;
-    if (!members || members.isMember(peer)) return undefined;
+    if (members.isMember(peer)) return undefined;
     // Credentials that are accepted must still enter our records, before the peer becomes a neighbour.
     const code = members.whyRefuse(peer, credentials) ?? "admission-pending";
     const message = code === "invitation-expired" ? members.expiryText(credentials) : undefined;

@@ -44,7 +44,7 @@ export class StoredTargets {
 
   /** Call it when members changed, and when a host answered at a target. */
   review(): readonly PersistOutput[] {
-    const isEjected = (peer: PeerKey) => this.#deps.members?.whyRefuse(peer, none) === "ejected";
+    const isEjected = (peer: PeerKey) => this.#deps.members.whyRefuse(peer, none) === "ejected";
     const ejected = this.#maker.destinations.flatMap(({ target, peer }) =>
       target !== undefined && (peer === undefined ? this.ejected.has(target) : isEjected(peer)) ? [target] : [],
     );

@@ -15,6 +15,7 @@ import { identityOf } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/stand-in.ts";
 import { Mesh } from "../mesh.ts";
 import type { ConnectionId, MeshInput, MeshMembers, MeshOptions, MeshOutput } from "../mesh-types.ts";
+import { allMembers } from "./all-members.ts";
 import { ToyTls, tlsFlight, toyExporter } from "./toy-tls.ts";
 
 export const latencyMs = 1;
@@ -83,7 +84,7 @@ export class ToyHost {
         random: drawingFirst(random, options.shortId),
         durable: durableOf(this.durable),
         secrets: () => options.secrets ?? [new Uint8Array(32)],
-        members: options.members,
+        members: options.members ?? allMembers,
         nameOf: (peer) => world.hostNames.get(peer) ?? "",
       },
       {
