@@ -7,6 +7,7 @@
  */
 import { formatEndpoint, parseHostPort } from "../base/address.ts";
 import { assert, unreachable } from "../base/assert.ts";
+import { parseTarget } from "../base/dial-target.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { event, type Machine } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
@@ -108,6 +109,16 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   targets(): ReadonlyMap<string, PeerKey | undefined> {
     return new Map(
       this.#maker.destinations.flatMap(({ target, peer }) => (target === undefined ? [] : [[target, peer]])),
+    );
+  }
+
+  /** Whether the target is an address of a neighbour, or its name. The neighbour may have dialled us, and be unable to accept. */
+  isNeighbourAt(target: string): boolean {
+    const wanted = parseTarget(target, this.#options.port);
+    return [...this.#neighbours.active].some(
+      ([peer, { endpoints }]) =>
+        this.#deps.nameOf(peer).toLowerCase() === wanted?.host.toLowerCase() ||
+        endpoints.some(({ host, port }) => host === wanted?.host && port === wanted.port),
     );
   }
 
@@ -331,6 +342,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   #introduced(connection: Connection): void {
     const { remote, hello } = connection;
     if (!remote || !hello || this.#admission.isOfOtherMesh(hello)) return;
+    this.#admission.introduced(connection, hello);
     if (!this.#deps.members.isMember(remote.key)) this.#credentialsShown(connection, hello.credentials);
   }
 

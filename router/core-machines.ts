@@ -133,7 +133,11 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions): Machines {
     {
       crypto,
       members: () => members.members().map(({ peer, name }) => ({ key: peer, id: idOf(peer), name })),
-      targets: () => Array.from(mesh.targets(), ([target, peer]) => [target, !!peer && members.wasMember(peer)]),
+      targets: () =>
+        Array.from(mesh.targets(), ([target, peer]) => [
+          target,
+          peer ? members.wasMember(peer) : mesh.isNeighbourAt(target),
+        ]),
       hasRing: () => ipam.hasRing(),
       needsRing: () => ipam.needsRing(),
     },

@@ -28,6 +28,8 @@ export class PeerAdmission {
   readonly #reachable: () => readonly PeerRecord[];
   /** 16 bytes, or empty while there is none. */
   meshId = new Uint8Array();
+  /** The same of a member that we met before we had a ring. */
+  #joinedMeshId: Uint8Array = none;
   #meshRange = "";
   /** The mesh's mode; before there is a mesh, the one that the user asked for. */
   #mode: string | undefined;
@@ -75,7 +77,13 @@ export class PeerAdmission {
 
   /** Two meshes can have the same recovery key, so the credentials of such a peer must not reach our members. */
   isOfOtherMesh({ meshId }: Hello): boolean {
-    return this.meshId.length > 0 && meshId.length > 0 && !bytesEqual(this.meshId, meshId);
+    const ours = this.meshId.length > 0 ? this.meshId : this.#joinedMeshId;
+    return ours.length > 0 && meshId.length > 0 && !bytesEqual(ours, meshId);
+  }
+
+  /** A host without a ring belongs to the first mesh that it meets. Otherwise it would carry admins and policies from one to another. */
+  introduced(connection: Connection, hello: Hello): void {
+    if (this.#joinedMeshId.length === 0 && this.isWelcome(connection)) this.#joinedMeshId = hello.meshId;
   }
 
   /** Why our members refuse the peer, with the records that prove it. */

@@ -35,6 +35,8 @@ export interface AdminContext {
   readonly mesh: ClosedMesh;
   readonly identity: Identity;
   readonly name: string;
+  /** The recovery key, if it follows from the password of this host. */
+  readonly password: Identity | undefined;
   readonly present: ReadonlySet<PeerKey>;
   /** This host has no invitation, as on a Kubernetes node. */
   readonly joinsByKey: boolean;
@@ -56,8 +58,10 @@ export class Admin {
   }
 
   answer(request: AdminRequest): MembersReply {
-    if (request.kind === "recover") return this.#recover(request.recoveryKey, request.dismiss);
-    if (!this.#membership.isAdmin(this.#self)) {
+    if (request.kind === "recover")
+      return this.#recover(request.recoveryKey ?? this.#context.password, request.dismiss);
+    if (this.#mayAppointItself && !this.#hasPlace) return noPlace;
+    if (!this.#membership.isAdmin(this.#self) && !this.#mayAppointItself) {
       if (request.kind === "eject" && this.#context.joinsByKey) {
         return refused(
           "NOT_AN_ADMIN",
@@ -79,6 +83,12 @@ export class Admin {
       case "rename":
         return this.#rename(request);
     }
+  }
+
+  /** A mesh has few places for admins, so a host with the password takes one only when it has something to sign. */
+  appointByPassword(): void {
+    const { password } = this.#context;
+    if (password && this.#mayAppointItself && this.#hasPlace) this.#context.write(password, [this.#ownAppointment()]);
   }
 
   /** In a mesh without records: makes this host the first admin. */
@@ -230,12 +240,7 @@ export class Admin {
       );
     if (dismiss.includes(this.#self))
       return refused("HOST_IS_SELF", "a host cannot dismiss itself: run the command on another host");
-    // One more would displace the oldest appointment.
-    if (!this.#membership.wasAdmin(this.#self) && this.#membership.appointments().length >= adminsMax)
-      return refused(
-        "ADMIN_FULL",
-        `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
-      );
+    if (!this.#hasPlace) return noPlace;
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
       return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
@@ -249,6 +254,15 @@ export class Admin {
     // Our appointment is the newest: if two admins dismiss each other on two sides of a partition, one remains.
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
     return done;
+  }
+
+  get #mayAppointItself(): boolean {
+    return this.#context.password !== undefined && this.#membership.standingOf(this.#self).state === "member";
+  }
+
+  /** One more admin would displace the oldest appointment. */
+  get #hasPlace(): boolean {
+    return this.#membership.wasAdmin(this.#self) || this.#membership.appointments().length < adminsMax;
   }
 
   #isFull(): boolean {
@@ -271,10 +285,15 @@ export class Admin {
   }
 
   #sign(statements: readonly Statement[]): void {
+    this.appointByPassword();
     this.#context.write(this.#context.identity, statements);
   }
 }
 
+const noPlace = refused(
+  "ADMIN_FULL",
+  `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
+);
 const full = refused(
   "ADMIN_FULL",
   `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave recover`,

@@ -369,6 +369,8 @@ test("the admission of a password admits only its own host, and only to its own 
 test("a host with the password becomes an admin to eject another one, which stays ejected after a restart", () => {
   const [first, second] = [new Host(1, { password }), new Host(2, { password })];
   first.meet(second);
+  expect(first.request(ejection(first))).toBe("HOST_IS_SELF");
+  expect(first.members.isAdmin(first.key)).toBe(false);
   expect(first.request(ejection(second))).toBe("done");
   second.exchange(first);
   second.launch({ password });
@@ -393,12 +395,15 @@ test("hosts with a password and one name get different names, and the first host
 
 test("a new host whose clock is behind does not take the name of a member", () => {
   const first = new Host(1, { password, name: "ubuntu" });
+  first.meet(new Host(3, { password }));
   first.launch({ password });
   const robot = new Host(2, { password, name: "ubuntu", unixMs: 1_000 });
+  // It may restart before it meets the mesh.
+  robot.launch({ password, name: "ubuntu" }, 2_000);
   robot.meet(first);
   robot.take(robot.members.step(robot.members.wakeAt(), { kind: "wake" }));
   first.exchange(robot);
-  expect(first.states()).toEqual(["ubuntu member", "ubuntu-2 member"]);
+  expect(first.states()).toEqual(["h3 member", "ubuntu member", "ubuntu-2 member"]);
 });
 
 test("a recovery phrase replaces the password, and all hosts stay members", () => {

@@ -80,7 +80,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #otherKeySeenAt: Millis = -never;
   /** Kept until this host is a member. It admits only this host's key, so the store never has the token's secret. */
   #invitation: ShownInvitation | undefined;
-  /** Only in the launch in which this host admitted itself. */
+  /** Only with a password, in a launch that began without other members. */
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
   readonly #gracePeriods: GracePeriods;
@@ -215,7 +215,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         if (this.#mesh) this.#absences.update(now, this.#mesh.membership, this.#self, this.#present);
         break;
       case "admin-needed":
-        this.#becomeAdmin();
+        if (this.#mesh) this.#adminOf(this.#mesh).appointByPassword();
         break;
       case "unix-time":
         this.#unixMs = input.unixMs;
@@ -280,11 +280,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #admitSelf(password: Identity): void {
     if (this.#mesh && this.#mesh.recoveryKey !== password.key) this.#forgetMesh();
     const mesh = this.#mesh ?? this.#emptyMesh(password.key);
+    if (mesh.membership.hosts().size <= 1) this.#nameClaim = new NameClaim(this.#self, this.#options.name);
     if (mesh.membership.passwordAdmissionOf(this.#self)) return;
     const changes = mesh.write(this.#unixMs, password, [
       admissionOf({ peer: this.#self, name: this.#options.name }, this.#seconds()),
     ]);
-    this.#nameClaim = new NameClaim(this.#self, this.#options.name);
     this.#persist([{ key: passwordMeshKey, value: utf8Encode(password.key) }]);
     if (this.#mesh) this.#noticed(changes);
     else this.#changeTo(mesh);
@@ -317,13 +317,6 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   get #admission(): MembersStatus["admission"] {
     if (!this.#passwordKey) return "invitation";
     return this.#passwordKey.key === openKeyOf(this.#deps.crypto).key ? "open" : "password";
-  }
-
-  /** Only when a command needs it, because a mesh has few places for admins. If there is none, the command reports that. */
-  #becomeAdmin(): void {
-    const recoveryKey = this.#passwordKey;
-    if (!this.#mesh || !recoveryKey || this.#mesh.membership.standingOf(this.#self).state !== "member") return;
-    this.#adminOf(this.#mesh).answer({ kind: "recover", recoveryKey, dismiss: [] });
   }
 
   #setInvitation(invitation: ShownInvitation | undefined): void {
@@ -366,9 +359,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.#create(body.recoveryKey.key, (admin) => admin.replaceRecoveryKey(body.recoveryKey, mesh.membership));
       return done;
     }
-    if (["eject", "admit", "rename"].includes(body.kind)) this.#becomeAdmin();
-    const signed = body.kind === "recover" ? { ...body, recoveryKey: body.recoveryKey ?? this.#passwordKey } : body;
-    const reply = this.#adminOf(mesh).answer(signed);
+    const reply = this.#adminOf(mesh).answer(body);
     if (reply.ok && body.kind === "recover" && body.dismiss.length > 0) this.#outputs.unshift({ kind: "sign-again" });
     return reply;
   }
@@ -428,6 +419,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       mesh,
       identity,
       name,
+      password: this.#passwordKey,
       present: this.#present,
       joinsByKey: this.#joinsByKey,
       seconds: this.#seconds(),

@@ -32,5 +32,5 @@ function foundingText(founding: RouterStatus["founding"]): string {
   if (founding.isAlone)
     return "this host is alone; it joins the first mesh that it meets, or founds one at its first container";
   if (founding.missing.length === 0) return "all hosts have answered; the mesh is about to be founded";
-  return `the mesh is not founded yet: waiting for ${founding.missing.join(", ")}. Launch weave there. To stop waiting, run \`weave found\` on one host`;
+  return `waiting for ${founding.missing.join(", ")}. Check that weave runs there, and that its TCP port is open. Only if none of these hosts is in a mesh yet, you can stop waiting: run \`weave found\` on one host`;
 }

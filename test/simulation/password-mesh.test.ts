@@ -169,6 +169,26 @@ describe("founding", () => {
     expect(adminsOf(world.host(3))).toEqual(["h2"]);
   });
 
+  it("hosts that name each other found also if only one of them can dial", () => {
+    const world = worldOf(1, [["h2:9"], ["h1"]]);
+    for (const host of world.hosts) host.start();
+    runUntil(world, () => hasOneMesh(world));
+    expect(hasOneMesh(world)).toBe(true);
+  });
+
+  it("a new host that names two meshes with one password joins one, and does not mix their admins", () => {
+    const world = worldOf(1, [[], [], ["h1", "h2"]]);
+    const founders = world.hosts.slice(0, 2);
+    for (const host of founders) {
+      host.start();
+      ask(world, host, allocate);
+    }
+    world.host(2).start();
+    expect(ask(world, world.host(2), allocate)).toMatchObject({ ok: true });
+    world.time.runUntil(world.time.now + 20_000);
+    expect(founders.map(adminsOf)).toEqual([["h1"], ["h2"]]);
+  });
+
   it("two meshes with one password stay apart, and do not mix their members", () => {
     const world = worldOf(1, [[], []]);
     for (const host of world.hosts) host.start();

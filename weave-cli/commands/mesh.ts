@@ -142,7 +142,7 @@ export function addCommands(program: Command): void {
     usage: "found",
     summary: "Found a new mesh without waiting for missing hosts",
     details:
-      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only: hosts that cannot reach each other would found two meshes. The missing hosts join when they connect.",
+      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect.",
     examples: [["found", ""]],
   }).action(async (options: Json) => (await import("../connect.ts")).found(options));
 
