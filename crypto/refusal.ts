@@ -23,9 +23,9 @@ export const refusalMeanings = {
   /** One end is in routed mode, and the other one was not launched for it. */
   "other-mode":
     "only one of the two hosts routes containers' packets: reset the new host, then use --mode routed only if the mesh has it",
-  /** In a closed mesh: no admin admitted the host. */
+  /** No admin admitted the host. */
   "not-a-member":
-    "the mesh is closed: run `weave invite` on an admin host, and `weave join TOKEN` on the new host. In Kubernetes, wait for the controller",
+    "the new host is not a member: run `weave invite` on an admin host, and `weave join TOKEN` on the new host. In Kubernetes, wait for the controller",
   /** The invitation expired, was cancelled, or another host used it. */
   "invitation-invalid": "the new host's invitation is expired, cancelled or used: make a new one with `weave invite`",
   /** The sender replaces this text by one that names the clocks. */

@@ -224,7 +224,7 @@ export interface MeshStatus {
   readonly meshId: string | undefined;
   /** Another living host has our identity: no allocations and no new records. `addresses`: where both hosts are, if known. */
   readonly fenced: { readonly addresses: readonly string[]; readonly reason: string } | undefined;
-  /** Why a host of a closed mesh last refused us. It proves nothing. */
+  /** Why a host of a mesh last refused us. It proves nothing. */
   readonly refusedAs?: { readonly code: string; readonly message: string } | undefined;
   readonly targets: readonly string[];
   /** Targets at which an ejected host answered last. They have no row in `connections`. */

@@ -57,7 +57,7 @@ export interface Hello {
   readonly meshId: Uint8Array;
   /** Undefined before there is a mesh, and for a receiver that the sender's members do not accept. */
   readonly summary: MeshSummary | undefined;
-  /** In a closed mesh: the sender's proof of membership (mesh/members/credentials.ts). */
+  /** The sender's proof of membership (mesh/members/credentials.ts). */
   readonly credentials?: Uint8Array;
   /** The sender dialled through a proxy or a front. */
   readonly tunnelled?: boolean;

@@ -4,7 +4,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import { identityOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import { genesisKey } from "../ipam-crdt/replica.ts";
-import { ClosedMesh } from "../mesh/members/closed-mesh.ts";
+import { MemberRecords } from "../mesh/members/member-records.ts";
 import { readConfig } from "./config/config.ts";
 import { membershipOf } from "./membership.ts";
 
@@ -23,7 +23,7 @@ test("after new recovery phrases a host starts with its old token, and refuses t
   const store = { get: (key: string) => stored.get(key), keys: () => [...stored.keys()] };
   const keyOf = (digit: string) => digit.repeat(64) as PeerKey;
   const identity = identityOf(realCrypto, new Uint8Array(32));
-  const meshes = ["a", "b", "c"].map((digit) => ClosedMesh.empty(realCrypto, identity, keyOf(digit)));
+  const meshes = ["a", "b", "c"].map((digit) => MemberRecords.empty(realCrypto, identity, keyOf(digit)));
   for (const [at, mesh] of meshes.entries())
     for (const { key, value } of mesh.writesReplacing(meshes[at - 1])) stored.set(key, value);
   const launch = (digit: string) =>

@@ -5,7 +5,7 @@ import type { DurableState } from "../base/machine.ts";
 import type { Identity } from "../crypto/identity.ts";
 import { realCrypto, stretchPassword, systemRandom } from "../crypto/primitives.ts";
 import { genesisKey } from "../ipam-crdt/replica.ts";
-import { closedMeshOf, wasReplaced } from "../mesh/members/closed-mesh.ts";
+import { storedRecoveryKey, wasReplaced } from "../mesh/members/member-records.ts";
 import { awaitsAdmission, hasPasswordKey } from "../mesh/members/members.ts";
 import { openKeyOf, passwordKeyOf } from "../mesh/members/password.ts";
 import { newRecoveryPhrase } from "../mesh/members/recovery-phrase.ts";
@@ -19,7 +19,7 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
   const password = passwordKeyIn(config);
   if (password && join)
     throw invalid("a mesh has either a password or tokens. Remove --join, or the password or --open");
-  const [stored, wanted] = [closedMeshOf(store), password?.key ?? join?.recoveryKey];
+  const [stored, wanted] = [storedRecoveryKey(store), password?.key ?? join?.recoveryKey];
   if (wanted !== undefined) {
     // The token or password with which the host joined may stay in its options after the recovery key was replaced.
     if (wasReplaced(store, wanted) && wanted !== stored) return {};

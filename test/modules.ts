@@ -41,7 +41,7 @@ export const modules: Readonly<Record<string, Module>> = {
     packages: [protobuf],
   },
   "mesh/members": {
-    job: "closed meshes: who is a member, invitations, admins",
+    job: "who is a member, invitations, admins",
     imports: ["base", "crypto", "gossip", "api"],
     shells: { "handlers.ts": [] },
     packages: [protobuf, "@scure/base", "@scure/bip39", "@scure/bip39/wordlists/english.js"],

@@ -44,7 +44,7 @@ export class FailedConnections {
   readonly #foreignMeshes = new RecentRows<OtherMesh>();
   readonly #eventRateLimit = new EventRateLimit();
 
-  /** Why a closed mesh refused us in the latest handshake that was about our membership. */
+  /** Why a mesh refused us in the latest handshake that was about our membership. */
   refusedAs: MeshStatus["refusedAs"];
 
   /** `isNeighbour`: another connection leads to the same peer. Returns the event for the log, if there is one. */

@@ -4,10 +4,10 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import { contentBytesMax } from "../../gossip/signed-record.ts";
-import type { ClosedMesh } from "./closed-mesh.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
+import type { MemberRecords } from "./member-records.ts";
 import { type AdminRequest, done, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
 import {
@@ -32,7 +32,7 @@ import { fitsRecord, noTerms } from "./terms.ts";
 /** This host at one moment. */
 export interface AdminContext {
   readonly crypto: Crypto;
-  readonly mesh: ClosedMesh;
+  readonly mesh: MemberRecords;
   readonly identity: Identity;
   readonly name: string;
   /** The recovery key, if it follows from the password of this host. */

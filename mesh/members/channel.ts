@@ -5,13 +5,13 @@
 import { bytesEqual, concatBytes } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/host-id.ts";
 import type { ChannelState } from "../../gossip/gossip-types.ts";
-import type { ClosedMesh } from "./closed-mesh.ts";
+import type { MemberRecords } from "./member-records.ts";
 
 const none = new Uint8Array(0);
 const prefixBytes = 8;
 
 /** `meshNow` returns the records as they are at that moment. `otherKeySeen`: a neighbour has another recovery key. */
-export function membersChannel(meshNow: () => ClosedMesh | undefined, otherKeySeen: () => void): ChannelState {
+export function membersChannel(meshNow: () => MemberRecords | undefined, otherKeySeen: () => void): ChannelState {
   // Gossip expects the same array for the same state.
   let cached: { readonly sums: Uint8Array; readonly digest: Uint8Array } | undefined;
   return {
@@ -39,10 +39,10 @@ export function membersChannel(meshNow: () => ClosedMesh | undefined, otherKeySe
   };
 }
 
-function prefixOf({ recoveryKey }: ClosedMesh): Uint8Array {
+function prefixOf({ recoveryKey }: MemberRecords): Uint8Array {
   return keyBytes(recoveryKey).subarray(0, prefixBytes);
 }
 
-function withoutPrefix(mesh: ClosedMesh, message: Uint8Array): Uint8Array | undefined {
+function withoutPrefix(mesh: MemberRecords, message: Uint8Array): Uint8Array | undefined {
   return bytesEqual(message.subarray(0, prefixBytes), prefixOf(mesh)) ? message.subarray(prefixBytes) : undefined;
 }

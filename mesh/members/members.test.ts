@@ -1,4 +1,4 @@
-/** Single histories of a closed mesh; random ones are in test/members/. */
+/** Single histories of a mesh; random ones are in test/members/. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { never } from "../../base/time.ts";

@@ -17,7 +17,6 @@ import { encodeRecords, payloadsOf } from "../../gossip/signed-record.ts";
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
-import { ClosedMesh, closedMeshOf, handshakeSecretOf, type MembersDeps, previousKeyOf } from "./closed-mesh.ts";
 import {
   type AdmissionRequest,
   decodeAdmissionRequest,
@@ -29,6 +28,13 @@ import {
 import { MemberEvents } from "./events.ts";
 import { GracePeriods } from "./grace-periods.ts";
 import { invitationKeys, signInvitation } from "./invitation.ts";
+import {
+  handshakeSecretOf,
+  MemberRecords,
+  type MembersDeps,
+  previousKeyOf,
+  storedRecoveryKey,
+} from "./member-records.ts";
 import {
   done,
   type MembersInput,
@@ -60,7 +66,7 @@ export function awaitsAdmission(durable: DurableState): boolean {
 
 /** Whether the stored recovery key follows from a password. */
 export function hasPasswordKey(durable: DurableState): boolean {
-  return String.fromCharCode(...(durable.get(passwordMeshKey) ?? none)) === closedMeshOf(durable);
+  return String.fromCharCode(...(durable.get(passwordMeshKey) ?? none)) === storedRecoveryKey(durable);
 }
 
 export class Members implements Machine<MembersInput, MembersOutput, MembersStatus> {
@@ -74,7 +80,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   readonly #options: MembersOptions;
   readonly #self: PeerKey;
   readonly #events: MemberEvents;
-  #mesh: ClosedMesh | undefined;
+  #mesh: MemberRecords | undefined;
   #next: NextKey | undefined;
   #previousKey: PeerKey | undefined;
   #otherKeySeenAt: Millis = -never;
@@ -98,8 +104,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#self = options.identity.key;
     this.#gracePeriods = new GracePeriods(deps.durable, this.#self);
     this.#unixMs = options.unixMs ?? 0;
-    const recoveryKey = closedMeshOf(deps.durable);
-    this.#mesh = recoveryKey && new ClosedMesh(deps, options.identity, recoveryKey);
+    const recoveryKey = storedRecoveryKey(deps.durable);
+    this.#mesh = recoveryKey && new MemberRecords(deps, options.identity, recoveryKey);
     this.#previousKey = previousKeyOf(deps.durable);
     this.#events = new MemberEvents(this.#mesh?.membership);
     this.#invitation = decodeCredentials(deps.durable.get(invitationKey) ?? none).invitation;
@@ -339,7 +345,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   /** Passes the request to the issuer of the invitation. */
-  #askForAdmission(mesh: ClosedMesh, request: AdmissionRequest): void {
+  #askForAdmission(mesh: MemberRecords, request: AdmissionRequest): void {
     const invitation = mesh.membership.invitation(request.invitation);
     if (!invitation || invitation.expires <= this.#secondsOn(invitation.issuer) || !this.isMember(this.#self)) return;
     const to = invitation.issuer;
@@ -395,7 +401,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#outputs.push({ kind: "members-changed" });
   }
 
-  #changeTo(mesh: ClosedMesh): void {
+  #changeTo(mesh: MemberRecords): void {
     const before = this.#mesh;
     this.#mesh = mesh;
     this.#previousKey = before?.recoveryKey;
@@ -404,15 +410,15 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#membersChanged(mesh, [...mesh.records.records()]);
   }
 
-  #emptyMesh(recoveryKey: PeerKey): ClosedMesh {
-    return ClosedMesh.empty(this.#deps.crypto, this.#options.identity, recoveryKey);
+  #emptyMesh(recoveryKey: PeerKey): MemberRecords {
+    return MemberRecords.empty(this.#deps.crypto, this.#options.identity, recoveryKey);
   }
 
   get #joinsByKey(): boolean {
     return this.#options.join?.secret.length === 0;
   }
 
-  #adminOf(mesh: ClosedMesh, write?: AdminContext["write"]): Admin {
+  #adminOf(mesh: MemberRecords, write?: AdminContext["write"]): Admin {
     const { identity, name } = this.#options;
     return new Admin({
       crypto: this.#deps.crypto,
@@ -451,7 +457,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.#membersChanged(this.#mesh, added);
   }
 
-  #membersChanged({ membership }: ClosedMesh, added: RecordChanges<Statement>["added"]): void {
+  #membersChanged({ membership }: MemberRecords, added: RecordChanges<Statement>["added"]): void {
     this.#persist(this.#gracePeriods.update(membership));
     this.#outputs.push({ kind: "members-changed" });
     for (const output of this.#events.after(membership, added, this.#seconds())) this.#outputs.push(output);

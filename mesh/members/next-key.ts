@@ -6,12 +6,12 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import { type ClosedMesh, settleMs } from "./closed-mesh.ts";
+import { type MemberRecords, settleMs } from "./member-records.ts";
 
 const giveUpMs: Millis = 25_000;
 
 export class NextKey {
-  readonly mesh: ClosedMesh;
+  readonly mesh: MemberRecords;
   /** The requests that wait for the outcome. */
   readonly requests: number[] = [];
   /** When this host changes to the key, or gives up if it is not a member. */
@@ -19,7 +19,7 @@ export class NextKey {
   readonly #self: PeerKey;
 
   /** `mesh`: without records. */
-  constructor(now: Millis, mesh: ClosedMesh, self: PeerKey) {
+  constructor(now: Millis, mesh: MemberRecords, self: PeerKey) {
     this.mesh = mesh;
     this.#self = self;
     this.decidesAt = now + giveUpMs;

@@ -2,12 +2,12 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
-import type { ClosedMesh } from "./closed-mesh.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
+import type { MemberRecords } from "./member-records.ts";
 
 /** `credentials`: from the peer's handshake. `secondsOn`: a host's Unix time. */
 export function whyRefuse(
-  mesh: ClosedMesh,
+  mesh: MemberRecords,
   self: PeerKey,
   peer: PeerKey,
   credentials: Uint8Array,
@@ -28,7 +28,11 @@ export function whyRefuse(
 }
 
 /** Gives the time by the issuer's clock, and the `seconds` that this host's shows. The peer is no member, so it names no host. */
-export function expiryText({ membership }: ClosedMesh, credentials: Uint8Array, seconds: number): string | undefined {
+export function expiryText(
+  { membership }: MemberRecords,
+  credentials: Uint8Array,
+  seconds: number,
+): string | undefined {
   const shown = decodeCredentials(credentials).invitation;
   const open = shown && membership.invitation(shown.invitation);
   if (!open) return undefined;
@@ -37,7 +41,7 @@ export function expiryText({ membership }: ClosedMesh, credentials: Uint8Array, 
 }
 
 /** Credentials with the host's ejection, and with dismissals of itself or of the admin that admitted it; empty: there is none. */
-export function refusalProof({ membership }: ClosedMesh, peer: PeerKey, credentials: Uint8Array): Uint8Array {
+export function refusalProof({ membership }: MemberRecords, peer: PeerKey, credentials: Uint8Array): Uint8Array {
   const signers = new Set(decodeRecords(decodeCredentials(credentials).records)?.map(authorOf));
   const ofSigners = membership.appointments().filter(({ value }) => value.dismissed && signers.has(value.peer));
   const records = membership.isMember(peer)
@@ -51,7 +55,7 @@ export function refusalProof({ membership }: ClosedMesh, peer: PeerKey, credenti
  * The records of credentials without those of dismissed admins. A thief of such a key can sign any number, and each would make all
  * members write to their disks.
  */
-export function withoutDismissed({ membership }: ClosedMesh, records: Uint8Array): Uint8Array {
+export function withoutDismissed({ membership }: MemberRecords, records: Uint8Array): Uint8Array {
   const isDismissed = (author: PeerKey) => membership.wasAdmin(author) && !membership.isAdmin(author);
   return encodeRecords(
     (decodeRecords(records) ?? []).flatMap((bytes) => (isDismissed(authorOf(bytes)) ? [] : { bytes })),

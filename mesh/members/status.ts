@@ -2,14 +2,14 @@
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
-import type { ClosedMesh } from "./closed-mesh.ts";
+import type { MemberRecords } from "./member-records.ts";
 import type { HostStatus, MembersStatus } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
 
 /** `secondsOn`: a host's Unix time. */
 export function statusOf(
   crypto: Crypto,
-  mesh: ClosedMesh | undefined,
+  mesh: MemberRecords | undefined,
   secondsOn: (host: PeerKey) => number,
 ): Pick<MembersStatus, "recoveryKey" | "hosts" | "invitations"> {
   if (!mesh) return { recoveryKey: undefined, hosts: [], invitations: [] };

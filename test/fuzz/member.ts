@@ -57,7 +57,7 @@ export class Member {
   #router: PeerKey | undefined;
   #told = 0;
 
-  /** `credentials`: for a closed mesh, whose `password` follows from the recovery key. */
+  /** `credentials`: for a mesh, whose `password` follows from the recovery key. */
   constructor(
     random: Random,
     password: Uint8Array | undefined,

@@ -25,7 +25,7 @@ const finds = (host: string, ...troubles: readonly string[]) =>
 const isWell = (host: string) =>
   until(async () => (await troublesAt(lab, host)).length === 0, { what: `${host} to be well` });
 
-test("a closed mesh is healthy once its recovery phrase is off the disk", async () => {
+test("a mesh is healthy once its recovery phrase is off the disk", async () => {
   expect(await troublesAt(lab, "h1")).toEqual(["warn router"]);
   await shell("h1", "rm /var/lib/weave/recovery-phrase");
   await expectHealth(lab);

@@ -133,7 +133,7 @@ async function pathBecomes(lab: MeshLab, host: string, wanted: string): Promise<
   await until(hasPath, { what: `the path from ${host} to h1 to be ${wanted}` });
 }
 
-describe("a closed mesh", () => {
+describe("a mesh", () => {
   // To h1, h2 has the sleeve, h3 VXLAN, h4 a relay and h5 only TCP.
   const launchFlags = ["--fast-path", "trusted=10.99.0.1/32,10.99.0.3/32"];
   const lab = meshLab({ hosts: 5, containers: 2, launchers: () => ({}), launchFlags });

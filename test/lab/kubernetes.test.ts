@@ -1,6 +1,6 @@
 /**
  * The Kubernetes agents and the controller beside real routers: three hosts without configured peers. Those with a Node object
- * become one closed mesh; pods can start when packets pass; a deleted node is ejected, and joins again when it returns.
+ * become one mesh; pods can start when packets pass; a deleted node is ejected, and joins again when it returns.
  */
 import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

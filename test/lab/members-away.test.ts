@@ -1,5 +1,5 @@
 /**
- * A closed mesh gets another admin, and then a new recovery phrase. Hosts that were away meanwhile find
+ * A mesh gets another admin, and then a new recovery phrase. Hosts that were away meanwhile find
  * their way back, or report why they cannot. A policy stays in force through all of it.
  */
 import { fileURLToPath } from "node:url";

@@ -1,5 +1,5 @@
 /**
- * A closed mesh of three hosts: a new host joins with an invitation of its own, is ejected, and then tries to return in every
+ * A mesh of three hosts: a new host joins with an invitation of its own, is ejected, and then tries to return in every
  * way that it has. Then one joins that is confined to a network.
  */
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
 /**
- * `weave route` with real packets, in a closed mesh. h1 is the admin and the client. h2 and h3 are gateways to one site, behind
+ * `weave route` with real packets, in a mesh. h1 is the admin and the client. h2 and h3 are gateways to one site, behind
  * which is "the internet". Each test builds on the ones before it.
  */
 import { beforeAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Hosts of the previous release and of this tree in one closed mesh, and an upgrade of the older admin. */
+/** Hosts of the previous release and of this tree in one mesh, and an upgrade of the older admin. */
 import { beforeAll, expect, test } from "vitest";
 import { awaitRouter, processesOf, startRouter } from "../../weave-cli/lab/host-process.ts";
 import { pingMatrix } from "../../weave-cli/lab/ping-matrix.ts";

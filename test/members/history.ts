@@ -1,5 +1,5 @@
 /**
- * A random history of a closed mesh from a seed: actions of admins, newcomers, attackers and bad disks while the network is cut
+ * A random history of a mesh from a seed: actions of admins, newcomers, attackers and bad disks while the network is cut
  * and loses messages. It records the guarantees given to users; rules.ts compares them with the hosts' final answers.
  */
 

@@ -1,4 +1,4 @@
-/** Random histories of a closed mesh break no rule (rules.ts). More seeds: `node test/members/play.ts 1 10000`. */
+/** Random histories of a mesh break no rule (rules.ts). More seeds: `node test/members/play.ts 1 10000`. */
 import { expect, test } from "vitest";
 import { playSeed } from "./rules.ts";
 

@@ -2,7 +2,7 @@
 import type { DurableState } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type DataSuite, suitePreference } from "../../datapath/suite.ts";
-import { closedMeshOf } from "../../mesh/members/closed-mesh.ts";
+import { storedRecoveryKey } from "../../mesh/members/member-records.ts";
 import type { RouterOptions } from "../../router/core-types.ts";
 
 /** The date at which each run begins. All hosts have the right one. */
@@ -21,7 +21,7 @@ export function membershipOptions(
   disk: DurableState,
   unixMs: number,
 ): Pick<RouterOptions, "membership" | "founds"> {
-  return found && closedMeshOf(disk) === undefined
+  return found && storedRecoveryKey(disk) === undefined
     ? { membership: { found, unixMs }, founds: true }
     : { membership: { join, password, unixMs }, founds: false };
 }

@@ -54,12 +54,12 @@ export function launchArguments(lab: Lab, host: LabHost): readonly string[] {
     `--name=${host.name}`,
     ...membershipFlags(lab, host, isFounder),
     ...lab.launchFlags,
-    // The founder of a closed mesh has no host to connect to.
+    // The founder of a mesh has no host to connect to.
     ...(isFounder ? [] : neighbours.map((neighbour) => neighbour.address)),
   ];
 }
 
-/** The first host that others can dial founds a closed mesh. */
+/** The first host that others can dial founds a mesh with invitations. */
 export function founderOf(lab: Lab): LabHost | undefined {
   return lab.encrypt && lab.password !== true ? hostsOf(lab).find(({ nat }) => nat === "none") : undefined;
 }
@@ -70,7 +70,7 @@ function membershipFlags(lab: Lab, host: LabHost, isFounder: boolean): readonly 
   return isFounder ? [] : [`--join=${readFileSync(tokenFile(lab.name), "utf8")}`];
 }
 
-/** Invites all other hosts of a closed lab. */
+/** Invites all other hosts of a lab with invitations. */
 export async function inviteHosts(lab: Lab, founder: LabHost): Promise<void> {
   const request = { uses: usesMax, seconds: 366 * 86_400, addresses: [founder.address] };
   const { token } = await clientOf(founder).call("POST /v1/members/invitations", request);

@@ -4,7 +4,7 @@
  *
  *   lab.json            the request, and where hosts have moved since; written first, so that `down` finds even a
  *                       lab that never came up
- *   token               the invitation for all hosts but the first, if the mesh is closed
+ *   token               the invitation for all hosts but the first, if the mesh has invitations
  *   hosts               bound over /etc/hosts inside hosts; changed in place when a host moves
  *   HOST/holder.json    the process that keeps the host's mount and host-name namespaces (absent: the host is down)
  *   HOST/{run,log,state,etc}  bound over /run/weave, /var/log/weave, /var/lib/weave and /etc/weave inside the host
@@ -54,9 +54,9 @@ export interface Lab {
   readonly natTimeoutSeconds?: number;
   /** By host; absent for a host that never moved. */
   readonly places?: Readonly<Record<string, Place>>;
-  /** A closed mesh, founded by h1; the other hosts join with an invitation. */
+  /** An encrypted mesh, founded by h1; the other hosts join with an invitation. */
   readonly encrypt: boolean;
-  /** Encrypted by a password, and not closed. */
+  /** Hosts join with a password, not with an invitation. */
   readonly password?: boolean;
   /** Further flags of `weave launch`, the same on every host. */
   readonly launchFlags: readonly string[];

@@ -1,5 +1,5 @@
 /**
- * The records of a closed mesh on this host: reads, merges and signs them.
+ * The records of a mesh on this host: reads, merges and signs them.
  *
  * Versions are the time at which a record was signed, or more. So an admin whose disk was restored to an older copy still
  * writes records that replace its lost ones.
@@ -55,8 +55,8 @@ const successorKeyOf = (recoveryKey: PeerKey) => `members/successor-of/${recover
 /** Time for records that were signed together to arrive. */
 export const settleMs: Millis = 3_000;
 
-/** The recovery key of the closed mesh in which a host is, by its stored state. */
-export function closedMeshOf(durable: DurableState): PeerKey | undefined {
+/** The recovery key of the mesh in which a host is, by its stored state. */
+export function storedRecoveryKey(durable: DurableState): PeerKey | undefined {
   return storedKey(durable, recoveryKeyKey);
 }
 
@@ -77,10 +77,10 @@ function storedKey(durable: DurableState, name: string): PeerKey | undefined {
 
 /** The secret that both ends prove in a handshake. It hides the names of hosts from outsiders, but does not admit a host. */
 export function handshakeSecretOf(crypto: Crypto, recoveryKey: PeerKey): Uint8Array {
-  return crypto.sha256(utf8Encode("weave closed mesh\0"), keyBytes(recoveryKey));
+  return crypto.sha256(utf8Encode("weave mesh secret\0"), keyBytes(recoveryKey));
 }
 
-export class ClosedMesh {
+export class MemberRecords {
   readonly recoveryKey: PeerKey;
   readonly records: RecordSet<Statement>;
   readonly membership: Membership;
@@ -95,19 +95,19 @@ export class ClosedMesh {
     this.recoveryKey = recoveryKey;
     this.membership = new Membership(recoveryKey);
     this.records = new RecordSet(membersKind(recoveryKey), { ...deps, identity }, keyBytes(recoveryKey));
-    // Each key has one author, so a version from the future harms only its author. Hosts with a wrong clock take it too.
+    // Each key has one author, so a version from the future blocks no other author. Hosts with a wrong clock take it too.
     this.records.setTime(versionMax);
     this.membership.update(this.records.records());
     for (const record of this.records.records()) this.#noteVersion(record);
   }
 
   /** Ignores the stored records, which belong to another key. */
-  static empty(crypto: Crypto, identity: Identity, recoveryKey: PeerKey): ClosedMesh {
-    return new ClosedMesh({ crypto, durable: { get: () => undefined, keys: () => [] } }, identity, recoveryKey);
+  static empty(crypto: Crypto, identity: Identity, recoveryKey: PeerKey): MemberRecords {
+    return new MemberRecords({ crypto, durable: { get: () => undefined, keys: () => [] } }, identity, recoveryKey);
   }
 
   /** The writes that store this mesh in place of `before`. */
-  writesReplacing(before: ClosedMesh | undefined): readonly DurableWrite[] {
+  writesReplacing(before: MemberRecords | undefined): readonly DurableWrite[] {
     const changes = new Changes(membersKindName);
     for (const record of before?.records.records() ?? []) changes.remove(record);
     for (const record of this.records.records()) changes.add(record);

@@ -1,4 +1,4 @@
-/** Messages of a member, an ejected host and a dismissed admin to a closed mesh's admin: a router without its shell. */
+/** Messages of a member, an ejected host and a dismissed admin to a mesh's admin: a router without its shell. */
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/host-id.ts";
@@ -9,8 +9,8 @@ import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { encodeContent, ringKindName } from "../../ipam-crdt/record.ts";
 import { encodeMessage } from "../../ipam-crdt/wire.ts";
-import { handshakeSecretOf } from "../../mesh/members/closed-mesh.ts";
 import { encodeCredentials } from "../../mesh/members/credentials.ts";
+import { handshakeSecretOf } from "../../mesh/members/member-records.ts";
 import {
   admissionOf,
   appointmentOf,
