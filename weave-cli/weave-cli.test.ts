@@ -39,7 +39,7 @@ test("a host is forgotten by the target as given, by id and by name, and one tha
   const connection = (remote: string, name: string, outbound = true) => ({
     remote,
     name,
-    id: "02:03",
+    id: `02:0${name.slice(1)}`,
     outbound,
   });
   const status = {

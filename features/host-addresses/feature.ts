@@ -127,12 +127,11 @@ export class HostAddresses implements Feature {
   }
 
   /**
-   * With a password, a host that was reset would join again if it were dialled. It stays in the list of members, so there it has left
+   * A host that was reset stays in the list of members. It must not be dialled, because with a password it would join again. It has left
    * when it is in neither the topology nor the ring.
    */
   #membership(): (host: PeerKey) => boolean {
-    const { members, ipam, peers } = this.#context;
-    if (members().admission === "invitation") return (host) => this.#parts.isMember(host);
+    const { ipam, peers } = this.#context;
     const owners = new Set(ipam().owners.flatMap(({ key, addresses }) => (addresses > 0 ? [key] : [])));
     return (host) => this.#parts.isMember(host) && (owners.has(host) || peers()?.has(host) === true);
   }
