@@ -126,12 +126,13 @@ test("a member neither names nor labels the containers of other hosts", async ()
   const names = [name("thief", "192.0.2.9"), name("db", db), name("h1c1", other), name("*", "192.0.2.9")];
   const container = { id: "c", namespace: "shop", name: "thief", labels: { app: "web" }, addresses: [other] };
   const program = fileURLToPath(new URL("member-program.ts", import.meta.url));
-  const values = [`names/0=${JSON.stringify(names)}`, `containers=${JSON.stringify([container])}`];
+  // In this order, so the labels have arrived when the names have.
+  const values = [`containers=${JSON.stringify([container])}`, `names/0=${JSON.stringify(names)}`];
   const member = lab.start("h3", execPath, program, "share", victim, passwordFile(lab.name), "60", ...values);
 
   // The member is connected, and its permitted values count.
   await until(async () => (await dig("thief.weave.internal")).join() === "192.0.2.9", { what: "the member's name" });
-  await until(async () => (await policy("web", ofApp("web"))).applied[0]?.selected === 1, { what: "its labels" });
+  expect((await policy("web", ofApp("web"))).applied[0]?.selected).toBe(0);
   expect(await dig("db.weave.internal")).toEqual([""]);
   expect(await dig("nobody.weave.internal")).toEqual([""]);
   expect(await dig("h1c1.weave.internal")).toEqual([db]);
