@@ -80,7 +80,7 @@ test("a host that started its own mesh with the password joins by the advice", a
   await cp(passwordFile(lab.name), join((await hostOf("h4")).folder, "etc/password"));
   await lab.ok("h4", "weave", "launch", "--password-file=/etc/weave/password");
   expect((await attach("h4")).status).toBe(0);
-  await lab.ok("h4", "weave", "connect", addressOf("h1"));
+  expect((await lab.exec("h4", "weave", "connect", addressOf("h1"))).stderr).toContain("other-mesh");
   await showsRefusal("h4", "h1", "other-mesh");
   await showsRefusal("h1", "h4", "other-mesh");
   expect(await lab.ok("h1", "weave", "status")).not.toContain("wrong-password");
