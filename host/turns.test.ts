@@ -64,3 +64,10 @@ test("sparingly: the first at once, and long work at most a part of the time, af
   expect(runs).toBe(2);
   vi.useRealTimers();
 });
+
+test("a job gets no argument from the job before it", async () => {
+  const [inTurn, byName] = [oneAtATime(), queuesByName()];
+  const job = async (...given: unknown[]) => given;
+  const answers = await Promise.all([inTurn(job), inTurn(job), byName("a", job), byName("a", job)]);
+  expect(answers).toEqual([[], [], [], []]);
+});

@@ -7,7 +7,7 @@
 export function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
-    const mine = last.then(work);
+    const mine = last.then(() => work());
     // Only its caller gets a failure; the next job runs regardless.
     last = Promise.allSettled([mine]);
     return mine;
@@ -68,7 +68,7 @@ export function queuesByName(): <T>(name: string, work: () => Promise<T>) => Pro
   const last = new Map<string, Promise<unknown>>();
   return async (name, work) => {
     const before = last.get(name) ?? Promise.resolve();
-    const mine = before.then(work, work);
+    const mine = before.then(() => work());
     const tail = Promise.allSettled([mine]);
     last.set(name, tail);
     try {
