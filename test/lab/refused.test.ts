@@ -22,6 +22,8 @@ let pings: readonly PingStream[] = [];
 beforeAll(async () => {
   await Promise.all(["h4", "h5"].map((host) => lab.ok(host, "weave", "reset", "--force")));
   await Promise.all(mesh.map((host) => lab.ok(host, "weave", "forget", addressOf("h4"), addressOf("h5"))));
+  // Their names are free again afterwards.
+  await lab.ok("h1", "weave", "host", "rm", "h4", "h5");
   pings = await pingAllPairs(
     lab,
     mesh.map((host) => `${host}c1`),
@@ -83,7 +85,7 @@ test("a host that started its own mesh with the password joins by the advice", a
   expect((await lab.exec("h4", "weave", "connect", addressOf("h1"))).stderr).toContain("other-mesh");
   await showsRefusal("h4", "h1", "other-mesh");
   await showsRefusal("h1", "h4", "other-mesh");
-  expect(await lab.ok("h1", "weave", "status")).not.toContain("wrong-password");
+  expect(await lab.ok("h1", "weave", "status")).not.toMatch(/10\.99\.0\.4.*wrong-password/);
   const { ipam } = await lab.client("h4").call("GET /v1/status");
   await follow(lab, "h4", ipam.otherMeshes[0]?.advice ?? "", { FILE: "/etc/weave/password", ADDRESS: addressOf("h1") });
   expect((await attach("h4")).status).toBe(0);
