@@ -179,7 +179,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         break;
       case "tcp-fallback": {
         const peer = this.#peers.get(input.peer)?.peer.shortId;
-        if (peer && this.#tables.isUp) this.#tellProcess([{ kind: "tcp-fallback", peer, records: input.records }]);
+        if (peer && this.#tables.isUp) this.#tellProcess([{ kind: "tcp-fallback", peer, datagrams: input.datagrams }]);
         break;
       }
       case "unicast":
@@ -283,7 +283,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
       }
       case "tcp-fallback": {
         const to = this.#peersByShortId.get(message.peer)?.peer.key;
-        if (to !== undefined) this.#outputs.push({ kind: "tcp-fallback", to, records: message.records });
+        if (to !== undefined) this.#outputs.push({ kind: "tcp-fallback", to, datagrams: message.datagrams });
         break;
       }
       case "nat-timeout":

@@ -12,7 +12,7 @@ import type { Identity } from "../crypto/identity.ts";
 import type { Carrier, FastPathInput, FastPathKernel, FastPathOptions } from "./fast-path-types.ts";
 import type { FlappingMac } from "./flapping-macs.ts";
 import type { AddressOwnership } from "./ownership-table.ts";
-import type { FromProcess, MtuState, RecordBatch, ToProcess } from "./process-messages.ts";
+import type { DatagramBatch, FromProcess, MtuState, ToProcess } from "./process-messages.ts";
 import type { noCommonSuite } from "./session-refusal.ts";
 import type { DataSuite } from "./suite.ts";
 
@@ -61,16 +61,16 @@ export type DatapathInput =
   | (Omit<Extract<FastPathInput, { readonly kind: "routes" }>, "kind"> & { readonly kind: "fast-path-routes" })
   /** Short ids of peers to which the kernel's own path recently sent frames. */
   | { readonly kind: "fast-path-used"; readonly peers: readonly number[] }
-  /** Records for us that the control connection with the peer carried. */
-  | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly records: RecordBatch }
+  /** Datagrams for us that the control connection with the peer carried. */
+  | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: DatagramBatch }
   /** A delivery on the unicast channel `session`. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array };
 
 export type DatapathOutput =
   | { readonly kind: "process"; readonly message: ToProcess }
   | { readonly kind: "unicast"; readonly to: PeerKey; readonly payload: Uint8Array }
-  /** Records for a peer that datagrams do not reach. They are dropped if there is no control connection. */
-  | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly records: RecordBatch }
+  /** Datagrams for a peer that datagrams do not reach. They are dropped if there is no control connection. */
+  | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: DatagramBatch }
   /** The wanted state of the fast path in the kernel. */
   | { readonly kind: "fast-path"; readonly kernel: FastPathKernel }
   /** The peer's datapath answers ours directly, or no longer does. */
@@ -176,7 +176,7 @@ export interface DatapathPeerStatus {
   readonly bytesIn: number;
   /** Frames of others that we passed on to it. */
   readonly relayed: number;
-  /** Bytes of their records. */
+  /** Bytes of their datagrams. */
   readonly relayedBytes: number;
   /** Bytes that it handed to us for others, and that we passed on; a second, in the last one. */
   readonly relayedFor: number;

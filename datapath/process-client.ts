@@ -18,7 +18,7 @@ import { encodeBatch, MessageReader } from "./process-stream.ts";
 const lineBytesMax = 16 << 20;
 /** Characters of a parser's message, which may quote the line. */
 const reasonLengthMax = 200;
-/** Backpressure: records that came over control connections are dropped when this much waits. After a loss TCP delivers a whole window at once. */
+/** Backpressure: datagrams that came over control connections are dropped when this much waits. After a loss TCP delivers a whole window at once. */
 const unsentBytesMax = 2 << 20;
 /** How long a process that is to stop may keep its connection. */
 const stopWithinMs = 5_000;

@@ -13,8 +13,8 @@ import type { DataSuite } from "./suite.ts";
 /** Changes with the messages; the router replaces a process that has another one. The same as in native/reports.h. */
 export const processProtocol = 4;
 
-/** A batch of records: each follows its length in two bytes. */
-export type RecordBatch = Uint8Array;
+/** A batch of datagrams: each follows its length in two bytes. */
+export type DatagramBatch = Uint8Array;
 
 export interface SessionEntry {
   /** Random; the peer puts it into the headers that it sends. */
@@ -130,8 +130,8 @@ export type ToProcess =
   | { readonly kind: "measure-nat-timeout"; readonly peer: number; readonly silenceMs: number }
   /** Probes the direct path now, and often for 3 s, so that a dead peer is found within 1.5 s. */
   | { readonly kind: "probe-path"; readonly peer: number }
-  /** Records that came from the peer over the control connection. */
-  | { readonly kind: "tcp-fallback"; readonly peer: number; readonly records: RecordBatch }
+  /** Datagrams that came from the peer over the control connection. */
+  | { readonly kind: "tcp-fallback"; readonly peer: number; readonly datagrams: DatagramBatch }
   /** A message of a session's handshake, up to 1024 bytes in hex, to send by datagram. Lost if the direct path is dead. */
   | { readonly kind: "handshake"; readonly peer: number; readonly payload: string }
   /** Takes the TAP devices that the router handed over (native/tap_handover.h), and answers with `networks`. */
@@ -209,7 +209,7 @@ const peerCounters = v.object({
   framesIn: count,
   bytesIn: count,
   relayed: count,
-  /** Bytes of other hosts' records that we relayed to the peer, and for the peer, and of the latter in the last second. */
+  /** Bytes of other hosts' datagrams that we relayed to the peer, and for the peer, and of the latter in the last second. */
   relayedBytes: count,
   relayedFor: count,
   relayedForRate: count,
@@ -233,7 +233,7 @@ const peerCounters = v.object({
   mtuState,
   /** Packets dropped whose sender or destination is the peer, by the names of `totals`. */
   drops: counts,
-  /** No UDP reaches the peer, and the control connection transports its records. */
+  /** No UDP reaches the peer, and the control connection transports its datagrams. */
   isTcpFallback: v.boolean(),
   /** Its datagrams arrive here, although it answers none of ours. */
   isHeard: v.boolean(),
@@ -339,8 +339,8 @@ type EventOfLine = v.InferOutput<typeof event>;
 /** Events of the process. */
 export type FromProcess =
   | EventOfLine
-  /** Records for the control connection with the peer, because no UDP reaches it. They may be lost. */
-  | { readonly kind: "tcp-fallback"; readonly peer: number; readonly records: RecordBatch };
+  /** Datagrams for the control connection with the peer, because no UDP reaches it. They may be lost. */
+  | { readonly kind: "tcp-fallback"; readonly peer: number; readonly datagrams: DatagramBatch };
 
 /** An event from a line of the process, with known fields only. @throws when the line is not a valid event */
 export function readEvent(line: string): EventOfLine {

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { encodeBatch, MessageReader } from "./process-stream.ts";
 
 const line = fc.string({ unit: "grapheme" }).map((text) => JSON.stringify(text));
-const batch = fc.record({ peer: fc.nat(), records: fc.uint8Array({ max: 11 }).map((bytes) => Buffer.from(bytes)) });
+const batch = fc.record({ peer: fc.nat(), datagrams: fc.uint8Array({ max: 11 }).map((bytes) => Buffer.from(bytes)) });
 
 it("gives back the messages however the stream is cut", () => {
   fc.assert(

@@ -6,7 +6,7 @@
 
 export interface Batch {
   readonly peer: number;
-  readonly records: Uint8Array;
+  readonly datagrams: Uint8Array;
 }
 
 const batchMark = 0;
@@ -14,12 +14,12 @@ const headerBytes = 9;
 const batchBytesMax = 66_000;
 const newline = 10;
 
-export function encodeBatch({ peer, records }: Batch): Uint8Array {
-  const bytes = Buffer.allocUnsafe(headerBytes + records.length);
+export function encodeBatch({ peer, datagrams }: Batch): Uint8Array {
+  const bytes = Buffer.allocUnsafe(headerBytes + datagrams.length);
   bytes[0] = batchMark;
   bytes.writeUInt32BE(peer, 1);
-  bytes.writeUInt32BE(records.length, 5);
-  bytes.set(records, headerBytes);
+  bytes.writeUInt32BE(datagrams.length, 5);
+  bytes.set(datagrams, headerBytes);
   return bytes;
 }
 
@@ -51,9 +51,9 @@ export class MessageReader {
   #nextBatch() {
     if (this.#rest.length < headerBytes) return undefined;
     const length = this.#rest.readUInt32BE(5);
-    if (length > batchBytesMax) throw new RangeError("a batch of records is too long");
+    if (length > batchBytesMax) throw new RangeError("a batch of datagrams is too long");
     if (this.#rest.length < headerBytes + length) return undefined;
-    return { peer: this.#take(headerBytes).readUInt32BE(1), records: this.#take(length) };
+    return { peer: this.#take(headerBytes).readUInt32BE(1), datagrams: this.#take(length) };
   }
 
   #nextLine() {

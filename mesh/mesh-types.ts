@@ -69,8 +69,8 @@ export type MeshInput =
     }
   /** A payload of our gossip for a neighbour. */
   | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array }
-  /** Records of our datapath for a neighbour that UDP does not reach; dropped when the connection is busy. */
-  | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly records: Uint8Array }
+  /** Datagrams of our datapath for a neighbour that UDP does not reach; dropped when the connection is busy. */
+  | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: Uint8Array }
   /** A delivery of gossip on the channel `topology`. */
   | { readonly kind: "topology"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** The genesis fixed the mesh id (16 bytes), range and mode. Sent in every handshake from now on. */
@@ -104,8 +104,8 @@ export type MeshOutput =
   | { readonly kind: "topology-changed"; readonly view: TopologyView }
   /** A payload from a neighbour, for our gossip. */
   | { readonly kind: "received"; readonly from: PeerKey; readonly bytes: Uint8Array }
-  /** Records of a neighbour's datapath, for ours. */
-  | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly records: Uint8Array }
+  /** Datagrams of a neighbour's datapath, for ours. */
+  | { readonly kind: "tcp-fallback"; readonly peer: PeerKey; readonly datagrams: Uint8Array }
   /** Another living host has our identity: allocate nothing until `fence-lifted`. See `status().fenced`. */
   | { readonly kind: "fenced"; readonly addresses: readonly string[]; readonly reason: string }
   | { readonly kind: "fence-lifted" }

@@ -132,7 +132,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     // The most frequent inputs, which can only plan a check.
     if (input.kind === "send" || input.kind === "tcp-fallback") {
       if (input.kind === "send") this.#send(input.to, input.bytes);
-      else if (!this.#neighbours.send(now, input.to, "records", input.records)) this.#count("records-dropped");
+      else if (!this.#neighbours.send(now, input.to, "datagrams", input.datagrams)) this.#count("datagrams-dropped");
       this.#wakeAt = Math.min(this.#wakeAt, Math.max(now, this.#neighbours.wakeAt()));
       return this.#outputs;
     }

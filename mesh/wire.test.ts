@@ -48,7 +48,7 @@ const controls: readonly Exclude<Control, { kind: "unknown" }>[] = [
   { kind: "fence", firstAddress: "10.0.0.1:1", secondAddress: "[fd00::1]:2", twin },
   { kind: "need", need: "none" },
   { kind: "need", need: "named" },
-  { kind: "records", length: 5, wantsReceipt: true },
+  { kind: "datagrams", length: 5, wantsReceipt: true },
   { kind: "receipt", clock: 1_234.5 },
   { kind: "close", code: "connection-limit", message: "", record: new Uint8Array(), alternatives: ["10.0.0.9:1"] },
   { kind: "ping", number: 7, cannotDial: true },
@@ -135,9 +135,9 @@ describe("the control wire", () => {
 
   it("refuses records that are none: their length alone takes two bytes", () => {
     for (const length of [0, 1, 2, 66_001])
-      expect(decodeControl(encodeControl({ kind: "records", length, wantsReceipt: false }))).toEqual({
+      expect(decodeControl(encodeControl({ kind: "datagrams", length, wantsReceipt: false }))).toEqual({
         ok: false,
-        error: "records",
+        error: "datagrams",
       });
   });
 

@@ -1,8 +1,8 @@
 /**
  * The wire format of control connections, decoded and bounded. Decoding never throws: it returns a Result.
  *
- *   frame in TLS    4 bytes length (big endian), then that many bytes: a Control, or the batch that a `records` announced
- *   Control         one of proof | hello | gossip | ping | pong | close | accept | fence | need | addresses | records | receipt;
+ *   frame in TLS    4 bytes length (big endian), then that many bytes: a Control, or the batch that a `datagrams` announced
+ *   Control         one of proof | hello | gossip | ping | pong | close | accept | fence | need | addresses | datagrams | receipt;
  *                   otherwise it is of a newer version and ignored
  *   TopologyDelta   at most `recordsPerDeltaMax` signed records (peer-record.ts), and patches of them (record-patch.ts)
  *
@@ -28,9 +28,9 @@ export const secretProofBytes = 32;
 export const frameBytesMax = 524_288;
 /** The longest payload of gossip: a frame without its field tags. */
 export const gossipBytesMax: number = frameBytesMax - 256;
-/** Records of the datapath in one frame: each follows its length in two bytes. */
-const recordsBytesMin = 3;
-const recordsBytesMax = 66_000;
+/** Datagrams of the datapath in one frame: each follows its length in two bytes. */
+const datagramsBytesMin = 3;
+const datagramsBytesMax = 66_000;
 export const hostNameBytesMax = 63;
 export const reasonBytesMax = 256;
 export const addressTextMax = 64;
@@ -136,8 +136,8 @@ export type Control =
   | { readonly kind: "need"; readonly need: Need }
   /** The addresses of the sender's interfaces, where it can be dialled after it or the receiver has moved. */
   | { readonly kind: "addresses"; readonly addresses: readonly string[] }
-  /** The next frame is a batch of the datapath's records, of `length` bytes. */
-  | { readonly kind: "records"; readonly length: number; readonly wantsReceipt: boolean }
+  /** The next frame is a batch of the datapath's datagrams, of `length` bytes. */
+  | { readonly kind: "datagrams"; readonly length: number; readonly wantsReceipt: boolean }
   /** `clock`: the sender's monotonic clock when the batch arrived, in milliseconds. */
   | { readonly kind: "receipt"; readonly clock: number }
   /** A message of a newer version. */
@@ -243,8 +243,8 @@ function controlBody(control: Exclude<Control, { kind: "unknown" }>): mesh.Contr
       return { need: { level: needs.indexOf(control.need) } };
     case "addresses":
       return { addresses: { addresses: control.addresses.slice(0, addressesMax) } };
-    case "records":
-      return { records: { length: control.length, wantsReceipt: control.wantsReceipt } };
+    case "datagrams":
+      return { datagrams: { length: control.length, wantsReceipt: control.wantsReceipt } };
     case "receipt":
       return { receipt: { clock: control.clock } };
   }
@@ -254,7 +254,7 @@ function controlBody(control: Exclude<Control, { kind: "unknown" }>): mesh.Contr
 export function decodeControl(bytes: Uint8Array): Result<Control> {
   const decoded = decodeSafely(bytes, (input) => mesh.Control.decode(input));
   if (!decoded.ok) return decoded;
-  const { proof, hello, gossip, ping, pong, close, accept, fence, need, addresses, records, receipt } = decoded.value;
+  const { proof, hello, gossip, ping, pong, close, accept, fence, need, addresses, datagrams, receipt } = decoded.value;
   if (gossip) return ok({ kind: "gossip", bytes: gossip });
   if (proof) return proofIn(proof);
   if (hello) {
@@ -316,10 +316,10 @@ export function decodeControl(bytes: Uint8Array): Result<Control> {
   if (need) return ok({ kind: "need", need: needs[need.level ?? 0] ?? "wanted" });
   if (addresses)
     return ok({ kind: "addresses", addresses: (addresses.addresses ?? []).filter(isIp).slice(0, addressesMax) });
-  if (records) {
-    const length = records.length ?? 0;
-    if (length < recordsBytesMin || length > recordsBytesMax) return failed("records");
-    return ok({ kind: "records", length, wantsReceipt: records.wantsReceipt ?? false });
+  if (datagrams) {
+    const length = datagrams.length ?? 0;
+    if (length < datagramsBytesMin || length > datagramsBytesMax) return failed("datagrams");
+    return ok({ kind: "datagrams", length, wantsReceipt: datagrams.wantsReceipt ?? false });
   }
   if (receipt) {
     const clock = receipt.clock ?? 0;

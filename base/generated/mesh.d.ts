@@ -109,12 +109,12 @@ export namespace mesh {
         accept?: (mesh.Accept.$Properties|null);
         fence?: (mesh.Fence.$Properties|null);
         need?: (mesh.Need.$Properties|null);
-        records?: (mesh.Records.$Properties|null);
+        datagrams?: (mesh.Datagrams.$Properties|null);
         addresses?: (mesh.Addresses.$Properties|null);
         proof?: (mesh.Proof.$Properties|null);
         hello?: (Uint8Array|null);
         receipt?: (mesh.Receipt.$Properties|null);
-        body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"records"|"addresses"|"proof"|"hello"|"receipt");
+        body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"datagrams"|"addresses"|"proof"|"hello"|"receipt");
         static encode(message: mesh.Control.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Control & mesh.Control.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -129,12 +129,12 @@ export namespace mesh {
             accept?: (mesh.Accept.$Properties|null);
             fence?: (mesh.Fence.$Properties|null);
             need?: (mesh.Need.$Properties|null);
-            records?: (mesh.Records.$Properties|null);
+            datagrams?: (mesh.Datagrams.$Properties|null);
             addresses?: (mesh.Addresses.$Properties|null);
             proof?: (mesh.Proof.$Properties|null);
             hello?: (Uint8Array|null);
             receipt?: (mesh.Receipt.$Properties|null);
-            body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"records"|"addresses"|"proof"|"hello"|"receipt");
+            body?: ("gossip"|"ping"|"pong"|"close"|"accept"|"fence"|"need"|"datagrams"|"addresses"|"proof"|"hello"|"receipt");
             $unknowns?: Uint8Array[];
         }
         type $Shape = {
@@ -145,14 +145,14 @@ export namespace mesh {
           accept?: mesh.Accept.$Shape|null;
           fence?: mesh.Fence.$Shape|null;
           need?: mesh.Need.$Shape|null;
-          records?: mesh.Records.$Shape|null;
+          datagrams?: mesh.Datagrams.$Shape|null;
           addresses?: mesh.Addresses.$Shape|null;
           proof?: mesh.Proof.$Shape|null;
           hello?: Uint8Array|null;
           receipt?: mesh.Receipt.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "gossip"; gossip: Uint8Array; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "ping"; gossip?: null; ping: mesh.Heartbeat.$Shape; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "pong"; gossip?: null; ping?: null; pong: mesh.Heartbeat.$Shape; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "close"; gossip?: null; ping?: null; pong?: null; close: mesh.Close.$Shape; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "accept"; gossip?: null; ping?: null; pong?: null; close?: null; accept: mesh.Accept.$Shape; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "fence"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence: mesh.Fence.$Shape; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "need"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need: mesh.Need.$Shape; records?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "records"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records: mesh.Records.$Shape; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "addresses"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses: mesh.Addresses.$Shape; proof?: null; hello?: null; receipt?: null }|{ body?: "proof"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof: mesh.Proof.$Shape; hello?: null; receipt?: null }|{ body?: "hello"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello: Uint8Array; receipt?: null }|{ body?: "receipt"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; records?: null; addresses?: null; proof?: null; hello?: null; receipt: mesh.Receipt.$Shape })
+          ({ body?: undefined; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "gossip"; gossip: Uint8Array; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "ping"; gossip?: null; ping: mesh.Heartbeat.$Shape; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "pong"; gossip?: null; ping?: null; pong: mesh.Heartbeat.$Shape; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "close"; gossip?: null; ping?: null; pong?: null; close: mesh.Close.$Shape; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "accept"; gossip?: null; ping?: null; pong?: null; close?: null; accept: mesh.Accept.$Shape; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "fence"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence: mesh.Fence.$Shape; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "need"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need: mesh.Need.$Shape; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "datagrams"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams: mesh.Datagrams.$Shape; addresses?: null; proof?: null; hello?: null; receipt?: null }|{ body?: "addresses"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses: mesh.Addresses.$Shape; proof?: null; hello?: null; receipt?: null }|{ body?: "proof"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof: mesh.Proof.$Shape; hello?: null; receipt?: null }|{ body?: "hello"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello: Uint8Array; receipt?: null }|{ body?: "receipt"; gossip?: null; ping?: null; pong?: null; close?: null; accept?: null; fence?: null; need?: null; datagrams?: null; addresses?: null; proof?: null; hello?: null; receipt: mesh.Receipt.$Shape })
         );
     }
 
@@ -188,26 +188,26 @@ export namespace mesh {
         type $Shape = mesh.Heartbeat.$Properties;
     }
 
-    interface IRecords extends mesh.Records.$Properties {
+    interface IDatagrams extends mesh.Datagrams.$Properties {
     }
 
-    class Records {
-        constructor(properties?: mesh.Records.$Properties);
+    class Datagrams {
+        constructor(properties?: mesh.Datagrams.$Properties);
         $unknowns?: Uint8Array[];
         length: number;
         wantsReceipt: boolean;
-        static encode(message: mesh.Records.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Records & mesh.Records.$Shape;
+        static encode(message: mesh.Datagrams.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.Datagrams & mesh.Datagrams.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace Records {
+    namespace Datagrams {
         interface $Properties {
             length?: (number|null);
             wantsReceipt?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = mesh.Records.$Properties;
+        type $Shape = mesh.Datagrams.$Properties;
     }
 
     interface IReceipt extends mesh.Receipt.$Properties {

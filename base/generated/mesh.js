@@ -482,7 +482,7 @@ export const mesh = $root.mesh = (() => {
         Control.prototype.accept = null;
         Control.prototype.fence = null;
         Control.prototype.need = null;
-        Control.prototype.records = null;
+        Control.prototype.datagrams = null;
         Control.prototype.addresses = null;
         Control.prototype.proof = null;
         Control.prototype.hello = null;
@@ -491,7 +491,7 @@ export const mesh = $root.mesh = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(Control.prototype, "body", {
-            get: $util.oneOfGetter($oneOfFields = ["gossip", "ping", "pong", "close", "accept", "fence", "need", "records", "addresses", "proof", "hello", "receipt"]),
+            get: $util.oneOfGetter($oneOfFields = ["gossip", "ping", "pong", "close", "accept", "fence", "need", "datagrams", "addresses", "proof", "hello", "receipt"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -516,8 +516,8 @@ export const mesh = $root.mesh = (() => {
                 $root.mesh.Fence.encode(message.fence, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.need != null && $Object.hasOwnProperty.call(message, "need"))
                 $root.mesh.Need.encode(message.need, writer.uint32(58).fork(), _depth + 1).ldelim();
-            if (message.records != null && $Object.hasOwnProperty.call(message, "records"))
-                $root.mesh.Records.encode(message.records, writer.uint32(66).fork(), _depth + 1).ldelim();
+            if (message.datagrams != null && $Object.hasOwnProperty.call(message, "datagrams"))
+                $root.mesh.Datagrams.encode(message.datagrams, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.addresses != null && $Object.hasOwnProperty.call(message, "addresses"))
                 $root.mesh.Addresses.encode(message.addresses, writer.uint32(74).fork(), _depth + 1).ldelim();
             if (message.proof != null && $Object.hasOwnProperty.call(message, "proof"))
@@ -611,8 +611,8 @@ export const mesh = $root.mesh = (() => {
                 case 8: {
                         if (wireType !== 2)
                             break;
-                        message.records = $root.mesh.Records.decode(reader, reader.size(), $undefined, _depth + 1, message.records);
-                        message.body = "records";
+                        message.datagrams = $root.mesh.Datagrams.decode(reader, reader.size(), $undefined, _depth + 1, message.datagrams);
+                        message.body = "datagrams";
                         continue;
                     }
                 case 9: {
@@ -826,19 +826,19 @@ export const mesh = $root.mesh = (() => {
         return Heartbeat;
     })();
 
-    mesh.Records = (function() {
+    mesh.Datagrams = (function() {
 
-        const Records = function (properties) {
+        const Datagrams = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Records.prototype.length = 0;
-        Records.prototype.wantsReceipt = false;
+        Datagrams.prototype.length = 0;
+        Datagrams.prototype.wantsReceipt = false;
 
-        Records.encode = function (message, writer, _depth) {
+        Datagrams.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -855,7 +855,7 @@ export const mesh = $root.mesh = (() => {
             return writer;
         };
 
-        Records.decode = function (reader, length, _end, _depth, _target) {
+        Datagrams.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -872,7 +872,7 @@ export const mesh = $root.mesh = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.mesh.Records();
+            message = _target || new $root.mesh.Datagrams();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -917,13 +917,13 @@ export const mesh = $root.mesh = (() => {
             return message;
         };
 
-        Records.getTypeUrl = function(prefix) {
+        Datagrams.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/mesh.Records";
+            return prefix + "/mesh.Datagrams";
         };
 
-        return Records;
+        return Datagrams;
     })();
 
     mesh.Receipt = (function() {

@@ -51,7 +51,7 @@ export interface Known {
 export const budgets = {
   /** More than this from all strangers together is a flood. */
   flood: { packets: 1_000, burst: 2_000 },
-  /** For all strangers. It lets the first records of a new session pass until the filter knows it. */
+  /** For all strangers. It lets the first datagrams of a new session pass until the filter knows it. */
   udp: { packets: 500, burst: 1_000 },
   /** For each last byte of the source address, and for SYNs apart from other segments: a joining host shares it with few others. */
   tcp: { packets: 50, burst: 50 },

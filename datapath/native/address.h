@@ -18,7 +18,7 @@ using LocalIp = std::array<uint8_t, 16>;
 struct Address {
   uint8_t ip[16] = {};
   uint16_t port = 0;  // Host order; 0 means no address.
-  // Not an underlay address: the routers' control connection transports the records, to the peer whose short id is in the last
+  // Not an underlay address: the routers' control connection transports the datagrams, to the peer whose short id is in the last
   // four bytes.
   bool isTcpFallback = false;
   // Our end: where a datagram arrived, or the source to send from. NATs and firewalls accept an answer only from the address

@@ -11,7 +11,7 @@ import { buildHooks } from "../testing/hooks.ts";
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
 const addons = { BoringSSL: buildHooks(), OpenSSL: buildHooks("hooks-openssl") };
 
-describe("every length and alignment agrees with node:crypto, and a forged record leaves no content", () => {
+describe("every length and alignment agrees with node:crypto, and a forged datagram leaves no content", () => {
   const compare = (addon: string, environment = {}) =>
     execFileSync(process.execPath, [pathOf("../testing/compare-aead.ts"), addon], {
       encoding: "utf8",
@@ -54,13 +54,13 @@ describe.runIf(hasBoringSsl).for(aeadSuites)("Wycheproof's vectors for %s", (sui
       const what = `vector ${tcId}`;
       const isValid = result === "valid";
       expect(addon.setAead(key, suite)).toBe(library);
-      const record = bytes(ct + tag);
-      expect(addon.openInPlace(bytes(iv), bytes(aad), record), what).toBe(isValid);
-      expect(record.subarray(0, -tagBytes).toString("hex"), what).toBe(isValid ? msg : "0".repeat(ct.length));
+      const datagram = bytes(ct + tag);
+      expect(addon.openInPlace(bytes(iv), bytes(aad), datagram), what).toBe(isValid);
+      expect(datagram.subarray(0, -tagBytes).toString("hex"), what).toBe(isValid ? msg : "0".repeat(ct.length));
       if (!isValid) continue;
-      record.fill(0, msg.length / 2);
-      expect(addon.sealInPlace(bytes(iv), bytes(aad), record), what).toBe(true);
-      expect(record.toString("hex"), what).toBe(ct + tag);
+      datagram.fill(0, msg.length / 2);
+      expect(addon.sealInPlace(bytes(iv), bytes(aad), datagram), what).toBe(true);
+      expect(datagram.toString("hex"), what).toBe(ct + tag);
     }
   });
 });

@@ -21,7 +21,7 @@ class Assembler {
   void addUnicast(Peer &source, uint16_t network, const uint8_t *bytes, size_t length);
   // Likewise. `floodedBy`: the neighbour that it came from.
   void addFlooded(Peer &source, uint32_t floodedBy, uint16_t network, const uint8_t *bytes, size_t length);
-  // Call it after each batch of records, before their memory is reused.
+  // Call it after each batch of datagrams, before their memory is reused.
   void endBatch();
   // Drops the source's frames that stayed incomplete for too long.
   void expire(Peer &source);

@@ -8,16 +8,16 @@
 
 namespace weave {
 
-Session *Authenticator::open(uint8_t *record, size_t length, const Address *from, size_t *content) {
+Session *Authenticator::open(uint8_t *datagram, size_t length, const Address *from, size_t *content) {
   if (length <= headerBytes) return counters_.add(Counter::dropMalformed), nullptr;
-  const uint8_t type = record[1];
-  if (record[0] != wireVersion || (type != recordData && type != recordHeartbeat)) {
+  const uint8_t type = datagram[1];
+  if (datagram[0] != wireVersion || (type != datagramData && type != datagramHeartbeat)) {
     return counters_.add(Counter::dropVersion), nullptr;
   }
-  Session *found = sessions_.find(load32(record + 4));
+  Session *found = sessions_.find(load32(datagram + 4));
   if (found == nullptr || now_ >= found->expires) return counters_.add(Counter::dropUnknownSession), nullptr;
   Session &session = *found;
-  if (type == recordData && session.suite == Suite::none) {
+  if (type == datagramData && session.suite == Suite::none) {
     if (sessions_.isSealingRequired()) return counters_.drop(Counter::dropUnsealed, session.owner->drops), nullptr;
     const Peer &peer = *session.owner;
     if (from != nullptr && (!from->isSet() || (*from != peer.endpoint && *from != peer.otherEndpoint))) {
@@ -27,10 +27,10 @@ Session *Authenticator::open(uint8_t *record, size_t length, const Address *from
     return &session;
   }
   if (length <= headerBytes + tagBytes) return counters_.add(Counter::dropMalformed), nullptr;
-  const uint64_t counter = load64(record + 8);
+  const uint64_t counter = load64(datagram + 8);
   if (!session.window.isFresh(counter)) return counters_.drop(Counter::dropReplayed, session.owner->drops), nullptr;
   *content = length - headerBytes - tagBytes;
-  if (!session.receiveKey.open(record, *content)) return counters_.drop(Counter::dropBadTag, session.owner->drops), nullptr;
+  if (!session.receiveKey.open(datagram, *content)) return counters_.drop(Counter::dropBadTag, session.owner->drops), nullptr;
   session.window.accept(counter);
   noteAuthentic(session, from);
   return &session;

@@ -105,7 +105,7 @@ PeerEntry peer(const Json &from) {
   return entry;
 }
 
-void setKey(const Json &from, const char *name, Suite suite, Direction direction, RecordKey *key) {
+void setKey(const Json &from, const char *name, Suite suite, Direction direction, DatagramKey *key) {
   std::vector<uint8_t> secret = bytes(from, name, keyBytes, keyBytes);
   const bool isSet = key->set(suite, direction, secret.data());
   sodium_memzero(secret.data(), secret.size());

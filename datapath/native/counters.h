@@ -17,7 +17,7 @@ namespace weave {
   count(candidateProbes) count(candidateProbesLimited) count(endpointChanges)                                          \
   /* Hole punches: addresses sent through relays, so that both ends open their NATs. */                                \
   count(holePunchesOut) count(holePunchesIn)                                                                           \
-  /* TCP fallback: records over control connections. */                                                                \
+  /* TCP fallback: datagrams over control connections. */                                                                \
   count(tcpFallbackOut) count(tcpFallbackIn)                                                                           \
   /* Path MTU discovery: probes, and sizes that no longer passed. */                                                   \
   count(mtuProbesOut) count(mtuBlackHoles)                                                                             \

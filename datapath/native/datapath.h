@@ -11,6 +11,7 @@
 #include "assembler.h"
 #include "authenticator.h"
 #include "counters.h"
+#include "datagram_sender.h"
 #include "delivery.h"
 #include "direct_paths.h"
 #include "endpoint.h"
@@ -35,7 +36,6 @@
 #include "peers.h"
 #include "poller.h"
 #include "receiver.h"
-#include "record_sender.h"
 #include "relay.h"
 #include "reports.h"
 #include "sender.h"
@@ -101,9 +101,9 @@ class Datapath {
   Outbox outbox{udp, counters};
   FloodTime floodTime;
   NatMappings natMappings;
-  RecordSender records{now, counters, peers, outbox};
-  HopSelector hops{now, events, peers, records};
-  Sender sender{now, counters, peers, outbox, records, hops};
+  DatagramSender datagrams{now, counters, peers, outbox};
+  HopSelector hops{now, events, peers, datagrams};
+  Sender sender{now, counters, peers, outbox, datagrams, hops};
   Flooder flooder{now, counters, peers, floodTime, sender};
   MacLearning macs{now, counters, events, peers};
   Multicast multicast{now, counters, events, peers, tapWriter, floodTime, hops, sender, flooder};
@@ -112,14 +112,14 @@ class Datapath {
   Delivery delivery{now, counters, peers, ownership, taps, tapWriter, macs, multicast};
   LossRecovery recovery{now, counters, peers, delivery};
   Assembler assembler{now, counters, taps, delivery, recovery};
-  Relay relay{now, counters, peers, records, hops};
-  DirectPaths paths{now, counters, events, peers, records, relay, natMappings};
-  Sessions sessions{now, counters, events, peers, records, hops, sender, natMappings, paths};
+  Relay relay{now, counters, peers, datagrams, hops};
+  DirectPaths paths{now, counters, events, peers, datagrams, relay, natMappings};
+  Sessions sessions{now, counters, events, peers, datagrams, hops, sender, natMappings, paths};
   Endpoints endpoints{now, counters, events, peers, udp, sender, natMappings, paths};
-  HolePunching holePunching{now, counters, peers, udp, records, hops, natMappings, paths, endpoints, options.port};
-  NatKeepalive keepalive{now, events, peers, records, paths};
+  HolePunching holePunching{now, counters, peers, udp, datagrams, hops, natMappings, paths, endpoints, options.port};
+  NatKeepalive keepalive{now, events, peers, datagrams, paths};
   MtuProber mtuProber{now, counters, events, outbox};
-  Heartbeats heartbeats{now, counters, events, peers, records, paths, endpoints, holePunching, keepalive, mtuProber};
+  Heartbeats heartbeats{now, counters, events, peers, datagrams, paths, endpoints, holePunching, keepalive, mtuProber};
   Authenticator authenticator{now, counters, sessions, endpoints, keepalive};
   Receiver receiver{now, counters, peers, floodTime, hops, sender, assembler, relay, sessions, heartbeats, authenticator};
   FastPaths fastPaths{now, counters, events, peers, authenticator};

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "counters.h"
+#include "datagram.h"
+#include "datagram_sender.h"
 #include "events.h"
 #include "nat_mappings.h"
 #include "peers.h"
-#include "record.h"
-#include "record_sender.h"
 #include "relay.h"
 
 namespace weave {
@@ -37,7 +37,7 @@ void DirectPaths::sendRequest(Peer &peer) {
   const auto sendFrom = [&](const LocalIp &source) {
     Address to = peer.endpoint;
     to.local = source;
-    records_.sendHeartbeat(*peer.current, to, heartbeat, heartbeatBytes);
+    datagrams_.sendHeartbeat(*peer.current, to, heartbeat, heartbeatBytes);
   };
   sendFrom(peer.endpoint.local);
   if (!path.isInDoubt(now_)) return;
@@ -60,10 +60,10 @@ void DirectPaths::sendEcho(Session &session, const uint8_t *request, size_t leng
   echo[1] = relay_.load();
   store16(echo + 2, static_cast<uint16_t>(headerBytes + length + tagBytes));
   memcpy(echo + 4, request + 4, heartbeatBytes - 4);
-  if (to.isTcpFallback) return records_.sendHeartbeat(session, to, echo, heartbeatBytes);
+  if (to.isTcpFallback) return datagrams_.sendHeartbeat(session, to, echo, heartbeatBytes);
   echo[heartbeatBytes] = 1;
   storeAddress(echo + heartbeatBytes + 1, to);
-  records_.sendHeartbeat(session, to, echo, sizeof echo);
+  datagrams_.sendHeartbeat(session, to, echo, sizeof echo);
 }
 
 void DirectPaths::noteEcho(Peer &peer, Micros sent) {

@@ -10,7 +10,7 @@ class Counters;
 class Events;
 class NatMappings;
 class Peers;
-class RecordSender;
+class DatagramSender;
 class Relay;
 struct Address;
 struct Peer;
@@ -18,9 +18,9 @@ struct Session;
 
 class DirectPaths {
  public:
-  DirectPaths(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records,
+  DirectPaths(const Micros &now, Counters &counters, Events &events, const Peers &peers, DatagramSender &datagrams,
               const Relay &relay, NatMappings &natMappings)
-      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), relay_(relay),
+      : now_(now), counters_(counters), events_(events), peers_(peers), datagrams_(datagrams), relay_(relay),
         natMappings_(natMappings) {}
 
   // The peer needs an endpoint and a session.
@@ -39,7 +39,7 @@ class DirectPaths {
   Counters &counters_;
   Events &events_;
   const Peers &peers_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   const Relay &relay_;
   NatMappings &natMappings_;
 };

@@ -1,11 +1,11 @@
 #include "endpoint.h"
 
 #include "counters.h"
+#include "datagram.h"
 #include "direct_paths.h"
 #include "events.h"
 #include "nat_mappings.h"
 #include "peers.h"
-#include "record.h"
 #include "sender.h"
 #include "udp.h"
 
@@ -85,14 +85,14 @@ void Endpoints::probeCandidates(Peer &peer) {
     if (!isAllowed) return counters_.add(Counter::candidateProbesLimited), false;
     if (candidate.natMapping == 0) candidate.natMapping = natMappings_.add(candidate.address);
     counters_.add(Counter::candidateProbes);
-    uint8_t record[headerBytes + heartbeatBytes + tagBytes] = {};
-    writeRequest(record + headerBytes, candidate.id, now_);
-    finishRecord(record, *peer.current, recordHeartbeat, heartbeatBytes);
+    uint8_t datagram[headerBytes + heartbeatBytes + tagBytes] = {};
+    writeRequest(datagram + headerBytes, candidate.id, now_);
+    finishDatagram(datagram, *peer.current, datagramHeartbeat, heartbeatBytes);
     // The address that the peer asked may not work as a source, so every second request lets the kernel choose.
     Address to = candidate.address;
     if (candidate.probed % 2 == 1) to.local = {};
     // Not through the outbox, which would count an unreachable guess as a drop.
-    udp_.send(to, record, sizeof record, 0);
+    udp_.send(to, datagram, sizeof datagram, 0);
     return true;
   };
   peer.candidates.forEachDue(now_, probe, peer.isReachedByUdp() ? peer.path.roundTrip.timeout() : 0);

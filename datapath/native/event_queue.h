@@ -15,13 +15,13 @@ class EventQueue {
   // Readable while events wait.
   int descriptor() const { return ready_; }
 
-  // False if the queue is full. Records of the TCP fallback may take only a part of it, because losing them is allowed.
+  // False if the queue is full. Datagrams of the TCP fallback may take only a part of it, because losing them is allowed.
   bool push(nlohmann::json &&event) {
-    const size_t bytes = event["kind"] == "tcp-fallback" ? event["records"].get_binary().size() : 0;
+    const size_t bytes = event["kind"] == "tcp-fallback" ? event["datagrams"].get_binary().size() : 0;
     std::unique_lock<std::mutex> hold(lock_);
-    if (events_.size() >= eventsMax || (bytes > 0 && recordBytes_ > recordBytesMax)) return false;
+    if (events_.size() >= eventsMax || (bytes > 0 && datagramBytes_ > datagramBytesMax)) return false;
     const bool wasEmpty = events_.empty();
-    recordBytes_ += bytes;
+    datagramBytes_ += bytes;
     events_.push_back(std::move(event));
     hold.unlock();
     if (wasEmpty) eventfd_write(ready_, 1);
@@ -32,18 +32,18 @@ class EventQueue {
     eventfd_t count;
     eventfd_read(ready_, &count);
     const std::lock_guard<std::mutex> hold(lock_);
-    recordBytes_ = 0;
+    datagramBytes_ = 0;
     return std::exchange(events_, {});
   }
 
  private:
   static constexpr size_t eventsMax = 8192;
-  static constexpr size_t recordBytesMax = 512 << 10;
+  static constexpr size_t datagramBytesMax = 512 << 10;
 
   const int ready_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   std::mutex lock_;
   std::vector<nlohmann::json> events_;
-  size_t recordBytes_ = 0;
+  size_t datagramBytes_ = 0;
 };
 
 }  // namespace weave

@@ -76,7 +76,7 @@ void Events::handshake(uint32_t peer, const uint8_t *payload, size_t length) {
 }
 
 bool Events::tcpFallback(uint32_t peer, std::vector<uint8_t> batch) {
-  return emit_({{"kind", "tcp-fallback"}, {"peer", peer}, {"records", Json::binary(std::move(batch))}});
+  return emit_({{"kind", "tcp-fallback"}, {"peer", peer}, {"datagrams", Json::binary(std::move(batch))}});
 }
 
 void Events::mac(uint64_t mac, uint32_t owner) {

@@ -5,10 +5,10 @@
 
 #include "authenticator.h"
 #include "counters.h"
+#include "datagram.h"
 #include "events.h"
 #include "mac_table.h"
 #include "peers.h"
-#include "record.h"
 
 namespace weave {
 namespace {
@@ -199,20 +199,20 @@ void FastPaths::send(Peer &peer, Session &session, HeartbeatKind kind, Micros se
   storeMac(frame, fast.mac);
   storeMac(frame + 6, devices_.mac);
   store16(frame + 12, probeEtherType);
-  uint8_t *record = frame + ethernetBytes;
-  uint8_t *heartbeat = record + headerBytes;
+  uint8_t *datagram = frame + ethernetBytes;
+  uint8_t *heartbeat = datagram + headerBytes;
   heartbeat[0] = kind;
   heartbeat[1] = fast.state == PathState::alive ? readyFlag : 0;
   store64(heartbeat + 8, sent);
-  finishRecord(record, session, recordHeartbeat, content);
+  finishDatagram(datagram, session, datagramHeartbeat, content);
   counters_.add(Counter::fastProbesOut);
   packets_.send(deviceOf(fast), frame, ethernetBytes + headerBytes + content + tagBytes);
 }
 
-void FastPaths::receive(uint8_t *record, size_t length) {
-  if (length <= headerBytes || record[1] != recordHeartbeat) return counters_.add(Counter::dropMalformed);
+void FastPaths::receive(uint8_t *datagram, size_t length) {
+  if (length <= headerBytes || datagram[1] != datagramHeartbeat) return counters_.add(Counter::dropMalformed);
   size_t content = 0;
-  Session *session = authenticator_.open(record, length, nullptr, &content);
+  Session *session = authenticator_.open(datagram, length, nullptr, &content);
   if (session == nullptr) return;
   if (content < heartbeatBytes) return counters_.add(Counter::dropMalformed);
   Peer &peer = *session->owner;
@@ -220,7 +220,7 @@ void FastPaths::receive(uint8_t *record, size_t length) {
   // The peer's router may agree a moment before ours.
   if (!fast.agreed || deviceOf(fast) == 0) return;
   counters_.add(Counter::fastProbesIn);
-  const uint8_t *heartbeat = record + headerBytes;
+  const uint8_t *heartbeat = datagram + headerBytes;
   fast.remoteReady = (heartbeat[1] & readyFlag) != 0;
   const Micros sent = load64(heartbeat + 8);
   if (heartbeat[0] == heartbeatFastRequest) {

@@ -77,7 +77,7 @@ class FastPaths {
   void decide(Peer &peer);
   bool flip(uint32_t shortId, bool live);
   void send(Peer &peer, Session &session, HeartbeatKind kind, Micros sent, size_t content);
-  void receive(uint8_t *record, size_t length);
+  void receive(uint8_t *datagram, size_t length);
   void receiveEcho(Peer &peer, Micros sent);
 
   const Micros &now_;

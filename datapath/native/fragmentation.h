@@ -1,4 +1,4 @@
-// How a frame is cut into fragments, and the headers of a fragment in a record.
+// How a frame is cut into fragments, and the headers of a fragment in a datagram.
 #pragma once
 #include <algorithm>
 
@@ -35,7 +35,7 @@ inline void writeFragmentHeader(uint8_t *at, uint32_t frame, size_t index, const
   store16(at + 6, static_cast<uint16_t>(fragments.stride));
 }
 
-// Hop record and fragment header of a direct record's content.
+// Hop header and fragment header of a direct datagram's content.
 inline void writeFragment(uint8_t *content, uint16_t network, uint32_t frame, size_t index, const Fragmentation &fragments) {
   store32(content, static_cast<uint32_t>(hopDirect) << 24 | network);
   writeFragmentHeader(content + hopDirectBytes, frame, index, fragments);

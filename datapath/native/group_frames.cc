@@ -29,7 +29,7 @@ Group groupAt(const uint8_t *address, size_t bytes) {
 }
 
 // Whether it is a multicast address whose listeners are tracked. Listeners of IPv4's control groups need not report (RFC 4541,
-// 2.1.2). IPv6's would cost a record for each container, and neighbour discovery must not depend on one.
+// 2.1.2). IPv6's would cost a datagram for each container, and neighbour discovery must not depend on one.
 bool isTracked(const uint8_t *address, size_t bytes) {
   if (bytes == 4) return address[0] >> 4 == 0xe && load32(address) >> 8 != 0xe00000;
   return address[0] == 0xff && address[1] > 2;
@@ -127,7 +127,7 @@ void readReport(const uint8_t *frame, size_t length, const std::function<void(co
     return found(start + (isIpv4 ? 4 : 8), type == types.leave);
   }
   if (type != types.report) return;
-  // A record: type, words of auxiliary data, number of sources, group, sources, auxiliary data.
+  // A datagram: type, words of auxiliary data, number of sources, group, sources, auxiliary data.
   size_t at = start + 8;
   for (unsigned left = load16(ip + start + 6); left > 0 && at + 4 <= end; left--) {
     const size_t sources = load16(ip + at + 2);

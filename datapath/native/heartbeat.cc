@@ -1,6 +1,7 @@
 #include "heartbeat.h"
 
 #include "counters.h"
+#include "datagram_sender.h"
 #include "direct_paths.h"
 #include "endpoint.h"
 #include "events.h"
@@ -8,7 +9,6 @@
 #include "mtu_probe.h"
 #include "nat_keepalive.h"
 #include "peers.h"
-#include "record_sender.h"
 
 namespace weave {
 namespace {
@@ -73,7 +73,7 @@ void Heartbeats::receiveRelayed(Session &session, Peer &via, const uint8_t *cont
   uint8_t echo[heartbeatBytes] = {};
   echo[0] = heartbeatEcho;
   memcpy(echo + 4, content + 4, heartbeatBytes - 4);
-  records_.sendHeartbeatBy(via, session, echo, heartbeatBytes);
+  datagrams_.sendHeartbeatBy(via, session, echo, heartbeatBytes);
 }
 
 // A peer with traffic sends us requests directly, several each second. If none arrives, no echo would either. On a path that was
@@ -90,7 +90,7 @@ void Heartbeats::sendHandshake(uint32_t shortId, const std::vector<uint8_t> &pay
   std::vector<uint8_t> heartbeat(heartbeatBytes);
   heartbeat[0] = heartbeatHandshake;
   heartbeat.insert(heartbeat.end(), payload.begin(), payload.end());
-  records_.sendHeartbeat(*peer->current, peer->endpoint, heartbeat.data(), heartbeat.size());
+  datagrams_.sendHeartbeat(*peer->current, peer->endpoint, heartbeat.data(), heartbeat.size());
 }
 
 void Heartbeats::beatDirectly(Peer &peer) {

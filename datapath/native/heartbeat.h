@@ -18,17 +18,17 @@ class HolePunching;
 class MtuProber;
 class NatKeepalive;
 class Peers;
-class RecordSender;
+class DatagramSender;
 struct Address;
 struct Peer;
 struct Session;
 
 class Heartbeats {
  public:
-  Heartbeats(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records, DirectPaths &paths,
-             Endpoints &endpoints, HolePunching &holePunching, NatKeepalive &keepalive, MtuProber &mtuProber)
-      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), paths_(paths), endpoints_(endpoints),
-        holePunching_(holePunching), keepalive_(keepalive), mtuProber_(mtuProber) {}
+  Heartbeats(const Micros &now, Counters &counters, Events &events, const Peers &peers, DatagramSender &datagrams,
+             DirectPaths &paths, Endpoints &endpoints, HolePunching &holePunching, NatKeepalive &keepalive, MtuProber &mtuProber)
+      : now_(now), counters_(counters), events_(events), peers_(peers), datagrams_(datagrams), paths_(paths),
+        endpoints_(endpoints), holePunching_(holePunching), keepalive_(keepalive), mtuProber_(mtuProber) {}
 
   // Call it every tick for every peer.
   void beat(Peer &peer);
@@ -50,7 +50,7 @@ class Heartbeats {
   Counters &counters_;
   Events &events_;
   const Peers &peers_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   DirectPaths &paths_;
   Endpoints &endpoints_;
   HolePunching &holePunching_;

@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "counters.h"
+#include "datagram.h"
+#include "datagram_sender.h"
 #include "direct_paths.h"
 #include "endpoint.h"
 #include "hop_selector.h"
 #include "nat_mappings.h"
 #include "peers.h"
-#include "record.h"
-#include "record_sender.h"
 #include "udp.h"
 
 namespace weave {
@@ -119,11 +119,11 @@ void HolePunching::observedAs(Peer &peer, const Address &address) {
 // nothing passes on hole punches. False when nothing leads to the peer.
 bool HolePunching::send(Peer &peer, const uint8_t *heartbeat, size_t length) {
   if (hops_.sendRelayed(peer, *peer.current, heartbeat, length)) return true;
-  if (peers_.isLinked(peer)) return records_.sendHeartbeat(*peer.current, tcpFallbackTo(peer.shortId), heartbeat, length), true;
+  if (peers_.isLinked(peer)) return datagrams_.sendHeartbeat(*peer.current, tcpFallbackTo(peer.shortId), heartbeat, length), true;
   for (uint32_t shortId : peer.hops) {
     Peer *hop = shortId == peer.shortId ? nullptr : peers_.find(shortId);
     if (hop == nullptr || hop->current == nullptr || hop->path.state != PathState::alive) continue;
-    records_.sendHeartbeatBy(*hop, *peer.current, heartbeat, length);
+    datagrams_.sendHeartbeatBy(*hop, *peer.current, heartbeat, length);
     return true;
   }
   return false;

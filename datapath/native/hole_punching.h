@@ -18,16 +18,16 @@ class Endpoints;
 class HopSelector;
 class NatMappings;
 class Peers;
-class RecordSender;
+class DatagramSender;
 class Udp;
 struct Peer;
 struct Session;
 
 class HolePunching {
  public:
-  HolePunching(const Micros &now, Counters &counters, const Peers &peers, Udp &udp, RecordSender &records, HopSelector &hops,
+  HolePunching(const Micros &now, Counters &counters, const Peers &peers, Udp &udp, DatagramSender &datagrams, HopSelector &hops,
                NatMappings &natMappings, DirectPaths &paths, Endpoints &endpoints, uint16_t port)
-      : now_(now), counters_(counters), peers_(peers), udp_(udp), records_(records), hops_(hops), natMappings_(natMappings),
+      : now_(now), counters_(counters), peers_(peers), udp_(udp), datagrams_(datagrams), hops_(hops), natMappings_(natMappings),
         paths_(paths), endpoints_(endpoints), port_(port) {}
 
   // The addresses of this host's interfaces towards other hosts.
@@ -54,7 +54,7 @@ class HolePunching {
   Counters &counters_;
   const Peers &peers_;
   Udp &udp_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   HopSelector &hops_;
   NatMappings &natMappings_;
   DirectPaths &paths_;

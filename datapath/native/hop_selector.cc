@@ -1,9 +1,9 @@
 #include "hop_selector.h"
 
+#include "datagram.h"
+#include "datagram_sender.h"
 #include "events.h"
 #include "peers.h"
-#include "record.h"
-#include "record_sender.h"
 
 namespace weave {
 namespace {
@@ -75,7 +75,7 @@ bool HopSelector::sendRelayed(Peer &peer, Session &session, const uint8_t *heart
   bool isComing = false;
   Peer *hop = choose(peer, nullptr, &isComing);
   if (hop == nullptr || hop == &peer) return false;
-  records_.sendHeartbeatBy(*hop, session, heartbeat, length);
+  datagrams_.sendHeartbeatBy(*hop, session, heartbeat, length);
   return true;
 }
 
@@ -89,7 +89,7 @@ void HopSelector::probeRelays(Peer &peer) {
   for (uint32_t shortId : peer.relays.due(now_, signsOf)) {
     uint8_t heartbeat[heartbeatBytes] = {};
     writeRequest(heartbeat, shortId, now_);
-    records_.sendHeartbeatBy(*peers_.find(shortId), *peer.current, heartbeat, heartbeatBytes);
+    datagrams_.sendHeartbeatBy(*peers_.find(shortId), *peer.current, heartbeat, heartbeatBytes);
   }
   if (isRelaying) peer.relays.improve(now_, signsOf);
   // A relay without a session could not be measured, nor used at once.

@@ -1,4 +1,4 @@
-// Path selection: which neighbour gets the records for a peer. While the direct path does not work, this host measures the
+// Path selection: which neighbour gets the datagrams for a peer. While the direct path does not work, this host measures the
 // round trip through each relay by sealed requests, and relay_choice.h selects one.
 #pragma once
 #include "bytes.h"
@@ -7,17 +7,17 @@ namespace weave {
 
 class Events;
 class Peers;
-class RecordSender;
+class DatagramSender;
 struct Peer;
 struct RelaySigns;
 struct Session;
 
 class HopSelector {
  public:
-  HopSelector(const Micros &now, Events &events, const Peers &peers, RecordSender &records)
-      : now_(now), events_(events), peers_(peers), records_(records) {}
+  HopSelector(const Micros &now, Events &events, const Peers &peers, DatagramSender &datagrams)
+      : now_(now), events_(events), peers_(peers), datagrams_(datagrams) {}
 
-  // The first working hop in the order of the routes, or null; never `except`, which the record came from. `isComing` is set
+  // The first working hop in the order of the routes, or null; never `except`, which the datagram came from. `isComing` is set
   // when a hop lacks a session and one was asked for.
   Peer *choose(Peer &destination, const Peer *except, bool *isComing);
   // For when `choose` finds none: a hop that died a moment ago and may only have become slow, or null.
@@ -39,7 +39,7 @@ class HopSelector {
   const Micros &now_;
   Events &events_;
   const Peers &peers_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
 };
 
 }  // namespace weave

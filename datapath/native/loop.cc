@@ -148,7 +148,7 @@ bool Datapath::drainUdp() {
   const uint64_t before = written();
   const bool mayHoldMore = udp.read();
   now = monotonicMicros();
-  udp.forEachRecord([this](uint8_t *bytes, size_t length, const Address &from) { receiver.receive(bytes, length, from); });
+  udp.forEachDatagram([this](uint8_t *bytes, size_t length, const Address &from) { receiver.receive(bytes, length, from); });
   assembler.endBatch();
   outbox.flush();
   if (written() - before >= burstFrames) sched_yield();

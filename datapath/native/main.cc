@@ -70,13 +70,13 @@ void loadCiphers() {
   if (sodium_init() < 0) throw std::runtime_error("cannot initialize libsodium");
   const uint8_t zeros[keyBytes] = {};
   for (Suite suite : {Suite::aes256Gcm, Suite::chacha20Poly1305}) {
-    uint8_t record[headerBytes + tagBytes] = {};
-    RecordKey sealing, opening;
+    uint8_t datagram[headerBytes + tagBytes] = {};
+    DatagramKey sealing, opening;
     if (!sealing.set(suite, Direction::sealing, zeros) || !opening.set(suite, Direction::opening, zeros)) {
       throw std::runtime_error(std::string(Aead::library()) + " lacks a cipher");
     }
-    sealing.seal(record, 0);
-    if (!opening.open(record, 0)) throw std::runtime_error(std::string(Aead::library()) + " failed its self-test");
+    sealing.seal(datagram, 0);
+    if (!opening.open(datagram, 0)) throw std::runtime_error(std::string(Aead::library()) + " failed its self-test");
   }
 }
 
@@ -105,15 +105,15 @@ void obey(const std::string &line) {
 }
 
 // From the control connection with the peer. The receiver validates them.
-void receiveRecords(uint32_t peer, std::vector<uint8_t> records) {
-  datapath->post([peer, batch = std::move(records)](Datapath &self) mutable { self.receiver.receiveTcpFallback(peer, batch); });
+void receiveDatagrams(uint32_t peer, std::vector<uint8_t> datagrams) {
+  datapath->post([peer, batch = std::move(datagrams)](Datapath &self) mutable { self.receiver.receiveTcpFallback(peer, batch); });
 }
 
 void passEvents(RouterSocket &router) {
   for (const nlohmann::json &event : events.takeAll()) {
     if (event["kind"] == "tap-gone") end(Exit::tapGone, "the TAP device " + datapath->options.tap + " is gone");
     if (event["kind"] == "tcp-fallback") {
-      router.sendBatch(event["peer"], event["records"].get_binary());
+      router.sendBatch(event["peer"], event["datagrams"].get_binary());
     } else {
       router.sendLine(event.dump());
     }
@@ -130,7 +130,7 @@ void passEvents(RouterSocket &router) {
   datapath = new Datapath(options, [](nlohmann::json &&event) { return events.push(std::move(event)); });
   // If two processes start at the same time, one does not get the port and ends here.
   check(datapath->open());
-  RouterSocket router(options.socket, {obey, receiveRecords});
+  RouterSocket router(options.socket, {obey, receiveDatagrams});
   check(enterSandbox());
   check(datapath->start());
   logLine("serves " + options.socket + ", TAP " + options.tap + ", UDP port " + std::to_string(options.port) +

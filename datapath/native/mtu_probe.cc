@@ -1,10 +1,10 @@
 #include "mtu_probe.h"
 
 #include "counters.h"
+#include "datagram.h"
 #include "events.h"
 #include "outbox.h"
 #include "peer.h"
-#include "record.h"
 
 namespace weave {
 namespace {
@@ -40,14 +40,14 @@ void MtuProber::receiveEcho(Peer &peer, size_t datagramBytes, Micros sent) {
 
 // `size`: of the whole IP packet. False when our own interface does not send it.
 bool MtuProber::sendPadded(Peer &peer, size_t size) {
-  const size_t datagram = size - headersTo(peer.endpoint);
-  const size_t content = datagram - headerBytes - tagBytes;
+  const size_t datagramSize = size - headersTo(peer.endpoint);
+  const size_t content = datagramSize - headerBytes - tagBytes;
   outbox_.flush();
-  uint8_t *record = outbox_.reserve(peer.endpoint, datagram);
-  uint8_t *heartbeat = record + headerBytes;
+  uint8_t *datagram = outbox_.reserve(peer.endpoint, datagramSize);
+  uint8_t *heartbeat = datagram + headerBytes;
   memset(heartbeat, 0, content);
   writeRequest(heartbeat, 0, now_);
-  finishRecord(record, *peer.current, recordHeartbeat, content);
+  finishDatagram(datagram, *peer.current, datagramHeartbeat, content);
   return outbox_.flushUnfragmented();
 }
 

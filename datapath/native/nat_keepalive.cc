@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "datagram.h"
+#include "datagram_sender.h"
 #include "direct_paths.h"
 #include "events.h"
 #include "peers.h"
-#include "record.h"
-#include "record_sender.h"
 
 namespace weave {
 namespace {
@@ -48,7 +48,7 @@ void NatKeepalive::measureTimeout(uint32_t shortId, Micros silence) {
   uint8_t heartbeat[heartbeatBytes] = {};
   writeRequest(heartbeat, test_.id, now_);
   store16(heartbeat + 2, static_cast<uint16_t>(silence / 1_s));
-  records_.sendHeartbeat(*peer->current, peer->endpoint, heartbeat, heartbeatBytes);
+  datagrams_.sendHeartbeat(*peer->current, peer->endpoint, heartbeat, heartbeatBytes);
 }
 
 void NatKeepalive::noteHeard(const Peer &peer) {

@@ -11,14 +11,14 @@ namespace weave {
 class DirectPaths;
 class Events;
 class Peers;
-class RecordSender;
+class DatagramSender;
 struct Address;
 struct Peer;
 
 class NatKeepalive {
  public:
-  NatKeepalive(const Micros &now, Events &events, const Peers &peers, RecordSender &records, DirectPaths &paths)
-      : now_(now), events_(events), peers_(peers), records_(records), paths_(paths) {}
+  NatKeepalive(const Micros &now, Events &events, const Peers &peers, DatagramSender &datagrams, DirectPaths &paths)
+      : now_(now), events_(events), peers_(peers), datagrams_(datagrams), paths_(paths) {}
 
   // How often idle paths that are alive are probed.
   void setInterval(Micros interval);
@@ -58,7 +58,7 @@ class NatKeepalive {
   const Micros &now_;
   Events &events_;
   const Peers &peers_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   DirectPaths &paths_;
   Micros interval_ = idleInterval;
   Test test_;

@@ -8,7 +8,7 @@ namespace weave {
 Outbox::Outbox(Udp &udp, Counters &counters)
     : udp_(udp), counters_(counters), bytes_(new uint8_t[Udp::datagramBytesMax + roomBytesMax]) {}
 
-// Whether `size` more bytes of records, all of `segment` bytes but the last, can share a send with the waiting ones.
+// Whether `size` more bytes of datagrams, all of `segment` bytes but the last, can share a send with the waiting ones.
 bool Outbox::mayShare(const Address &to, size_t segment, size_t size) const {
   if (closed_ || to != to_ || to.local != to_.local || used_ + size > Udp::datagramBytesMax) return false;
   const size_t count = (size + segment - 1) / segment;

@@ -1,4 +1,4 @@
-// Records on their way out: those to one address that have one size (the last may be shorter) leave in a single send with
+// Datagrams on their way out: those to one address that have one size (the last may be shorter) leave in a single send with
 // UDP_SEGMENT.
 #pragma once
 #include <memory>
@@ -11,21 +11,21 @@ class Outbox {
  public:
   Outbox(Udp &udp, Counters &counters);
 
-  // Room for a record of `size` bytes (at most `Udp::datagramBytesMax`) to `to`. Fill it before the next call. Flushes waiting
-  // records that cannot share a send with it.
+  // Room for a datagram of `size` bytes (at most `Udp::datagramBytesMax`) to `to`. Fill it before the next call. Flushes waiting
+  // datagrams that cannot share a send with it.
   uint8_t *reserve(const Address &to, size_t size);
-  // Room for `roomBytesMax` after the waiting records, for data whose destination is not known yet. Any call other than `take`
+  // Room for `roomBytesMax` after the waiting datagrams, for data whose destination is not known yet. Any call other than `take`
   // invalidates it.
   uint8_t *room();
-  // Commits `size` bytes in `room` as records to `to`, all of `segment` bytes but the last, which may be shorter.
+  // Commits `size` bytes in `room` as datagrams to `to`, all of `segment` bytes but the last, which may be shorter.
   void take(const Address &to, size_t segment, size_t size);
-  // Whether no further record can join the waiting send.
+  // Whether no further datagram can join the waiting send.
   bool isClosed() const { return closed_ || count_ >= segmentsMax; }
   void flush();
-  // Instead of `flush`, for the one record reserved since: sends it with "don't fragment". False when our own interface is
+  // Instead of `flush`, for the one datagram reserved since: sends it with "don't fragment". False when our own interface is
   // too narrow for it.
   bool flushUnfragmented();
-  // Instead of `flush`, for one reserved record that exceeds the MTU of an IPv6 path: sends it in fragments of at most `mtu`
+  // Instead of `flush`, for one reserved datagram that exceeds the MTU of an IPv6 path: sends it in fragments of at most `mtu`
   // bytes, because IPv6 routers do not fragment. Over IPv4 it is sent normally.
   void flushFragmented(size_t mtu);
 
@@ -42,7 +42,7 @@ class Outbox {
 
   Udp &udp_;
   Counters &counters_;
-  // The waiting send: `count_` records in `used_` bytes, from `begin_`.
+  // The waiting send: `count_` datagrams in `used_` bytes, from `begin_`.
   Address to_;
   size_t segment_ = 0;
   size_t begin_ = 0;

@@ -83,7 +83,7 @@ struct FastPath : Liveness {
 
 struct PeerTraffic {
   uint64_t framesOut = 0, bytesOut = 0, framesIn = 0, bytesIn = 0, relayed = 0;
-  // Bytes of records that we relayed to the peer, and for the peer. The rate is of the last second.
+  // Bytes of datagrams that we relayed to the peer, and for the peer. The rate is of the last second.
   uint64_t relayedBytes = 0, relayedFor = 0, relayedForBefore = 0, relayedForRate = 0;
 };
 

@@ -15,7 +15,7 @@ constexpr size_t pendingBytesMax = 1 << 20;
 constexpr size_t pendingBytesTotalMax = 64 << 20;
 constexpr Micros pendingLifetime = 1_s;
 
-// The body, or for a flood hop record and fragment.
+// The body, or for a flood hop header and fragment.
 struct PendingFrame {
   std::vector<uint8_t> bytes;
   bool flood = false;

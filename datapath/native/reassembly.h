@@ -20,7 +20,7 @@ constexpr Micros unfinishedBodyLifetime = 1_s;
 constexpr size_t unfinishedBytesMax = 32 << 20;
 
 struct Fragment {
-  uint16_t network = defaultNetwork;  // From the hop record.
+  uint16_t network = defaultNetwork;  // From the hop header.
   uint32_t floodedBy = 0;             // The neighbour that sent this fragment of a flood.
   uint32_t frame;
   unsigned index;

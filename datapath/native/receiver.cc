@@ -24,21 +24,21 @@ uint64_t sourceMacOf(const uint8_t *content, size_t length) {
 
 }  // namespace
 
-void Receiver::receive(uint8_t *record, size_t length, const Address &from) {
+void Receiver::receive(uint8_t *datagram, size_t length, const Address &from) {
   size_t content = 0;
-  Session *session = authenticator_.open(record, length, &from, &content);
+  Session *session = authenticator_.open(datagram, length, &from, &content);
   if (session == nullptr) return;
-  uint8_t *at = record + headerBytes;
-  if (record[1] == recordHeartbeat) return heartbeats_.receive(*session, at, content, from);
+  uint8_t *at = datagram + headerBytes;
+  if (datagram[1] == datagramHeartbeat) return heartbeats_.receive(*session, at, content, from);
   receiveHop(*session, at, content);
 }
 
 void Receiver::receiveTcpFallback(uint32_t shortId, std::vector<uint8_t> &batch) {
-  const bool isValid = TcpFallback::forEachRecord(batch, [&](uint8_t *record, size_t length) {
-    const Session *session = length <= headerBytes ? nullptr : sessions_.find(load32(record + 4));
+  const bool isValid = TcpFallback::forEachDatagram(batch, [&](uint8_t *datagram, size_t length) {
+    const Session *session = length <= headerBytes ? nullptr : sessions_.find(load32(datagram + 4));
     if (session == nullptr || session->peer != shortId) return counters_.add(Counter::dropUnknownSession);
     counters_.add(Counter::tcpFallbackIn);
-    receive(record, length, tcpFallbackTo(shortId));
+    receive(datagram, length, tcpFallbackTo(shortId));
   });
   if (!isValid) return counters_.add(Counter::dropMalformed);
   assembler_.endBatch();
@@ -72,18 +72,18 @@ void Receiver::receiveRelay(Session &session, uint8_t *content, size_t length) {
   relay_.forward(from, destination, content, length);
 }
 
-// A record that came through a relay, sealed end to end. If the source uses a session that we lack, we ask for a new one. The
+// A datagram that came through a relay, sealed end to end. If the source uses a session that we lack, we ask for a new one. The
 // source would not notice by itself.
-void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *record, size_t length) {
+void Receiver::receiveInner(uint32_t source, Peer &via, uint8_t *datagram, size_t length) {
   size_t content = 0;
-  Session *session = authenticator_.open(record, length, nullptr, &content);
+  Session *session = authenticator_.open(datagram, length, nullptr, &content);
   if (session == nullptr) {
     Peer *peer = peers_.find(source);
     if (peer != nullptr && peer->current == nullptr) hops_.wantSession(*peer);
     return;
   }
-  uint8_t *at = record + headerBytes;
-  if (record[1] == recordHeartbeat) return heartbeats_.receiveRelayed(*session, via, at, content);
+  uint8_t *at = datagram + headerBytes;
+  if (datagram[1] == datagramHeartbeat) return heartbeats_.receiveRelayed(*session, via, at, content);
   if (content < hopDirectBytes) return counters_.add(Counter::dropMalformed);
   if (at[0] != hopDirect && at[0] != hopFlood) return counters_.add(Counter::dropVersion);
   heartbeats_.noteRelayedData(*session->owner);

@@ -1,4 +1,4 @@
-// Takes records from other hosts, and hands each to the part that it is for: a heartbeat, a fragment for this host, or a record
+// Takes datagrams from other hosts, and hands each to the part that it is for: a heartbeat, a fragment for this host, or a datagram
 // to relay. Forwards floods along their source's tree.
 #pragma once
 #include <vector>
@@ -28,17 +28,17 @@ class Receiver {
       : now_(now), counters_(counters), peers_(peers), floodTime_(floodTime), hops_(hops), sender_(sender), assembler_(assembler),
         relay_(relay), sessions_(sessions), heartbeats_(heartbeats), authenticator_(authenticator) {}
 
-  // Changes the record in place. It must stay valid until `Assembler::endBatch`.
-  void receive(uint8_t *record, size_t length, const Address &from);
-  // A whole batch from the control connection (tcp_fallback.h). Accepts only records that the neighbour itself sealed; relayed
-  // records are nested in those.
+  // Changes the datagram in place. It must stay valid until `Assembler::endBatch`.
+  void receive(uint8_t *datagram, size_t length, const Address &from);
+  // A whole batch from the control connection (tcp_fallback.h). Accepts only datagrams that the neighbour itself sealed; relayed
+  // datagrams are nested in those.
   void receiveTcpFallback(uint32_t shortId, std::vector<uint8_t> &batch);
 
  private:
   void receiveHop(Session &session, uint8_t *content, size_t length);
   void receiveDirect(Peer &source, const uint8_t *content, size_t length);
   void receiveRelay(Session &session, uint8_t *content, size_t length);
-  void receiveInner(uint32_t source, Peer &via, uint8_t *record, size_t length);
+  void receiveInner(uint32_t source, Peer &via, uint8_t *datagram, size_t length);
   void receiveFlood(Session &session, uint8_t *content, size_t length);
 
   const Micros &now_;

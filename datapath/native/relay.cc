@@ -3,16 +3,16 @@
 #include <algorithm>
 
 #include "counters.h"
+#include "datagram_sender.h"
 #include "hop_selector.h"
 #include "peers.h"
-#include "record_sender.h"
 
 namespace weave {
 
 void Relay::forward(Peer &from, uint32_t destination, uint8_t *content, size_t length) {
   if (content[1] <= 1) return counters_.add(Counter::dropHopLimit);
   const bool isFree = takeFree(from, content, length);
-  // Before we ask for a session that only the relayed record needs.
+  // Before we ask for a session that only the relayed datagram needs.
   if (limit_.isOff() && !isFree) return counters_.drop(Counter::dropRelayOff, from.drops);
   Peer *target = peers_.find(destination);
   if (target == nullptr) return counters_.add(Counter::dropUnknownPeer);
@@ -27,7 +27,7 @@ void Relay::forward(Peer &from, uint32_t destination, uint8_t *content, size_t l
     count(from, *hop, length);
   }
   content[1]--;
-  records_.sendData(*hop, content, length);
+  datagrams_.sendData(*hop, content, length);
 }
 
 void Relay::countFlood(Peer &from, Peer &hop, size_t length) {

@@ -1,4 +1,4 @@
-// This host as a relay: passes on other hosts' records within a rate limit (relay_rate_limit.h), counts them, and measures its
+// This host as a relay: passes on other hosts' datagrams within a rate limit (relay_rate_limit.h), counts them, and measures its
 // load.
 #pragma once
 #include "bytes.h"
@@ -9,18 +9,18 @@ namespace weave {
 class Counters;
 class HopSelector;
 class Peers;
-class RecordSender;
+class DatagramSender;
 struct Peer;
 
 class Relay {
  public:
-  Relay(const Micros &now, Counters &counters, const Peers &peers, RecordSender &records, HopSelector &hops)
-      : now_(now), counters_(counters), peers_(peers), records_(records), hops_(hops) {}
+  Relay(const Micros &now, Counters &counters, const Peers &peers, DatagramSender &datagrams, HopSelector &hops)
+      : now_(now), counters_(counters), peers_(peers), datagrams_(datagrams), hops_(hops) {}
 
   // In bytes a second; 0: nothing is relayed.
   uint64_t limit() const { return limit_.rate(); }
   void setLimit(uint64_t bytesPerSecond) { limit_.set(bytesPerSecond); }
-  // `content`: of a data record from the neighbour `from`, beginning with a hop record for another host.
+  // `content`: of a data datagram from the neighbour `from`, beginning with a hop header for another host.
   void forward(Peer &from, uint32_t destination, uint8_t *content, size_t length);
   // Counts a fragment of a flood that is passed on.
   void countFlood(Peer &from, Peer &hop, size_t length);
@@ -36,7 +36,7 @@ class Relay {
   const Micros &now_;
   Counters &counters_;
   const Peers &peers_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   HopSelector &hops_;
   RelayRateLimit limit_;
   uint8_t load_ = 0;

@@ -11,7 +11,7 @@ interface Addon {
   relaysDue(now: number, isRelaying: boolean): number[];
   relayAnswered(hop: number, sent: number, now: number, roundTripMicros: number): void;
   chooseRelay(): [hop: number];
-  limitRelayed(kbits: number, records: readonly number[]): number[];
+  limitRelayed(kbits: number, datagrams: readonly number[]): number[];
 }
 
 const tickMs = 100;
@@ -173,20 +173,20 @@ describe("what a relay passes on", () => {
   const kbits = 8_000; // a million bytes a second
   const seconds = 10;
 
-  /** Bytes a second that pass of each source, which offers so many, in records of 1,000 bytes. */
+  /** Bytes a second that pass of each source, which offers so many, in datagrams of 1,000 bytes. */
   function passed(offered: readonly number[]): number[] {
-    const records: { readonly source: number; readonly at: number }[] = [];
+    const datagrams: { readonly source: number; readonly at: number }[] = [];
     for (const [source, rate] of offered.entries()) {
       const count = (rate * seconds) / 1_000;
-      for (let i = 0; i < count; i++) records.push({ source, at: 1_000 + Math.floor((i * seconds * 1_000) / count) });
+      for (let i = 0; i < count; i++) datagrams.push({ source, at: 1_000 + Math.floor((i * seconds * 1_000) / count) });
     }
-    records.sort((a, b) => a.at - b.at);
+    datagrams.sort((a, b) => a.at - b.at);
     const admitted = addon.limitRelayed(
       kbits,
-      records.flatMap(({ source, at }) => [source, 1_000, at]),
+      datagrams.flatMap(({ source, at }) => [source, 1_000, at]),
     );
     const sums = offered.map(() => 0);
-    for (const [i, { source }] of records.entries()) {
+    for (const [i, { source }] of datagrams.entries()) {
       sums[source] = (sums[source] as number) + ((admitted[i] as number) * 1_000) / seconds;
     }
     return sums;
@@ -209,16 +209,16 @@ describe("what a relay passes on", () => {
 
   it("treats only a few packets as heartbeats, and those use no other peer's share", () => {
     const heartbeatBytes = 60;
-    const records: [source: number, bytes: number, at: number][] = [];
+    const datagrams: [source: number, bytes: number, at: number][] = [];
     for (let at = 1_000; at < 11_000; at++) {
-      records.push([1, 1_000, at]);
-      for (let i = 0; i < 20; i++) records.push([2, heartbeatBytes, at]);
+      datagrams.push([1, 1_000, at]);
+      for (let i = 0; i < 20; i++) datagrams.push([2, heartbeatBytes, at]);
       // Others that only ask how the ways are.
-      if (at % 100 === 0) for (let source = 3; source < 23; source++) records.push([source, heartbeatBytes, at]);
+      if (at % 100 === 0) for (let source = 3; source < 23; source++) datagrams.push([source, heartbeatBytes, at]);
     }
-    const admitted = addon.limitRelayed(kbits, records.flat());
+    const admitted = addon.limitRelayed(kbits, datagrams.flat());
     const bytesOf = (isOne: (source: number) => boolean) =>
-      records.reduce((sum, [source, bytes], i) => sum + (isOne(source) ? bytes * (admitted[i] as number) : 0), 0);
+      datagrams.reduce((sum, [source, bytes], i) => sum + (isOne(source) ? bytes * (admitted[i] as number) : 0), 0);
     expect(bytesOf((source) => source === 2)).toBeLessThan(6_000_000);
     expect(bytesOf((source) => source === 1)).toBeGreaterThan(4_500_000);
     expect(bytesOf((source) => source > 2)).toBe(20 * 100 * heartbeatBytes);

@@ -1,6 +1,6 @@
-// Rate limit for relayed traffic (`weave launch --relay`), shared between neighbours. Each neighbour that sends us records to
+// Rate limit for relayed traffic (`weave launch --relay`), shared between neighbours. Each neighbour that sends us datagrams to
 // relay has an equal part of the rate, and may use the unused parts of others. It counts by neighbour, which is authenticated,
-// and not by the source that a record names.
+// and not by the source that a datagram names.
 //
 // It drops and does not queue (policing): TCP finds its rate from the drops, and a queue would delay all packets.
 #pragma once
@@ -46,7 +46,7 @@ class RelayRateLimit {
   uint64_t rate() const { return rate_; }
   bool isOff() const { return rate_ == 0; }
 
-  // Whether a record of `bytes` may go on.
+  // Whether a datagram of `bytes` may go on.
   bool admits(RelayShare &share, size_t bytes, Micros now) {
     if (rate_ == unlimited) return true;
     if (rate_ == 0) return false;

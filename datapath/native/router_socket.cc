@@ -14,7 +14,7 @@
 namespace weave {
 namespace {
 
-// The longest command is `ownership`: about 30 bytes for each record of a full ring.
+// The longest command is `ownership`: about 30 bytes for each datagram of a full ring.
 constexpr size_t lineBytesMax = 64 << 20;
 constexpr uint8_t batchMark = 0;
 constexpr size_t batchHeaderBytes = 9;
@@ -67,12 +67,12 @@ void RouterSocket::sendLine(const std::string &line) {
   flush(*router_);
 }
 
-void RouterSocket::sendBatch(uint32_t peer, const std::vector<uint8_t> &records) {
+void RouterSocket::sendBatch(uint32_t peer, const std::vector<uint8_t> &datagrams) {
   if (router_ == nullptr || router_->unsent.size() > unsentBytesOfBatchesMax) return;
   uint8_t header[batchHeaderBytes] = {batchMark};
   store32(header + 1, peer);
-  store32(header + 5, static_cast<uint32_t>(records.size()));
-  router_->unsent.append(std::begin(header), std::end(header)).append(records.begin(), records.end());
+  store32(header + 5, static_cast<uint32_t>(datagrams.size()));
+  router_->unsent.append(std::begin(header), std::end(header)).append(datagrams.begin(), datagrams.end());
   flush(*router_);
 }
 
@@ -132,7 +132,7 @@ size_t RouterSocket::handleMessage(Connection &from, size_t at) {
   if (bytes[0] == batchMark) {
     if (rest.size() < batchHeaderBytes) return 0;
     const size_t length = batchHeaderBytes + load32(bytes + 5);
-    if (length > batchHeaderBytes + batchBytesMax) throw std::length_error("a batch of records is too long");
+    if (length > batchHeaderBytes + batchBytesMax) throw std::length_error("a batch of datagrams is too long");
     if (rest.size() < length) return 0;
     makeRouter(from);
     handlers_.batch(load32(bytes + 1), {bytes + batchHeaderBytes, bytes + length});

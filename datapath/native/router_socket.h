@@ -17,7 +17,7 @@ class RouterSocket {
   // They may throw std::exception, which closes the connection.
   struct Handlers {
     std::function<void(const std::string &line)> line;
-    std::function<void(uint32_t peer, std::vector<uint8_t> records)> batch;
+    std::function<void(uint32_t peer, std::vector<uint8_t> datagrams)> batch;
   };
 
   // Whether a process accepts connections there.
@@ -28,7 +28,7 @@ class RouterSocket {
 
   // Without a router these do nothing. If it reads too slowly, batches are dropped; if it does not read, it is disconnected.
   void sendLine(const std::string &line);
-  void sendBatch(uint32_t peer, const std::vector<uint8_t> &records);
+  void sendBatch(uint32_t peer, const std::vector<uint8_t> &datagrams);
 
   // Appends what `poll` must watch.
   void watch(std::vector<pollfd> *watched) const;

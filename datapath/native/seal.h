@@ -1,6 +1,6 @@
-// Sealing of records, in place. On the wire the tag follows the content, for every suite.
+// Sealing of datagrams, in place. On the wire the tag follows the content, for every suite.
 //
-//   nacl                XSalsa20-Poly1305 (NaCl's secretbox); the nonce is the record's header followed by zeros, so
+//   nacl                XSalsa20-Poly1305 (NaCl's secretbox); the nonce is the datagram's header followed by zeros, so
 //                       header and content are bound together although secretbox has no associated data
 //   aes-256-gcm         SP 800-38D; the header is the associated data, the nonce four zeros and then the counter
 //   chacha20-poly1305   RFC 8439; likewise
@@ -35,9 +35,9 @@ inline bool suiteNamed(const std::string &name, Suite *suite) {
 }
 
 // One key of one direction. Without `set`, and when the library fails, nothing is sealed and nothing opens.
-class RecordKey {
+class DatagramKey {
  public:
-  ~RecordKey() { sodium_memzero(key_, sizeof key_); }
+  ~DatagramKey() { sodium_memzero(key_, sizeof key_); }
 
   // Call it only once. False if the library fails.
   bool set(Suite suite, Direction direction, const uint8_t *key) {
@@ -49,26 +49,26 @@ class RecordKey {
 
   const uint8_t *bytes() const { return key_; }
 
-  // `record`: a complete header, `length` bytes of content, and room for the tag. A record that cannot be sealed is wiped, so
+  // `datagram`: a complete header, `length` bytes of content, and room for the tag. A datagram that cannot be sealed is wiped, so
   // that the receiver drops it and no content leaves.
-  void seal(uint8_t *record, size_t length) {
-    uint8_t *content = record + headerBytes;
+  void seal(uint8_t *datagram, size_t length) {
+    uint8_t *content = datagram + headerBytes;
     if (!ready_) {
       memset(content, 0, length + tagBytes);
     } else if (isAead_) {
-      aead_.seal(aeadNonce(record).data(), record, headerBytes, content, length);
+      aead_.seal(aeadNonce(datagram).data(), datagram, headerBytes, content, length);
     } else {
-      crypto_secretbox_detached(content, content + length, content, length, naclNonce(record).data(), key_);
+      crypto_secretbox_detached(content, content + length, content, length, naclNonce(datagram).data(), key_);
     }
   }
 
-  // `record`: header, `length` bytes of sealed content, tag. False when it was not sealed under this key; the record then
+  // `datagram`: header, `length` bytes of sealed content, tag. False when it was not sealed under this key; the datagram then
   // holds no plaintext.
-  bool open(uint8_t *record, size_t length) {
-    uint8_t *content = record + headerBytes;
+  bool open(uint8_t *datagram, size_t length) {
+    uint8_t *content = datagram + headerBytes;
     if (!ready_) return false;
-    if (isAead_) return aead_.open(aeadNonce(record).data(), record, headerBytes, content, length);
-    return crypto_secretbox_open_detached(content, content, content + length, length, naclNonce(record).data(), key_) == 0;
+    if (isAead_) return aead_.open(aeadNonce(datagram).data(), datagram, headerBytes, content, length);
+    return crypto_secretbox_open_detached(content, content, content + length, length, naclNonce(datagram).data(), key_) == 0;
   }
 
  private:

@@ -1,12 +1,12 @@
 #include "sender.h"
 
 #include "counters.h"
+#include "datagram.h"
+#include "datagram_sender.h"
 #include "fragmentation.h"
 #include "hop_selector.h"
 #include "outbox.h"
 #include "peers.h"
-#include "record.h"
-#include "record_sender.h"
 
 namespace weave {
 namespace {
@@ -19,8 +19,8 @@ bool isZeroCopyPossible(const Peer &peer) {
          !peer.endpoint.isTcpFallback && peer.path.state != PathState::dead;
 }
 
-// Bytes of a frame in each record on the direct path. AES-GCM is faster with whole blocks, which is worth up to 15 unused
-// bytes, unless a frame of the overlay's MTU would then need two records.
+// Bytes of a frame in each datagram on the direct path. AES-GCM is faster with whole blocks, which is worth up to 15 unused
+// bytes, unless a frame of the overlay's MTU would then need two datagrams.
 size_t directStride(const Peer &peer) {
   constexpr size_t aesBlockBytes = 16;
   const size_t most = peer.mtu.size() - directOverhead;
@@ -57,14 +57,14 @@ void Sender::sendFloodFragment(Peer &hop, const uint8_t *content, size_t length,
     bool isComing = false;
     Peer *relay = hops_.choose(hop, nullptr, &isComing);
     hop.hopInUse = relay == nullptr ? 0 : relay->shortId;
-    if (relay != nullptr) return records_.sendDataBy(*relay, *hop.current, content, length);
+    if (relay != nullptr) return datagrams_.sendDataBy(*relay, *hop.current, content, length);
   }
   if (!hop.endpoint.isSet()) return counters_.drop(Counter::dropNoRoute, hop.drops);
   if (hop.isReachedByUdp() && hop.hopInUse != 0) hop.hopInUse = hop.shortId;
   // It may be an ARP request. The receiver drops the repetition of a flood that did arrive.
   const bool isPlaceFree = hop.solicitation.flood || now_ - hop.solicitation.since > hop.path.silenceMax() + busyInterval;
   if (length <= solicitationBytesMax && isPlaceFree) hop.solicitation = {{content, content + length}, true, now_};
-  records_.sendData(hop, content, length);
+  datagrams_.sendData(hop, content, length);
 }
 
 void Sender::sendPending(Peer &peer) {
@@ -102,12 +102,12 @@ void Sender::sendSlots(uint16_t network, size_t length) {
   const uint32_t id = nextFrame_++;
   size_t bytes = 0;
   for (size_t i = 0; i < fragments.count; i++) {
-    writeFragment(slots_.record(i) + headerBytes, network, id, i, fragments);
+    writeFragment(slots_.datagram(i) + headerBytes, network, id, i, fragments);
     bytes = fragments.bytesOf(i);
-    finishRecord(slots_.record(i), session, recordData, hopDirectBytes + fragmentHeaderBytes + bytes);
+    finishDatagram(slots_.datagram(i), session, datagramData, hopDirectBytes + fragmentHeaderBytes + bytes);
   }
-  const size_t segment = slots_.recordBytes(slots_.stride());
-  outbox_.take(peer.endpoint, segment, (fragments.count - 1) * segment + slots_.recordBytes(bytes));
+  const size_t segment = slots_.datagramBytes(slots_.stride());
+  outbox_.take(peer.endpoint, segment, (fragments.count - 1) * segment + slots_.datagramBytes(bytes));
 }
 
 void Sender::forget(const Peer &peer) {
@@ -139,26 +139,26 @@ void Sender::sendUnicast(Peer &peer, uint16_t network, const uint8_t *body, size
   for (size_t i = 0; i < fragments.count; i++) {
     const size_t bytes = fragments.bytesOf(i);
     const size_t content = hopDirectBytes + fragmentHeaderBytes + bytes;
-    const size_t inner = recordBytes(*session, recordData, content);
+    const size_t inner = datagramBytes(*session, datagramData, content);
     const size_t outerContent = hopRelayBytes + inner;
-    uint8_t *record;
+    uint8_t *datagram;
     uint8_t *outer = nullptr;
     if (direct) {
-      record = outbox_.reserve(peer.endpoint, inner);
+      datagram = outbox_.reserve(peer.endpoint, inner);
     } else {
-      outer = outbox_.reserve(hop->endpoint, recordBytes(*hop->current, recordData, outerContent));
-      record = outer + headerBytes + hopRelayBytes;
+      outer = outbox_.reserve(hop->endpoint, datagramBytes(*hop->current, datagramData, outerContent));
+      datagram = outer + headerBytes + hopRelayBytes;
     }
-    uint8_t *at = record + headerBytes;
+    uint8_t *at = datagram + headerBytes;
     writeFragment(at, network, frame, i, fragments);
     memcpy(at + hopDirectBytes + fragmentHeaderBytes, body + i * fragments.stride, bytes);
-    finishRecord(record, *session, recordData, content);
+    finishDatagram(datagram, *session, datagramData, content);
     if (direct) continue;
     uint8_t *relay = outer + headerBytes;
     store32(relay, static_cast<uint32_t>(hopRelay) << 24 | static_cast<uint32_t>(hopLimitStart) << 16);
     store32(relay + 4, peers_.ownId());
     store32(relay + 8, peer.shortId);
-    finishRecord(outer, *hop->current, recordData, outerContent);
+    finishDatagram(outer, *hop->current, datagramData, outerContent);
   }
 }
 

@@ -15,19 +15,19 @@ class Counters;
 class HopSelector;
 class Outbox;
 class Peers;
-class RecordSender;
+class DatagramSender;
 struct Peer;
 
 class Sender {
  public:
-  Sender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox, RecordSender &records, HopSelector &hops)
-      : now_(now), counters_(counters), peers_(peers), outbox_(outbox), records_(records), hops_(hops) {}
+  Sender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox, DatagramSender &datagrams, HopSelector &hops)
+      : now_(now), counters_(counters), peers_(peers), outbox_(outbox), datagrams_(datagrams), hops_(hops) {}
 
   // `body`: the body header, then the frame (wire.h).
   void send(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
   // Keeps a copy for `DirectPaths`: an idle path may have died unnoticed, and the kernel asks only once a second.
   void rememberSolicitation(Peer &peer, uint16_t network, const uint8_t *body, size_t length);
-  // `content`: hop record and fragment, not sealed yet. `since`: when it came. It takes a relay if the hop's path is dead.
+  // `content`: hop header and fragment, not sealed yet. `since`: when it came. It takes a relay if the hop's path is dead.
   void sendFloodFragment(Peer &hop, const uint8_t *content, size_t length, Micros since);
   // Sends the frames that wait for the peer, if it has a session now.
   void sendPending(Peer &peer);
@@ -53,7 +53,7 @@ class Sender {
   Counters &counters_;
   const Peers &peers_;
   Outbox &outbox_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   HopSelector &hops_;
   uint32_t nextFrame_ = randombytes_random();
   Slots slots_;

@@ -15,14 +15,14 @@ struct Session {
   // The peer itself, which outlives its sessions.
   Peer *owner = nullptr;
   Suite suite = Suite::none;
-  RecordKey sendKey;
-  RecordKey receiveKey;
+  DatagramKey sendKey;
+  DatagramKey receiveKey;
   // MTU of the peer's overlay; 0: unknown.
   size_t peerMtu = 0;
   // The peer relays traffic of others.
   bool peerRelays = true;
   bool sending = false;
-  // An authenticated record came on it.
+  // An authenticated datagram came on it.
   bool heard = false;
   Micros lifetime = 0;
   Micros expires = 0;

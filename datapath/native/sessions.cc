@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "counters.h"
+#include "datagram.h"
+#include "datagram_sender.h"
 #include "direct_paths.h"
 #include "events.h"
 #include "hop_selector.h"
 #include "nat_mappings.h"
 #include "peers.h"
-#include "record.h"
-#include "record_sender.h"
 #include "sender.h"
 
 namespace weave {
@@ -70,7 +70,7 @@ void Sessions::forget(const Peer &peer) {
   lastSession_ = nullptr;
 }
 
-// Successive records mostly have the same session.
+// Successive datagrams mostly have the same session.
 Session *Sessions::find(uint32_t localIndex) {
   if (lastSession_ != nullptr && lastSession_->localIndex == localIndex) return lastSession_;
   auto found = sessions_.find(localIndex);
@@ -130,7 +130,7 @@ void Sessions::probe(Session &session) {
   writeRequest(heartbeat, peer.path.id, now_);
   if (peer.endpoint.isSet()) {
     natMappings_.addEndpoint(peer);
-    records_.sendHeartbeat(session, peer.endpoint, heartbeat, heartbeatBytes);
+    datagrams_.sendHeartbeat(session, peer.endpoint, heartbeat, heartbeatBytes);
   }
   hops_.sendRelayed(peer, session, heartbeat, heartbeatBytes);
 }

@@ -16,15 +16,15 @@ class Events;
 class HopSelector;
 class NatMappings;
 class Peers;
-class RecordSender;
+class DatagramSender;
 class Sender;
 struct Peer;
 
 class Sessions {
  public:
-  Sessions(const Micros &now, Counters &counters, Events &events, const Peers &peers, RecordSender &records, HopSelector &hops,
-           Sender &sender, NatMappings &natMappings, DirectPaths &paths)
-      : now_(now), counters_(counters), events_(events), peers_(peers), records_(records), hops_(hops), sender_(sender),
+  Sessions(const Micros &now, Counters &counters, Events &events, const Peers &peers, DatagramSender &datagrams,
+           HopSelector &hops, Sender &sender, NatMappings &natMappings, DirectPaths &paths)
+      : now_(now), counters_(counters), events_(events), peers_(peers), datagrams_(datagrams), hops_(hops), sender_(sender),
         natMappings_(natMappings), paths_(paths) {}
 
   // A session that is known keeps its keys and counters.
@@ -37,7 +37,7 @@ class Sessions {
 
   bool isSealingRequired() const { return requireSealed_; }
   void requireSealing(bool isRequired);
-  // The first authenticated record came on it.
+  // The first authenticated datagram came on it.
   void confirm(Session &session);
   void tick();
 
@@ -50,7 +50,7 @@ class Sessions {
   Counters &counters_;
   Events &events_;
   const Peers &peers_;
-  RecordSender &records_;
+  DatagramSender &datagrams_;
   HopSelector &hops_;
   Sender &sender_;
   NatMappings &natMappings_;

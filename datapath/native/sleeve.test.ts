@@ -7,8 +7,8 @@ import { loadHooks } from "../testing/hooks.ts";
 
 interface Addon {
   acceptAll(counters: readonly bigint[], isFlood: boolean): boolean[];
-  sealRecord(recordHex: string, keyHex: string, suite: string): string;
-  openRecord(recordHex: string, keyHex: string, suite: string): string | undefined;
+  sealDatagram(datagramHex: string, keyHex: string, suite: string): string;
+  openDatagram(datagramHex: string, keyHex: string, suite: string): string | undefined;
 }
 
 const windowSpan = 511n * 64n;
@@ -83,7 +83,7 @@ describe("sealing", () => {
       fc.property(bytes(16, 16), bytes(0, 1_500), bytes(32, 32), (header, content, secret) => {
         const box = nacl.secretbox(content, Buffer.concat([header, Buffer.alloc(8)]), secret);
         const expected = Buffer.concat([header, box.subarray(16), box.subarray(0, 16)]);
-        expect(addon.sealRecord(hex(Buffer.concat([header, content])), hex(secret), "nacl")).toBe(hex(expected));
+        expect(addon.sealDatagram(hex(Buffer.concat([header, content])), hex(secret), "nacl")).toBe(hex(expected));
       }),
     );
   });
@@ -93,27 +93,27 @@ describe("sealing", () => {
       fc.property(bytes(16, 16), bytes(0, 1_500), bytes(32, 32), (header, content, secret) => {
         const plain = hex(Buffer.concat([header, content]));
         const expected = hex(sealByNode(suite, header, content, secret));
-        expect(addon.sealRecord(plain, hex(secret), suite)).toBe(expected);
-        expect(addon.openRecord(expected, hex(secret), suite)).toBe(plain);
+        expect(addon.sealDatagram(plain, hex(secret), suite)).toBe(expected);
+        expect(addon.openDatagram(expected, hex(secret), suite)).toBe(plain);
       }),
     );
   });
 
-  it.each(["nacl", ...aeads])("does not open a record with any one byte changed: %s", (suite) => {
-    const sealed = Buffer.from(addon.sealRecord(head + echo, hex(key), suite), "hex");
-    expect(addon.openRecord(hex(sealed), hex(key), suite)).toBe(head + echo);
+  it.each(["nacl", ...aeads])("does not open a datagram with any one byte changed: %s", (suite) => {
+    const sealed = Buffer.from(addon.sealDatagram(head + echo, hex(key), suite), "hex");
+    expect(addon.openDatagram(hex(sealed), hex(key), suite)).toBe(head + echo);
     for (let at = 0; at < sealed.length; at++) {
       const changed = Buffer.from(sealed);
       changed[at] = (changed[at] as number) ^ 0x10;
-      expect(addon.openRecord(hex(changed), hex(key), suite), `byte ${at}`).toBeUndefined();
+      expect(addon.openDatagram(hex(changed), hex(key), suite), `byte ${at}`).toBeUndefined();
     }
     for (const other of ["nacl", ...aeads].filter((name) => name !== suite)) {
-      expect(addon.openRecord(hex(sealed), hex(key), other)).toBeUndefined();
+      expect(addon.openDatagram(hex(sealed), hex(key), other)).toBeUndefined();
     }
   });
 
   it("refuses a suite that it does not know", () => {
-    expect(() => addon.sealRecord(head + echo, hex(key), "aes-128-gcm")).toThrow("unknown suite");
+    expect(() => addon.sealDatagram(head + echo, hex(key), "aes-128-gcm")).toThrow("unknown suite");
   });
 
   it.each([
@@ -123,8 +123,8 @@ describe("sealing", () => {
       "chacha20-poly1305",
       "01020000010203040000000000000005cec8e35c229f9934a98e43b0cc1c097511a325ea00e4118df8afc82791fd657e",
     ],
-  ])("keeps the golden record of docs/protocol-sleeve.md: %s", (suite, golden) => {
-    expect(addon.sealRecord(head + echo, hex(key), suite)).toBe(golden);
+  ])("keeps the golden datagram of docs/protocol-sleeve.md: %s", (suite, golden) => {
+    expect(addon.sealDatagram(head + echo, hex(key), suite)).toBe(golden);
   });
 });
 

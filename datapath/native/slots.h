@@ -24,7 +24,7 @@ class Slots {
     tag_ = tag;
     count_ = (bodyBytesMax + stride - 1) / stride;
     parts_[1] = {body() + bodyHeaderBytes, stride - bodyHeaderBytes};
-    for (size_t i = 1; i < count_; i++) parts_[i + 1] = {record(i) + before, stride};
+    for (size_t i = 1; i < count_; i++) parts_[i + 1] = {datagram(i) + before, stride};
     parts_[count_].iov_len -= count_ * stride - bodyBytesMax;
   }
 
@@ -33,8 +33,8 @@ class Slots {
   unsigned partsTotal() const { return static_cast<unsigned>(count_ + 1); }
 
   size_t stride() const { return stride_; }
-  size_t recordBytes(size_t bytes) const { return before + bytes + tag_; }
-  uint8_t *record(size_t index) const { return room_ + index * recordBytes(stride_); }
+  size_t datagramBytes(size_t bytes) const { return before + bytes + tag_; }
+  uint8_t *datagram(size_t index) const { return room_ + index * datagramBytes(stride_); }
   // The first fragment's bytes: the body header, then the frame.
   uint8_t *body() const { return room_ + before; }
   // The number of contiguous bytes at the start of a frame of `length` bytes.

@@ -9,7 +9,7 @@ namespace {
 
 // The same as in router_socket.cc, process-stream.ts and mesh/wire.ts.
 constexpr size_t batchBytesMax = 66'000;
-// The same as in mesh/connections/records-in-flight.ts.
+// The same as in mesh/connections/datagrams-in-flight.ts.
 constexpr size_t shortBytesMax = 512;
 
 // Traffic above 5 Mbit/s is bulk.
@@ -17,9 +17,9 @@ constexpr size_t bulkBytesMin = 64'000;
 constexpr Micros bulkPeriod = 100_ms;
 constexpr Micros waitMax = 5_ms;
 
-// A relayed one is inside a data record, and is recognized by its length.
-bool isHeartbeat(const uint8_t *record, size_t length) {
-  return length > headerBytes && (record[1] == recordHeartbeat || length == headerBytes + relayedHeartbeatBytes + tagBytes);
+// A relayed one is inside a data datagram, and is recognized by its length.
+bool isHeartbeat(const uint8_t *datagram, size_t length) {
+  return length > headerBytes && (datagram[1] == datagramHeartbeat || length == headerBytes + relayedHeartbeatBytes + tagBytes);
 }
 
 }  // namespace
@@ -29,7 +29,7 @@ void TcpFallback::send(uint32_t shortId, const uint8_t *bytes, size_t length, si
   if (!mayWait) flush(shortId);
   for (size_t at = 0; at < length; at += segment) {
     const size_t size = std::min(segment, length - at);
-    // The outbox may have put a heartbeat behind longer records.
+    // The outbox may have put a heartbeat behind longer datagrams.
     if (size < segment && isHeartbeat(bytes + at, size)) {
       flush(shortId);
       mayWait = false;
@@ -43,22 +43,22 @@ void TcpFallback::flushDue() {
   while (isWaiting() && now_ - waitingSince_ >= waitMax) flush(waiting_.begin()->first);
 }
 
-void TcpFallback::add(uint32_t shortId, const uint8_t *record, size_t length) {
+void TcpFallback::add(uint32_t shortId, const uint8_t *datagram, size_t length) {
   if (!isWaiting()) waitingSince_ = now_;
   if (waiting_[shortId].bytes.size() + lengthBytes + length > batchBytesMax) flush(shortId);
   Batch &batch = waiting_[shortId];
   const size_t at = batch.bytes.size();
   batch.bytes.resize(at + lengthBytes + length);
   store16(&batch.bytes[at], static_cast<uint16_t>(length));
-  memcpy(&batch.bytes[at + lengthBytes], record, length);
-  batch.records++;
+  memcpy(&batch.bytes[at + lengthBytes], datagram, length);
+  batch.datagrams++;
 }
 
 void TcpFallback::flush(uint32_t shortId) {
   const auto entry = waiting_.extract(shortId);
   if (entry.empty()) return;
   const bool isTaken = events_.tcpFallback(shortId, std::move(entry.mapped().bytes));
-  counters_.add(isTaken ? Counter::tcpFallbackOut : Counter::dropSend, entry.mapped().records);
+  counters_.add(isTaken ? Counter::tcpFallbackOut : Counter::dropSend, entry.mapped().datagrams);
 }
 
 // Counts the bytes, and returns whether the traffic is bulk.

@@ -1,9 +1,9 @@
-// TCP fallback: where no UDP passes between two hosts whose routers are connected, the control connection transports the records.
+// TCP fallback: where no UDP passes between two hosts whose routers are connected, the control connection transports the datagrams.
 // This process hands them to its router, which sends them to the peer's router, which hands them to its process. For the rest of
 // the thread that is an address like any other (`tcpFallbackTo`), used only when no UDP address answers. Its queues are bounded:
-// excess records are dropped, as on a network.
+// excess datagrams are dropped, as on a network.
 //
-// In a batch each record follows its length in two bytes. A batch wakes four threads on its way, so bulk traffic waits a moment
+// In a batch each datagram follows its length in two bytes. A batch wakes four threads on its way, so bulk traffic waits a moment
 // to share one. Short sends never share one with it, because a router whose window is full still sends short batches.
 #pragma once
 #include <map>
@@ -19,16 +19,16 @@ class TcpFallback {
  public:
   TcpFallback(const Micros &now, Counters &counters, Events &events) : now_(now), counters_(counters), events_(events) {}
 
-  // `length` bytes of records for the peer, all of `segment` bytes but the last.
+  // `length` bytes of datagrams for the peer, all of `segment` bytes but the last.
   void send(uint32_t shortId, const uint8_t *bytes, size_t length, size_t segment);
 
-  // While records wait, the loop must call `flushDue` each millisecond.
+  // While datagrams wait, the loop must call `flushDue` each millisecond.
   bool isWaiting() const { return !waiting_.empty(); }
   void flushDue();
 
-  // Calls `each(record, length)`. False when the batch is malformed.
+  // Calls `each(datagram, length)`. False when the batch is malformed.
   template <typename Each>
-  static bool forEachRecord(std::vector<uint8_t> &batch, Each each) {
+  static bool forEachDatagram(std::vector<uint8_t> &batch, Each each) {
     size_t at = 0;
     while (at + lengthBytes < batch.size()) {
       const size_t length = load16(batch.data() + at);
@@ -45,10 +45,10 @@ class TcpFallback {
 
   struct Batch {
     std::vector<uint8_t> bytes;
-    uint64_t records = 0;
+    uint64_t datagrams = 0;
   };
 
-  void add(uint32_t shortId, const uint8_t *record, size_t length);
+  void add(uint32_t shortId, const uint8_t *datagram, size_t length);
   void flush(uint32_t shortId);
   bool noteBulk(size_t length);
 

@@ -1,5 +1,5 @@
-// The UDP socket. Records leave by UDP_SEGMENT, several in one send (outbox.h); incoming ones are read by recvmmsg with UDP_GRO
-// and handed out record by record. The socket is dual-stack, or IPv4 where the host has IPv6 switched off.
+// The UDP socket. Datagrams leave by UDP_SEGMENT, several in one send (outbox.h); incoming ones are read by recvmmsg with UDP_GRO
+// and handed out datagram by datagram. The socket is dual-stack, or IPv4 where the host has IPv6 switched off.
 #pragma once
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -18,7 +18,7 @@ class TcpFallback;
 
 class Udp {
  public:
-  // `tcpFallback` takes the records for its addresses.
+  // `tcpFallback` takes the datagrams for its addresses.
   Udp(Counters &counters, TcpFallback &tcpFallback);
   // Returns an error message, or "".
   std::string open(uint16_t port);
@@ -38,10 +38,10 @@ class Udp {
 
   // Reads one batch, which stays until the next call. False when nothing more was waiting.
   bool read();
-  // Calls `each(bytes, length, from)` for each record of the batch, whose bytes it may change in place. An empty datagram is
+  // Calls `each(bytes, length, from)` for each datagram of the batch, whose bytes it may change in place. An empty datagram is
   // one, too.
   template <typename Each>
-  void forEachRecord(Each each) {
+  void forEachDatagram(Each each) {
     for (unsigned i = 0; i < received_; i++) {
       const Arrival &arrival = arrivals_[i];
       uint8_t *bytes = inbox_.get() + i * receiveBytes;

@@ -1,7 +1,7 @@
 // Sliding windows that drop repeats. `Window` follows RFC 6479: a ring of 64-bit words, no shifting, so that a jump costs at most
 // the whole ring once. The highest counter seen moves it, and a counter older than its span counts as a repeat. A session's
 // window is wide, because frames that left by a relay 100 ms away arrive long after those that follow them by a nearer one:
-// 32,704 records of 1,400 bytes are 370 ms of a gigabit a second. `FloodWindow` is for (source, sequence): the high half of a
+// 32,704 datagrams of 1,400 bytes are 370 ms of a gigabit a second. `FloodWindow` is for (source, sequence): the high half of a
 // sequence is the epoch that the source's process drew at its start, so that a restart never looks like a repeat.
 #pragma once
 #include <cstdint>

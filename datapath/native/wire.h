@@ -1,11 +1,11 @@
 // The sleeve's wire format, version 1; docs/protocol-sleeve.md is the specification.
 //
-// A datagram is one record: header (16), content, and the tag (16) unless it is a data record of a session of suite `none`.
-// Reserved bytes are sent as zero and ignored. The content of a data record is a hop record, then a fragment (direct, flood) or
-// one complete inner record (relay). The content of a heartbeat record is a heartbeat. All numbers are big-endian.
+// A datagram consists of: header (16), content, and the tag (16) unless it is a data datagram of a session of suite `none`.
+// Reserved bytes are sent as zero and ignored. The content of a data datagram is a hop header, then a fragment (direct, flood) or
+// one complete inner datagram (relay). The content of a heartbeat datagram is a heartbeat. All numbers are big-endian.
 //
 //   header      0 version, 1 type, 2 reserved, 4 receiver's session index, 8 counter
-//   hop record  0 kind, 1 hop limit, 2 network (relay: reserved); relay: 4 source, 8 destination; flood: 4 source, 8 sequence
+//   hop header  0 kind, 1 hop limit, 2 network (relay: reserved); relay: 4 source, 8 destination; flood: 4 source, 8 sequence
 //   fragment       0 frame id, 4 index, 5 count, 6 length of every fragment's bytes but the last one's
 //   body        the joined fragments: 0 flags, 1 offload kind, 2 segment size, 4 the Ethernet frame
 //   heartbeat   0 kind; 1 request through a relay: flags, echo: its sender's load as a relay; 2 request: seconds to delay the
@@ -22,7 +22,7 @@ constexpr uint8_t wireVersion = 1;
 constexpr size_t headerBytes = 16;
 constexpr size_t tagBytes = 16;
 
-enum RecordType : uint8_t { recordData = 1, recordHeartbeat = 2 };
+enum DatagramType : uint8_t { datagramData = 1, datagramHeartbeat = 2 };
 
 enum HopKind : uint8_t { hopDirect = 1, hopRelay = 2, hopFlood = 3 };
 constexpr size_t hopDirectBytes = 4;
@@ -59,9 +59,9 @@ constexpr size_t heartbeatBytes = 16;
 constexpr uint8_t heartbeatIsRelayed = 0x80;
 constexpr size_t relayedHeartbeatBytes = hopRelayBytes + headerBytes + heartbeatBytes + tagBytes;
 
-// Whether the content of a data record is a heartbeat through a relay, which is not traffic.
+// Whether the content of a data datagram is a heartbeat through a relay, which is not traffic.
 inline bool isRelayedHeartbeat(const uint8_t *content, size_t length) {
-  return length == relayedHeartbeatBytes && content[0] == hopRelay && content[hopRelayBytes + 1] == recordHeartbeat;
+  return length == relayedHeartbeatBytes && content[0] == hopRelay && content[hopRelayBytes + 1] == datagramHeartbeat;
 }
 
 // A hole punch is a heartbeat through a relay that lists addresses (hole_punching.h).
@@ -71,7 +71,7 @@ constexpr size_t holePunchBytesMax = relayedHeartbeatBytes + 1 + candidatesPerPu
 
 inline bool isHolePunch(const uint8_t *content, size_t length) {
   return length > relayedHeartbeatBytes && length <= holePunchBytesMax && content[0] == hopRelay &&
-         content[hopRelayBytes + 1] == recordHeartbeat;
+         content[hopRelayBytes + 1] == datagramHeartbeat;
 }
 
 // Flags of requests through a relay. An echo of a direct request has one address behind the 16 bytes: where the request came

@@ -1,5 +1,5 @@
 /**
- * `node compare-aead.ts ADDON`: compares the addon's ciphers with Node's OpenSSL for every length of a record, and prints the name
+ * `node compare-aead.ts ADDON`: compares the addon's ciphers with Node's OpenSSL for every length of a datagram, and prints the name
  * of the addon's library. It is a program, so that tests can run it with fewer processor features or in an emulator.
  */
 import assert from "node:assert";
@@ -7,7 +7,7 @@ import { createCipheriv, createHash } from "node:crypto";
 import { type AeadSuite, aeadSuites, loadAead, tagBytes } from "./aead.ts";
 
 const addon = loadAead(process.argv[2] ?? "");
-/** The largest record fits into a datagram of 9,216 bytes. The last lengths cross 16 bits. */
+/** The largest datagram has 9,216 bytes. The last lengths cross 16 bits. */
 const lengths = [...Array.from({ length: 9_300 }, (_, length) => length), 65_535, 65_536, 65_537];
 const noise = createHash("shake128", { outputLength: 140_000 }).update("weave").digest();
 const key = noise.subarray(0, 32);
@@ -32,18 +32,18 @@ function compare(suite: AeadSuite, length: number): void {
   const sealed = Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 
   const memory = Buffer.from(before);
-  const record = memory.subarray(offset, offset + sealed.length);
-  const content = record.subarray(0, length);
-  assert(addon.sealInPlace(nonce, header, record) && record.equals(sealed), `${what}: sealed differently`);
+  const datagram = memory.subarray(offset, offset + sealed.length);
+  const content = datagram.subarray(0, length);
+  assert(addon.sealInPlace(nonce, header, datagram) && datagram.equals(sealed), `${what}: sealed differently`);
 
-  const changed = noise.readUInt32BE(length) % record.length;
-  record.writeUInt8(record.readUInt8(changed) ^ (1 << (length % 8)), changed);
-  assert(!addon.openInPlace(nonce, header, record), `${what}: opened although byte ${changed} was changed`);
-  assert(content.equals(Buffer.alloc(length)), `${what}: a forged record left content`);
+  const changed = noise.readUInt32BE(length) % datagram.length;
+  datagram.writeUInt8(datagram.readUInt8(changed) ^ (1 << (length % 8)), changed);
+  assert(!addon.openInPlace(nonce, header, datagram), `${what}: opened although byte ${changed} was changed`);
+  assert(content.equals(Buffer.alloc(length)), `${what}: a forged datagram left content`);
 
-  sealed.copy(record);
-  assert(addon.openInPlace(nonce, header, record) && content.equals(plain), `${what}: opened differently`);
+  sealed.copy(datagram);
+  assert(addon.openInPlace(nonce, header, datagram) && content.equals(plain), `${what}: opened differently`);
 
-  before.copy(record, 0, offset);
-  assert(memory.equals(before), `${what}: wrote outside the record`);
+  before.copy(datagram, 0, offset);
+  assert(memory.equals(before), `${what}: wrote outside the datagram`);
 }

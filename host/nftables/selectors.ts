@@ -129,7 +129,7 @@ const table = {
   /** The destination of the packet that an ICMP error is about, and the same in ICMPv6. */
   "@th,192,32": payload("ipv4_addr", undefined, "transport", 24, 4),
   "@th,256,128": payload("ipv6_addr", undefined, "transport", 32, 16),
-  /** The session index in a record of the sleeve. */
+  /** The session index in a datagram of the sleeve. */
   "@th,96,32": payload("session_index", undefined, "transport", 12, 4),
   "@ll,112,32": payload("mark", undefined, "link", 14, 4),
   /** The type of the address, according to the routes. NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR */

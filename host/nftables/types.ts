@@ -89,7 +89,7 @@ const table = {
   mark_bits: { number: 19, bytes: 4, order: "host", isMask: true },
   nf_proto: { number: 2, bytes: 1, order: "host", names: { ipv4: 2, ipv6: 10 } },
   pkt_type: { number: 31, bytes: 1, order: "host", names: { host: 0, broadcast: 1, multicast: 2, other: 3 } },
-  /** The session index of the sleeve's records. nft sees an integer. */
+  /** The session index of the sleeve's datagrams. nft sees an integer. */
   session_index: { number: 4, bytes: 4, order: "big" },
   tcp_flag: { number: 15, bytes: 1, order: "big", isMask: true, names: { syn: 2 } },
   uid: { number: 24, bytes: 4, order: "host" },

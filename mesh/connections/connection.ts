@@ -38,9 +38,9 @@ import {
   protocolVersion,
   reasonBytesMax,
 } from "../wire.ts";
+import { DatagramsInFlight } from "./datagrams-in-flight.ts";
 import { FrameReader, frame } from "./framing.ts";
 import { Heartbeat } from "./heartbeat.ts";
-import { RecordsInFlight } from "./records-in-flight.ts";
 import { secretProofOf } from "./secret-proof.ts";
 import type { WallClock } from "./wall-clock.ts";
 
@@ -80,7 +80,7 @@ export type ConnectionEvent =
   | { readonly kind: "waited" }
   | { readonly kind: "remote-accepted" }
   | { readonly kind: "gossip"; readonly bytes: Uint8Array }
-  | { readonly kind: "records"; readonly bytes: Uint8Array }
+  | { readonly kind: "datagrams"; readonly bytes: Uint8Array }
   | Fence
   | { readonly kind: "pong"; readonly number: number; readonly launch: LaunchProof | undefined }
   /** The peer is late with its answer to a check. */
@@ -178,10 +178,10 @@ export class Connection {
   #deadline: Millis;
   readonly #heartbeat: Heartbeat;
   #backlog = { bytes: 0, since: never };
-  /** Most connections never carry records. */
-  #records: RecordsInFlight | undefined;
-  /** Describes the next frame, if that is a batch of records. */
-  #announced: Extract<Control, { kind: "records" }> | undefined;
+  /** Most connections never carry datagrams. */
+  #datagrams: DatagramsInFlight | undefined;
+  /** Describes the next frame, if that is a batch of datagrams. */
+  #announced: Extract<Control, { kind: "datagrams" }> | undefined;
 
   constructor(
     deps: ConnectionDeps,
@@ -345,7 +345,7 @@ export class Connection {
       : Math.min(this.#heartbeat.wakeAt(), this.#backlog.since + this.#limits.backlogMs);
   }
 
-  /** Gossip or records were sent. */
+  /** Gossip or datagrams were sent. */
   messageSent(now: Millis): void {
     this.#heartbeat.messageSent(now);
   }
@@ -399,12 +399,12 @@ export class Connection {
     this.#backlog = { bytes, since: bytes === 0 ? never : Math.min(now, this.#backlog.since) };
   }
 
-  /** Drops the records and returns nothing while the connection is busy: gossip must not wait behind them. */
-  sendRecords(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
-    this.#records ??= new RecordsInFlight();
-    const admitted = this.#records.admit(now, bytes.length, this.#backlog.bytes > 0);
+  /** Drops the datagrams and returns nothing while the connection is busy: gossip must not wait behind them. */
+  sendDatagrams(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
+    this.#datagrams ??= new DatagramsInFlight();
+    const admitted = this.#datagrams.admit(now, bytes.length, this.#backlog.bytes > 0);
     if (!admitted) return [];
-    const announcement = encodeControl({ kind: "records", length: bytes.length, ...admitted });
+    const announcement = encodeControl({ kind: "datagrams", length: bytes.length, ...admitted });
     return [this.#write(announcement, bytes)];
   }
 
@@ -494,9 +494,10 @@ export class Connection {
   #batch(now: Millis, bytes: Uint8Array): readonly ConnectionEvent[] {
     const announced = this.#announced;
     this.#announced = undefined;
-    if (bytes.length !== announced?.length) return this.close("malformed", "records do not have the announced length");
+    if (bytes.length !== announced?.length)
+      return this.close("malformed", "datagrams do not have the announced length");
     const receipts = announced.wantsReceipt ? [this.send({ kind: "receipt", clock: now })] : [];
-    return [...receipts, { kind: "records", bytes }];
+    return [...receipts, { kind: "datagrams", bytes }];
   }
 
   #control(now: Millis, control: Control): readonly ConnectionEvent[] {
@@ -509,11 +510,13 @@ export class Connection {
       case "gossip":
         this.#heartbeat.gossipReceived(now);
         return [{ kind: "gossip", bytes: control.bytes }];
-      case "records":
+      case "datagrams":
         this.#announced = control;
         return [];
       case "receipt":
-        return this.#records?.receipt(now, control.clock) === true ? [] : this.close("malformed", "no receipt is due");
+        return this.#datagrams?.receipt(now, control.clock) === true
+          ? []
+          : this.close("malformed", "no receipt is due");
       case "ping":
         this.theyCannotDial = control.cannotDial;
         this.theirSlowestMs = control.slowestMs ?? 0;

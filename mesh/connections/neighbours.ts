@@ -214,11 +214,11 @@ export class Neighbours {
     return connection.state === "active" ? connection.remote?.key : undefined;
   }
 
-  /** False when the peer is not a neighbour, or when its connection is too busy for records. */
-  send(now: Millis, peer: PeerKey, kind: "gossip" | "records", bytes: Uint8Array): boolean {
+  /** False when the peer is not a neighbour, or when its connection is too busy for datagrams. */
+  send(now: Millis, peer: PeerKey, kind: "gossip" | "datagrams", bytes: Uint8Array): boolean {
     const connection = this.#active.get(peer);
     if (!connection) return false;
-    const events = kind === "gossip" ? [connection.send({ kind, bytes })] : connection.sendRecords(now, bytes);
+    const events = kind === "gossip" ? [connection.send({ kind, bytes })] : connection.sendDatagrams(now, bytes);
     this.#run(now, connection, events);
     connection.messageSent(now);
     this.#wakeBy(connection.wakeAt());
@@ -351,9 +351,9 @@ export class Neighbours {
         if (connection.state === "active" && peer !== undefined)
           this.#listener.output({ kind: "received", from: peer, bytes: event.bytes });
         return;
-      case "records":
+      case "datagrams":
         if (connection.state === "active" && peer !== undefined)
-          this.#listener.output({ kind: "tcp-fallback", peer, records: event.bytes });
+          this.#listener.output({ kind: "tcp-fallback", peer, datagrams: event.bytes });
         return;
       case "fence":
         if (connection.isAdmitted && this.#deps.launch.acceptTwin(event.twin))

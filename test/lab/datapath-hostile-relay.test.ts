@@ -73,7 +73,7 @@ test("an answer that came by the relay does not make the direct path look alive 
   const forPeer = await until("a request for the peer", () => {
     const heard = relay.heard();
     const requests = heard.filter(({ type }) => type === typeHeartbeat);
-    for (const { content } of requests.slice(answered)) relay.send(relay.record(typeHeartbeat, echoOf(content)));
+    for (const { content } of requests.slice(answered)) relay.send(relay.datagram(typeHeartbeat, echoOf(content)));
     answered = requests.length;
     return heard
       .filter(({ type }) => type === typeData)
@@ -82,7 +82,7 @@ test("an answer that came by the relay does not make the direct path look alive 
   });
   const content = opened(forPeer, toPeer.keys[0]) as Uint8Array;
   expect(forPeer).toHaveLength(headerBytes + content.length + 16);
-  peer.send(peer.record(typeHeartbeat, echoOf(content)));
+  peer.send(peer.datagram(typeHeartbeat, echoOf(content)));
   await until("the peer's session to be used", () =>
     h1.messages.some((one) => one.kind === "session-confirmed" && one.localIndex === toPeer.indexes[0]),
   );
@@ -92,7 +92,7 @@ test("an answer that came by the relay does not make the direct path look alive 
   expect(echoMs(peerId)).toBe(-1);
 });
 
-/** Hands over a record of `bytes` with an inner one of `type`. */
+/** Hands over a datagram of `bytes` with an inner one of `type`. */
 function handOver(destination: number, type: number, bytes: number): void {
   const content = Buffer.alloc(bytes);
   content.writeUInt16BE(0x0210);
@@ -100,7 +100,7 @@ function handOver(destination: number, type: number, bytes: number): void {
   content.writeUInt32BE(destination, 8);
   content[hopRelayBytes] = 1;
   content[hopRelayBytes + 1] = type;
-  relay.send(relay.record(typeData, content));
+  relay.send(relay.datagram(typeData, content));
 }
 
 test("heartbeats that are passed on do not count as relaying, as long as they are few", async () => {
@@ -146,8 +146,8 @@ test("a frame of another network is never delivered, and its flood is passed on"
     flood.writeUInt16BE(network, 2);
     flood.writeUInt32BE(relayId, 4);
     flood.writeUInt32BE(100 - network, 12);
-    relay.send(relay.record(typeData, direct));
-    relay.send(relay.record(typeData, Buffer.concat([flood, direct.subarray(4)])));
+    relay.send(relay.datagram(typeData, direct));
+    relay.send(relay.datagram(typeData, Buffer.concat([flood, direct.subarray(4)])));
   };
   const [other, usual] = ["02:00:00:00:07:09", "02:00:00:00:00:09"];
   sendIn(7, other);

@@ -332,7 +332,7 @@ describe("a datagram that comes from elsewhere", () => {
         Buffer.from(content).copy(echo, 0, 0, 16);
         echo[0] = 2;
         echo.writeUInt16BE(48, 2);
-        from.send(h1.underlay, sleevePort, peer.record(typeHeartbeat, echo));
+        from.send(h1.underlay, sleevePort, peer.datagram(typeHeartbeat, echo));
       }
       seen = heard.length;
     };
@@ -355,7 +355,7 @@ describe("a datagram that comes from elsewhere", () => {
     const answerElsewhere = answering(elsewhere, peer);
     await run(1_000, answerHome);
     // An attacker replays it, and the copy arrives before the original.
-    const raced = () => elsewhere.send(h1.underlay, sleevePort, peer.record(typeHeartbeat, heartbeatRequest(1, 1)));
+    const raced = () => elsewhere.send(h1.underlay, sleevePort, peer.datagram(typeHeartbeat, heartbeatRequest(1, 1)));
     raced();
     await run(1_500, answerHome);
     expect(elsewhere.received.length).toBeGreaterThan(0);
@@ -372,7 +372,7 @@ describe("a datagram that comes from elsewhere", () => {
     const deadline = performance.now() + 60_000;
     while ((await endpoint()) !== undefined) {
       expect(performance.now()).toBeLessThan(deadline);
-      elsewhere.send(h1.underlay, sleevePort, peer.record(typeData, Buffer.of(1, 0, 0, 0)));
+      elsewhere.send(h1.underlay, sleevePort, peer.datagram(typeData, Buffer.of(1, 0, 0, 0)));
       await run(1_000, answerHome, answerElsewhere);
     }
   });
@@ -415,7 +415,7 @@ describe("a datagram that comes from elsewhere", () => {
       const content = Buffer.concat([heartbeatRequest(0, 1), Buffer.from([places.length]), ...places]);
       content[1] = 1;
       const hop = Buffer.from([2, 16, 0, 0, 0, 0, 0, 9, 0, 0, 0, 1]);
-      peer.send(peer.record(typeData, Buffer.concat([hop, peer.record(typeHeartbeat, content)])));
+      peer.send(peer.datagram(typeData, Buffer.concat([hop, peer.datagram(typeHeartbeat, content)])));
     }
     await sleep(1_000);
     const after = await h1.counters();

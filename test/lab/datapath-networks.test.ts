@@ -100,7 +100,7 @@ describe("on the direct path", () => {
       const frame = udpFrame("02:aa:00:00:00:09", "ff:ff:ff:ff:ff:ff", h1.overlay, 4000, payload);
       for (const [at, piece] of directPieces(frame, id, 400).entries()) {
         piece.writeUInt16BE(networks[at] as number, 2);
-        socket.send(h1.underlay, sleevePort, peer.record(typeData, piece));
+        socket.send(h1.underlay, sleevePort, peer.datagram(typeData, piece));
       }
       return payload;
     };

@@ -50,7 +50,7 @@ async function giveSourceTo(owner: number): Promise<void> {
 function send(toMac: string, to: string, wrap: (direct: Buffer) => Buffer = (direct) => direct) {
   const mac = `02:00:00:00:09:${(++frames).toString(16).padStart(2, "0")}`;
   const [direct] = directPieces(udpFrame(mac, toMac, to, port, Buffer.alloc(20)), frames, 1_000) as [Buffer];
-  neighbour.send(neighbour.record(typeData, wrap(direct)));
+  neighbour.send(neighbour.datagram(typeData, wrap(direct)));
   return () => h1.messages.some((one) => one.kind === "mac" && one.mac === mac);
 }
 
@@ -98,7 +98,7 @@ test("a neighbour cannot put a fragment into another host's flood", async () => 
       [honest, last],
     ] as const) {
       frames++;
-      sender.send(sender.record(typeData, asFloodOf(linked)(piece)));
+      sender.send(sender.datagram(typeData, asFloodOf(linked)(piece)));
     }
   });
   expect(h1.messages.filter((one) => one.kind === "mac" && one.mac === "02:00:00:00:09:ff")).toEqual([]);
@@ -113,7 +113,7 @@ test("a super-frame with a missing fragment is checked too", async () => {
   );
   // UDP in segments of 100 bytes, whose checksums are not calculated yet.
   pieces[0]?.set([1, 3, 0, 100], 12);
-  await dropped("dropForged", 1, () => neighbour.send(neighbour.record(typeData, pieces[0] as Buffer)));
+  await dropped("dropForged", 1, () => neighbour.send(neighbour.datagram(typeData, pieces[0] as Buffer)));
 });
 
 test("a frame that arrives before the record of its address waits for it, and for a second at most", async () => {

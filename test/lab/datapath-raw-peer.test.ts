@@ -65,12 +65,12 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
 
   it("seals heartbeats as secretbox does, and echoes ours with the length that it saw", async () => {
     await until("a heartbeat that tweetnacl opens", () => peer.heard().some(({ type }) => type === typeHeartbeat));
-    const record = peer.record(typeHeartbeat, heartbeatRequest(77, 123_456, 100));
-    peer.send(record);
+    const datagram = peer.datagram(typeHeartbeat, heartbeatRequest(77, 123_456, 100));
+    peer.send(datagram);
     const echo = await until("the echo", () => peer.heard().find(({ content }) => content[0] === 2));
     const view = Buffer.from(echo.content);
     expect([view.readUInt16BE(2), view.readUInt32BE(4), Number(view.readBigUInt64BE(8))]).toEqual([
-      record.length,
+      datagram.length,
       77,
       123_456,
     ]);
@@ -79,7 +79,7 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
 
   it("puts pieces together in any order, and delivers a frame once", async () => {
     const payload = randomBytes(1200);
-    const pieces = directPieces(frame(payload), 5000, 300).map((piece) => peer.record(typeData, piece));
+    const pieces = directPieces(frame(payload), 5000, 300).map((piece) => peer.datagram(typeData, piece));
     expect(pieces.length).toBe(5);
     for (const index of [4, 1, 3, 0, 2]) peer.send(pieces[index]!);
     await until("the frame", () => arrivals(payload).length > 0);
@@ -88,7 +88,7 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
 
   it("forgets a frame whose pieces do not all come", async () => {
     const before = await h1.counters();
-    const pieces = directPieces(frame(randomBytes(1200)), 5001, 300).map((piece) => peer.record(typeData, piece));
+    const pieces = directPieces(frame(randomBytes(1200)), 5001, 300).map((piece) => peer.datagram(typeData, piece));
     for (const piece of pieces.slice(1)) peer.send(piece);
     const after = await h1.countersAbove("dropReassemblyTimeout", before["dropReassemblyTimeout"]);
     expect(after["dropReassemblyTimeout"]! - before["dropReassemblyTimeout"]!).toBe(1);
@@ -97,9 +97,9 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
   it.runIf(suite === "nacl")("drops and counts what is replayed, corrupted, unsealed or of no session", async () => {
     const before = await h1.counters();
     const payload = randomBytes(100);
-    const record = peer.record(typeData, directPieces(frame(payload), 5002, 1000)[0]!);
-    for (let i = 0; i < 4; i++) peer.send(record);
-    const corrupt = peer.record(typeData, directPieces(frame(randomBytes(100)), 5003, 1000)[0]!);
+    const datagram = peer.datagram(typeData, directPieces(frame(payload), 5002, 1000)[0]!);
+    for (let i = 0; i < 4; i++) peer.send(datagram);
+    const corrupt = peer.datagram(typeData, directPieces(frame(randomBytes(100)), 5003, 1000)[0]!);
     for (let at = 0; at < corrupt.length; at++) {
       if (at >= 4 && at < 8) continue; // Another session.
       const bytes = Buffer.from(corrupt);
@@ -153,12 +153,12 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
       }
       if (size > 30 && i % 4 === 0) Buffer.from([i & 1, i % 4, 0, randomInt(0, 64)]).copy(bytes, 12);
       if (size > 60 && i % 5 === 0) Buffer.from("0800450000", "hex").copy(bytes, 28);
-      peer.send(peer.record(randomInt(1, 3), bytes));
+      peer.send(peer.datagram(randomInt(1, 3), bytes));
       if (i % 500 === 0) await sleep(20);
     }
     const payload = randomBytes(64);
     await sleep(1_500);
-    peer.send(peer.record(typeData, directPieces(frame(payload), 99, 1000)[0]!));
+    peer.send(peer.datagram(typeData, directPieces(frame(payload), 99, 1000)[0]!));
     await until("a frame after all that", () => arrivals(payload).length === 1);
     expect(residentKib() - before).toBeLessThan(16 * 1024);
   });
@@ -189,9 +189,9 @@ describe.each<DataSuite>(["nacl", "none"])("the datapath process and a peer that
     expect(state?.sessions.map(({ localIndex }) => localIndex)).toEqual([pair.indexes[0], ...added]);
   });
 
-  it("keeps its router when another host's records are none", async () => {
+  it("keeps its router when another host's datagrams are none", async () => {
     const { client } = h1;
-    h1.send({ kind: "tcp-fallback", peer: 9, records: new Uint8Array() });
+    h1.send({ kind: "tcp-fallback", peer: 9, datagrams: new Uint8Array() });
     await h1.counters();
     expect(h1.client).toBe(client);
   });
@@ -256,7 +256,7 @@ describe("the datapath process", () => {
     const open = () => connect(h1.socket).on("error", () => {});
     const silent = Array.from({ length: 20 }, open);
     const query = Buffer.from('{"kind":"query"}\n');
-    const batch = encodeBatch({ peer: 10, records: Buffer.from("\n\0\n") });
+    const batch = encodeBatch({ peer: 10, datagrams: Buffer.from("\n\0\n") });
     for (const nonsense of ["{\n", '{"kind":"other"}\n', "\0\0\0\0\0huge", "x".repeat(65 << 20)]) {
       let answers = "";
       const router = open().on("data", (chunk) => (answers += chunk.toString()));

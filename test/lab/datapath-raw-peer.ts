@@ -1,5 +1,5 @@
 /**
- * A second implementation of the sleeve without our code: a plain UDP socket in a namespace, records built and sealed
+ * A second implementation of the sleeve without our code: a plain UDP socket in a namespace, datagrams built and sealed
  * by tweetnacl from docs/protocol-sleeve.md. As a peer it has keys, as a stranger it does not.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -74,10 +74,10 @@ export function sealed(head: Uint8Array, content: Uint8Array, keyHex: string): B
   return Buffer.concat([head, box.subarray(16), box.subarray(0, 16)]);
 }
 
-export function opened(record: Uint8Array, keyHex: string): Uint8Array | null {
-  const tag = record.subarray(record.length - 16);
-  const box = Buffer.concat([tag, record.subarray(headerBytes, record.length - 16)]);
-  return nacl.secretbox.open(box, nonceOf(record.subarray(0, headerBytes)), Buffer.from(keyHex, "hex"));
+export function opened(datagram: Uint8Array, keyHex: string): Uint8Array | null {
+  const tag = datagram.subarray(datagram.length - 16);
+  const box = Buffer.concat([tag, datagram.subarray(headerBytes, datagram.length - 16)]);
+  return nacl.secretbox.open(box, nonceOf(datagram.subarray(0, headerBytes)), Buffer.from(keyHex, "hex"));
 }
 
 export function heartbeatRequest(id: number, stamp: number, padding = 0): Buffer {
@@ -88,7 +88,7 @@ export function heartbeatRequest(id: number, stamp: number, padding = 0): Buffer
   return bytes;
 }
 
-/** The pieces of a direct frame, hop records in front. */
+/** The pieces of a direct frame, hop headers in front. */
 export function directPieces(frame: Uint8Array, frameId: number, stride: number): Buffer[] {
   const body = Buffer.concat([Buffer.alloc(4), frame]);
   const count = Math.ceil(body.length / stride);
@@ -136,7 +136,7 @@ export class StrangePeer {
   readonly #target: string;
   #counter: number;
 
-  /** `counter`: the number of records already sent on the session. */
+  /** `counter`: the number of datagrams already sent on the session. */
   constructor(socket: SocketIn, pair: SessionPair, target: string, counter = 0) {
     this.#counter = counter;
     this.socket = socket;
@@ -144,7 +144,7 @@ export class StrangePeer {
     this.#target = target;
   }
 
-  record(type: number, content: Uint8Array, counter: number = ++this.#counter): Buffer {
+  datagram(type: number, content: Uint8Array, counter: number = ++this.#counter): Buffer {
     const head = header(type, this.#pair.indexes[0], counter);
     const isPlain = type === typeData && this.#pair.suite === "none";
     return isPlain ? Buffer.concat([head, content]) : sealed(head, content, this.#pair.keys[1]);
@@ -154,7 +154,7 @@ export class StrangePeer {
     this.socket.send(this.#target, sleevePort, bytes);
   }
 
-  /** The records that were sealed for us, opened: type and content. */
+  /** The datagrams that were sealed for us, opened: type and content. */
   heard(): { readonly type: number; readonly content: Uint8Array }[] {
     return this.socket.received.flatMap(({ bytes }) => {
       if (Buffer.from(bytes).readUInt32BE(4) !== this.#pair.indexes[1]) return [];

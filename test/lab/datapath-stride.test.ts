@@ -1,4 +1,4 @@
-/** With AES-GCM, records hold whole blocks, unless that would split a frame of the overlay's MTU. */
+/** With AES-GCM, datagrams hold whole blocks, unless that would split a frame of the overlay's MTU. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { sessionEntry, sessionPair, setFlood, setPeer, Testbed } from "./datapath-testbed.ts";
 

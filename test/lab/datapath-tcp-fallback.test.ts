@@ -1,10 +1,10 @@
 /**
- * Datapath processes of which some are reached by control connections only; the test carries their records, as routers do.
+ * Datapath processes of which some are reached by control connections only; the test carries their datagrams, as routers do.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Host, joinSession, setFlood, setPeer, Testbed } from "./datapath-testbed.ts";
 
-/** Forwards the records that the processes give to their routers. Returns a function that stops it. */
+/** Forwards the datagrams that the processes give to their routers. Returns a function that stops it. */
 function carryAmong(hosts: readonly Host[]): () => void {
   const seen = new Map(hosts.map((host) => [host, host.messages.length]));
   const timer = setInterval(() => {
@@ -14,7 +14,7 @@ function carryAmong(hosts: readonly Host[]): () => void {
       for (const message of messages) {
         if (message.kind !== "tcp-fallback") continue;
         const to = hosts.find(({ number }) => number === message.peer);
-        if (to?.client) to.send({ kind: "tcp-fallback", peer: from.number, records: message.records });
+        if (to?.client) to.send({ kind: "tcp-fallback", peer: from.number, datagrams: message.datagrams });
       }
     }
   }, 5);

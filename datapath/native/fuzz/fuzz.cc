@@ -1,7 +1,7 @@
-// Drives the packet thread's code with hostile input, without threads, devices or rights: valid records of every kind for
+// Drives the packet thread's code with hostile input, without threads, devices or rights: valid datagrams of every kind for
 // every suite, mutated before or after they were sealed; random frames with random offload claims from the TAP; and
 // tables that change in between. Built with sanitizers by run.sh; the process dies at the first fault and has printed the
-// seed that repeats it. Each record lies in memory of exactly its size, so that reading one byte too far is a fault.
+// seed that repeats it. Each datagram lies in memory of exactly its size, so that reading one byte too far is a fault.
 //
 //   fuzz [SECONDS] [SEED]
 #include <fcntl.h>
@@ -255,8 +255,8 @@ class FuzzGround {
   }
 
   // Header and content, sealed as the peer would, mutated now and then before or after.
-  std::vector<uint8_t> record(uint32_t peer, uint8_t type, const std::vector<uint8_t> &content, size_t max) {
-    const bool sealed = type == recordHeartbeat || suiteOf(peer) != Suite::none;
+  std::vector<uint8_t> datagram(uint32_t peer, uint8_t type, const std::vector<uint8_t> &content, size_t max) {
+    const bool sealed = type == datagramHeartbeat || suiteOf(peer) != Suite::none;
     std::vector<uint8_t> bytes(headerBytes);
     bytes[0] = wireVersion;
     bytes[1] = type;
@@ -270,7 +270,7 @@ class FuzzGround {
       bytes.resize(bytes.size() + tagBytes);
       uint8_t key[keyBytes];
       memset(key, 2, keyBytes);
-      RecordKey sealing;
+      DatagramKey sealing;
       if (!sealing.set(suiteOf(peer), Direction::sealing, key)) abort();
       sealing.seal(bytes.data(), length);
     }
@@ -288,11 +288,11 @@ class FuzzGround {
   }
 
   std::vector<uint8_t> content(uint8_t *type, bool mayRelay, size_t max) {
-    *type = recordData;
+    *type = datagramData;
     std::vector<uint8_t> bytes(hopDirectBytes);
     const unsigned kind = below(mayRelay ? 8 : 3);
     if (kind == 0) {
-      *type = recordHeartbeat;
+      *type = datagramHeartbeat;
       bytes.resize(heartbeatBytes + (oneOf(3) ? below(1400) : 0));
       // With a count of places that fits, as a call has it.
       if (bytes.size() > heartbeatBytes && oneOf(2)) bytes[heartbeatBytes] = static_cast<uint8_t>(below(18));
@@ -322,8 +322,8 @@ class FuzzGround {
       store32(&bytes[8], oneOf(2) ? ourId : ourId + below(peersTotal + 2));
       uint8_t innerType;
       const std::vector<uint8_t> inner = content(&innerType, false, max - 64);
-      rest = record(source, innerType, inner, max - 64);
-      // The longest datagram: a relayed record must still fit into one.
+      rest = datagram(source, innerType, inner, max - 64);
+      // The longest size: a relayed datagram must still fit into the outer one.
       if (oneOf(40)) rest.resize(max);
     }
     bytes.insert(bytes.end(), rest.begin(), rest.end());
@@ -341,7 +341,7 @@ class FuzzGround {
     } else {
       uint8_t type;
       const std::vector<uint8_t> inner = content(&type, true, datagramV6Max);
-      bytes = record(peer, type, inner, datagramV6Max);
+      bytes = datagram(peer, type, inner, datagramV6Max);
     }
     std::unique_ptr<uint8_t[]> exact(new uint8_t[bytes.size()]);
     if (!bytes.empty()) memcpy(exact.get(), bytes.data(), bytes.size());
@@ -350,7 +350,7 @@ class FuzzGround {
     if (oneOf(8)) endBatch();
   }
 
-  // Records stay until here, as in the inbox.
+  // Datagrams stay until here, as in the inbox.
   void endBatch() {
     datapath_.recovery.recoverDue();
     datapath_.assembler.endBatch();

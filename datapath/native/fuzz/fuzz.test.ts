@@ -12,7 +12,7 @@ const timeoutMs = 300_000 + 1_000 * seconds;
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("the packet thread", () => {
   it(
-    "stands hostile records, frames and tables without a fault",
+    "stands hostile datagrams, frames and tables without a fault",
     () => {
       expect(output("fuzz")).toContain("relayed");
     },

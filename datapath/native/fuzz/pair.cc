@@ -338,7 +338,7 @@ class FuzzGround {
       isDry = true;
       two_.udp.read();
       two_.now = monotonicMicros();
-      two_.udp.forEachRecord([&](uint8_t *bytes, size_t length, const Address &from) {
+      two_.udp.forEachDatagram([&](uint8_t *bytes, size_t length, const Address &from) {
         isDry = false;
         if (!oneOf(20)) two_.receiver.receive(bytes, length, from);
       });

@@ -1,5 +1,5 @@
 // build/testing/hooks.node: functions for unit tests of parts of the packet thread, without a running thread: replay windows,
-// sealed records, path MTU discovery, the MAC table, the querier, rate limits, pending frames, candidates and relay selection.
+// sealed datagrams, path MTU discovery, the MAC table, the querier, rate limits, pending frames, candidates and relay selection.
 #include <map>
 #include <memory>
 
@@ -25,17 +25,17 @@ Suite suiteOf(napi_env env, napi_value value) {
   return suite;
 }
 
-std::vector<uint8_t> recordOf(napi_env env, napi_value value, size_t bytesMin) {
+std::vector<uint8_t> datagramOf(napi_env env, napi_value value, size_t bytesMin) {
   const std::string hex = textOf(env, value);
-  std::vector<uint8_t> record(hex.size() / 2);
+  std::vector<uint8_t> datagram(hex.size() / 2);
   size_t length = 0;
-  sodium_hex2bin(record.data(), record.size(), hex.data(), hex.size(), nullptr, &length, nullptr);
+  sodium_hex2bin(datagram.data(), datagram.size(), hex.data(), hex.size(), nullptr, &length, nullptr);
   if (length < bytesMin || length * 2 != hex.size()) throw std::invalid_argument("not hexadecimal, or too short");
-  return record;
+  return datagram;
 }
 
-void setKey(napi_env env, napi_value value, Suite suite, Direction direction, RecordKey *key) {
-  if (!key->set(suite, direction, recordOf(env, value, keyBytes).data())) throw std::invalid_argument("not a valid key");
+void setKey(napi_env env, napi_value value, Suite suite, Direction direction, DatagramKey *key) {
+  if (!key->set(suite, direction, datagramOf(env, value, keyBytes).data())) throw std::invalid_argument("not a valid key");
 }
 
 napi_value toHex(napi_env env, const std::vector<uint8_t> &bytes) {
@@ -66,26 +66,26 @@ napi_value acceptAll(napi_env env, const Values &values) {
   return results;
 }
 
-// sealRecord(header and content in hex, key, suite): the whole record in hex.
-napi_value sealRecord(napi_env env, const Values &values) {
-  std::vector<uint8_t> record = recordOf(env, values.at(0), headerBytes);
-  RecordKey key;
+// sealDatagram(header and content in hex, key, suite): the whole datagram in hex.
+napi_value sealDatagram(napi_env env, const Values &values) {
+  std::vector<uint8_t> datagram = datagramOf(env, values.at(0), headerBytes);
+  DatagramKey key;
   setKey(env, values.at(1), suiteOf(env, values.at(2)), Direction::sealing, &key);
-  const size_t content = record.size() - headerBytes;
-  record.resize(record.size() + tagBytes);
-  key.seal(record.data(), content);
-  return toHex(env, record);
+  const size_t content = datagram.size() - headerBytes;
+  datagram.resize(datagram.size() + tagBytes);
+  key.seal(datagram.data(), content);
+  return toHex(env, datagram);
 }
 
-// openRecord(whole record in hex, key, suite): header and content in hex; nothing when it does not open.
-napi_value openRecord(napi_env env, const Values &values) {
-  std::vector<uint8_t> record = recordOf(env, values.at(0), headerBytes + tagBytes);
-  RecordKey key;
+// openDatagram(whole datagram in hex, key, suite): header and content in hex; nothing when it does not open.
+napi_value openDatagram(napi_env env, const Values &values) {
+  std::vector<uint8_t> datagram = datagramOf(env, values.at(0), headerBytes + tagBytes);
+  DatagramKey key;
   setKey(env, values.at(1), suiteOf(env, values.at(2)), Direction::opening, &key);
-  const size_t content = record.size() - headerBytes - tagBytes;
-  if (!key.open(record.data(), content)) return nullptr;
-  record.resize(headerBytes + content);
-  return toHex(env, record);
+  const size_t content = datagram.size() - headerBytes - tagBytes;
+  if (!key.open(datagram.data(), content)) return nullptr;
+  datagram.resize(headerBytes + content);
+  return toHex(env, datagram);
 }
 
 // Keys that last for many calls, as those of a session do.
@@ -93,7 +93,7 @@ std::unique_ptr<Aead> sealingAead, openingAead;
 
 // setAead(key in hex, suite): the name of the library.
 napi_value setAead(napi_env env, const Values &values) {
-  const std::vector<uint8_t> key = recordOf(env, values.at(0), keyBytes);
+  const std::vector<uint8_t> key = datagramOf(env, values.at(0), keyBytes);
   const auto cipher = suiteOf(env, values.at(1)) == Suite::aes256Gcm ? Aead::Cipher::aes256Gcm : Aead::Cipher::chacha20Poly1305;
   sealingAead = std::make_unique<Aead>();
   openingAead = std::make_unique<Aead>();
@@ -172,7 +172,7 @@ napi_value mtuFound(napi_env env, const Values &) {
 // MAC, destination MAC, source, advertised, destination, 1 if it needs its sender].
 napi_value readFrame(napi_env env, const Values &values) {
   const AddressRange range{0x0a200000, 1 << 20, {0xfd, 1, 2, 3, 4, 5}, 0x0257};
-  const std::vector<uint8_t> frame = recordOf(env, values.at(0), ethernetBytes);
+  const std::vector<uint8_t> frame = datagramOf(env, values.at(0), ethernetBytes);
   const FrameAddresses found = readAddresses(range, frame.data(), frame.size());
   return toNumbers(env, {static_cast<size_t>(found.kind), found.sourceMac, found.destinationMac, found.source, found.advertised,
                          found.destination, found.needsSender() ? 1UL : 0UL});
@@ -299,7 +299,7 @@ napi_value relayAnswered(napi_env env, const Values &values) {
 // chooseRelay(): a list of one.
 napi_value chooseRelay(napi_env env, const Values &) { return toNumbers(env, {relays.choose(signsOfRelay)}); }
 
-// limitRelayed(kilobits a second, [source, bytes, milliseconds] ...): of a fresh limit, which records may go on. Those
+// limitRelayed(kilobits a second, [source, bytes, milliseconds] ...): of a fresh limit, which datagrams may go on. Those
 // as long as heartbeats look like some.
 napi_value limitRelayed(napi_env env, const Values &values) {
   const std::vector<uint32_t> numbers = numbersOf(env, values.at(1));
@@ -322,8 +322,8 @@ napi_value limitRelayed(napi_env env, const Values &values) {
 NAPI_MODULE_INIT() {
   using namespace weave;
   define<acceptAll, 2>(env, exports, "acceptAll");
-  define<sealRecord, 3>(env, exports, "sealRecord");
-  define<openRecord, 3>(env, exports, "openRecord");
+  define<sealDatagram, 3>(env, exports, "sealDatagram");
+  define<openDatagram, 3>(env, exports, "openDatagram");
   define<setAead, 2>(env, exports, "setAead");
   define<cryptInPlace<Direction::sealing>, 3>(env, exports, "sealInPlace");
   define<cryptInPlace<Direction::opening>, 3>(env, exports, "openInPlace");

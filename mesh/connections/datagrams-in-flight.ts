@@ -1,6 +1,6 @@
 /**
- * The window of the TCP fallback (decision 0091). Kernels and proxies would buffer seconds of the datapath's records, and gossip
- * would wait behind them. So the window holds what the line carries in a round trip, and a short queue. Further records are dropped.
+ * The window of the TCP fallback (decision 0091). Kernels and proxies would buffer seconds of the datapath's datagrams, and gossip
+ * would wait behind them. So the window holds what the line carries in a round trip, and a short queue. Further datagrams are dropped.
  *
  * Receipts wait in the queue of the other direction. They carry the receiver's clock, so the window can allow for that queue.
  * Otherwise a download would stop an upload.
@@ -46,7 +46,7 @@ const unknown: Delays = { out: Number.POSITIVE_INFINITY, back: Number.POSITIVE_I
 const shortest = (a: Delays, b: Delays): Delays => ({ out: Math.min(a.out, b.out), back: Math.min(a.back, b.back) });
 const roundTripOf = ({ out, back }: Delays): Millis => Math.max(1, out + back);
 
-export class RecordsInFlight {
+export class DatagramsInFlight {
   #window: number = windowBytes.initial;
   #sent: Totals = { bytes: 0, reserved: 0 };
   #arrived: Totals = this.#sent;

@@ -1,4 +1,4 @@
-// Seals single records and puts them into the outbox: heartbeats, and records that this host relays.
+// Seals single datagrams and puts them into the outbox: heartbeats, and datagrams that this host relays.
 #pragma once
 #include <vector>
 
@@ -13,17 +13,17 @@ struct Address;
 struct Peer;
 struct Session;
 
-class RecordSender {
+class DatagramSender {
  public:
-  RecordSender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox)
+  DatagramSender(const Micros &now, Counters &counters, const Peers &peers, Outbox &outbox)
       : now_(now), counters_(counters), peers_(peers), outbox_(outbox) {}
 
-  // Sends a data record to a neighbour. A relayed record may be longer than the path's MTU.
+  // Sends a data datagram to a neighbour. A relayed datagram may be longer than the path's MTU.
   void sendData(Peer &hop, const uint8_t *content, size_t length);
   void sendHeartbeat(Session &session, const Address &to, const uint8_t *heartbeat, size_t length);
   // Seals the heartbeat for the session's peer, and then for the relay.
   void sendHeartbeatBy(Peer &relay, Session &session, const uint8_t *heartbeat, size_t length);
-  // The same for the content of a data record.
+  // The same for the content of a data datagram.
   void sendDataBy(Peer &relay, Session &session, const uint8_t *content, size_t length);
 
  private:
@@ -33,7 +33,7 @@ class RecordSender {
   Counters &counters_;
   const Peers &peers_;
   Outbox &outbox_;
-  // A hop record for a relay, and the inner record.
+  // A hop header for a relay, and the inner datagram.
   std::vector<uint8_t> wrapped_;
 };
 

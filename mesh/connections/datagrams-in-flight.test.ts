@@ -1,7 +1,7 @@
 /** The window's control law, on a model of a TCP connection whose buffers have no limit, as behind a proxy. */
 import { expect, it } from "vitest";
 import { seededRandom } from "../../base/random.ts";
-import { RecordsInFlight } from "./records-in-flight.ts";
+import { DatagramsInFlight } from "./datagrams-in-flight.ts";
 
 interface Line {
   readonly mbits: number;
@@ -14,7 +14,7 @@ const batchBytes = 2_800;
 
 /** One direction, in steps of a millisecond. */
 class Way {
-  readonly window = new RecordsInFlight();
+  readonly window = new DatagramsInFlight();
   readonly #random = seededRandom(1);
   readonly #underWay: { at: number; arrive(now: number): void }[] = [];
   #freeAt = 0;

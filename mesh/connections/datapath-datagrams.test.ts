@@ -1,28 +1,28 @@
-/** Records of the datapath on control connections, for want of UDP: carried while nothing waits, else dropped. */
+/** Datagrams of the datapath on control connections, for want of UDP: carried while nothing waits, else dropped. */
 import { describe, expect, it } from "vitest";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { frame } from "./framing.ts";
 
-/** Collects the records that its mesh hands to its datapath from now on. */
+/** Collects the datagrams that its mesh hands to its datapath from now on. */
 function carriedTo({ mesh }: ToyHost): Uint8Array[] {
   const carried: Uint8Array[] = [];
   const step = mesh.step.bind(mesh);
   mesh.step = (now, input) => {
     const outputs = step(now, input);
-    for (const output of outputs) if (output.kind === "tcp-fallback") carried.push(new Uint8Array(output.records));
+    for (const output of outputs) if (output.kind === "tcp-fallback") carried.push(new Uint8Array(output.datagrams));
     return outputs;
   };
   return carried;
 }
 
-it("records go to a neighbour, as long as gossip need not wait behind them", () => {
+it("datagrams go to a neighbour, as long as gossip need not wait behind them", () => {
   const world = new ToyWorld(31);
   const a = world.launch({ host: "10.0.0.1" });
   const b = world.launch({ host: "10.0.0.2", targets: ["10.0.0.1"] });
   world.run(5_000);
   const [toA, toB] = [carriedTo(a), carriedTo(b)];
   const carry = (from: ToyHost, to: ToyHost, byte: number) => {
-    from.step({ kind: "tcp-fallback", to: to.key, records: Uint8Array.of(0, 1, byte) });
+    from.step({ kind: "tcp-fallback", to: to.key, datagrams: Uint8Array.of(0, 1, byte) });
     world.run(100);
   };
   carry(a, b, 7);
@@ -30,10 +30,10 @@ it("records go to a neighbour, as long as gossip need not wait behind them", () 
   expect([toB, toA]).toEqual([[Uint8Array.of(0, 1, 7)], [Uint8Array.of(0, 1, 8)]]);
   const connection = a.mesh.status().connections.find(({ state }) => state === "established")!.connection!;
   a.step({ kind: "backlog", connection, bytes: 65_536 });
-  a.step({ kind: "tcp-fallback", to: b.key, records: new Uint8Array(1_000) });
+  a.step({ kind: "tcp-fallback", to: b.key, datagrams: new Uint8Array(1_000) });
   world.run(100);
   expect(toB).toHaveLength(1);
-  expect(a.mesh.status().counters["records-dropped"]).toBe(1);
+  expect(a.mesh.status().counters["datagrams-dropped"]).toBe(1);
   // As short as a heartbeat.
   carry(a, b, 10);
   expect(toB).toHaveLength(2);
@@ -44,7 +44,7 @@ function neighbours() {
   const a = world.launch({ host: "10.0.0.1" });
   const b = world.launch({ host: "10.0.0.2", targets: ["10.0.0.1"] });
   world.run(5_000);
-  const send = () => a.step({ kind: "tcp-fallback", to: b.key, records: new Uint8Array(1_000).fill(7) });
+  const send = () => a.step({ kind: "tcp-fallback", to: b.key, datagrams: new Uint8Array(1_000).fill(7) });
   return { world, b, send, toB: carriedTo(b) };
 }
 
@@ -71,7 +71,7 @@ describe("a neighbour that breaks the format", () => {
     return { arrived: toB.map(([first]) => first), isEnded: JSON.stringify(b.events).includes("malformed") };
   }
 
-  it("can send any records, which the datapath checks", () => {
+  it("can send any datagrams, which the datapath checks", () => {
     expect(attack((announcement, batch) => [announcement, batch.fill(8)])).toEqual({ arrived: [8, 7], isEnded: false });
   });
 

@@ -1,0 +1,35 @@
+// Writes datagrams (wire.h): the header, the seal, and the content of a heartbeat request.
+#pragma once
+#include "bytes.h"
+#include "session.h"
+#include "wire.h"
+
+namespace weave {
+
+inline bool isSealed(const Session &session, DatagramType type) {
+  return type == datagramHeartbeat || session.suite != Suite::none;
+}
+
+// The length of a datagram with `content` bytes of content.
+inline size_t datagramBytes(const Session &session, DatagramType type, size_t content) {
+  return headerBytes + content + (isSealed(session, type) ? tagBytes : 0);
+}
+
+// Writes the header in front of `content` bytes of content, and seals them in place.
+inline void finishDatagram(uint8_t *datagram, Session &session, DatagramType type, size_t content) {
+  datagram[0] = wireVersion;
+  datagram[1] = type;
+  store16(datagram + 2, 0);
+  store32(datagram + 4, session.remoteIndex);
+  store64(datagram + 8, ++session.sent);
+  if (isSealed(session, type)) session.sendKey.seal(datagram, content);
+}
+
+// `heartbeat`: filled with zeros. The echo returns `id` and `now`.
+inline void writeRequest(uint8_t *heartbeat, uint32_t id, Micros now) {
+  heartbeat[0] = heartbeatRequest;
+  store32(heartbeat + 4, id);
+  store64(heartbeat + 8, now);
+}
+
+}  // namespace weave

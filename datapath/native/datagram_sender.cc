@@ -1,0 +1,56 @@
+#include "datagram_sender.h"
+
+#include <algorithm>
+
+#include "counters.h"
+#include "datagram.h"
+#include "outbox.h"
+#include "peers.h"
+
+namespace weave {
+
+void DatagramSender::sendData(Peer &hop, const uint8_t *content, size_t length) {
+  const size_t bytes = datagramBytes(*hop.current, datagramData, length);
+  if (bytes > Udp::datagramBytesMax) return counters_.add(Counter::dropMalformed);
+  if (!isRelayedHeartbeat(content, length)) hop.path.lastUse = now_;
+  const bool fits = bytes + underlayHeaderBytes <= hop.mtu.size();
+  if (!fits) outbox_.flush();
+  uint8_t *datagram = outbox_.reserve(hop.endpoint, bytes);
+  memcpy(datagram + headerBytes, content, length);
+  finishDatagram(datagram, *hop.current, datagramData, length);
+  if (!fits) outbox_.flushFragmented(std::max(hop.mtu.size(), PathMtu::base));
+}
+
+void DatagramSender::sendHeartbeat(Session &session, const Address &to, const uint8_t *heartbeat, size_t length) {
+  counters_.add(Counter::heartbeatsOut);
+  uint8_t *datagram = outbox_.reserve(to, datagramBytes(session, datagramHeartbeat, length));
+  memcpy(datagram + headerBytes, heartbeat, length);
+  finishDatagram(datagram, session, datagramHeartbeat, length);
+}
+
+void DatagramSender::sendHeartbeatBy(Peer &relay, Session &session, const uint8_t *heartbeat, size_t length) {
+  uint8_t *inner = wrap(session, heartbeat, length);
+  inner[headerBytes + 8] |= heartbeatIsRelayed;
+  finishDatagram(inner, session, datagramHeartbeat, length);
+  counters_.add(Counter::heartbeatsOut);
+  sendData(relay, wrapped_.data(), hopRelayBytes + datagramBytes(session, datagramHeartbeat, length));
+}
+
+void DatagramSender::sendDataBy(Peer &relay, Session &session, const uint8_t *content, size_t length) {
+  finishDatagram(wrap(session, content, length), session, datagramData, length);
+  sendData(relay, wrapped_.data(), hopRelayBytes + datagramBytes(session, datagramData, length));
+}
+
+// Fills `wrapped_` and returns its inner datagram, which is not sealed yet.
+uint8_t *DatagramSender::wrap(const Session &session, const uint8_t *content, size_t length) {
+  wrapped_.assign(hopRelayBytes + headerBytes + length + tagBytes, 0);
+  uint8_t *hop = wrapped_.data();
+  hop[0] = hopRelay;
+  hop[1] = hopLimitStart;
+  store32(hop + 4, peers_.ownId());
+  store32(hop + 8, session.peer);
+  memcpy(hop + hopRelayBytes + headerBytes, content, length);
+  return hop + hopRelayBytes;
+}
+
+}  // namespace weave
