@@ -60,7 +60,7 @@ import { Servers } from "./servers.ts";
 import { isWithinNetworks, validateValue } from "./shared-values.ts";
 import { type Ends, endsOf } from "./shutdown.ts";
 import { watchStalls } from "./stalls.ts";
-import { openStateDirectory, readMachineFacts } from "./state-dir.ts";
+import { openStateDirectory, readHardwareFacts } from "./state-dir.ts";
 import { TokenFile } from "./token-file.ts";
 import { overlayMtuFor, underlayOf } from "./underlay.ts";
 
@@ -87,7 +87,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   await assertRangeFree(config);
   const state = openStateDirectory({
     path: config.stateDirectory,
-    machine: readMachineFacts(parts.environment),
+    machine: readHardwareFacts(parts.environment),
     identity: config.identity,
   });
   const store = SqliteStore.open(state.store);

@@ -4,10 +4,10 @@
  */
 import { WeaveError } from "../base/error.ts";
 import { SqliteStore } from "../base/store.ts";
-import { checkIdentity, readMachineFacts, storeIn } from "./state-dir.ts";
+import { checkIdentity, readHardwareFacts, storeIn } from "./state-dir.ts";
 
 function refusalsOf(path: string): readonly object[] {
-  const checks = [() => checkIdentity(path, readMachineFacts(process.env)), () => SqliteStore.check(storeIn(path))];
+  const checks = [() => checkIdentity(path, readHardwareFacts(process.env)), () => SqliteStore.check(storeIn(path))];
   return checks.flatMap((check) => {
     try {
       check();

@@ -27,7 +27,7 @@ export interface StateDirectory extends Disposable {
 
 export interface OpenStateOptions {
   readonly path: string;
-  readonly machine: MachineFacts;
+  readonly machine: HardwareFacts;
   /** The identity to use if the machine changed; undefined refuses to launch. */
   readonly identity: "keep" | "new" | undefined;
 }
@@ -76,7 +76,7 @@ interface IdentityRecord {
   readonly version: number;
   /** Hex. */
   readonly seed: string;
-  readonly machine: MachineFacts;
+  readonly machine: HardwareFacts;
 }
 
 /** The durable store's file in a state directory. */
@@ -85,7 +85,7 @@ export function storeIn(path: string): string {
 }
 
 /** Changes nothing. @throws STATE_UNUSABLE, STATE_CORRUPT, IDENTITY_MACHINE_CHANGED, as a launch without `identity` would */
-export function checkIdentity(path: string, machine: MachineFacts): void {
+export function checkIdentity(path: string, machine: HardwareFacts): void {
   const found = identityIn(path);
   const changed = found ? changedFacts(found.record.machine, machine) : [];
   if (found && changed.length > 0) throw machineChanged(path, changed, found.record.machine, machine);
@@ -121,8 +121,8 @@ function openIdentity({ path, machine, identity }: OpenStateOptions): {
 function machineChanged(
   path: string,
   changed: readonly string[],
-  remembered: MachineFacts,
-  found: MachineFacts,
+  remembered: HardwareFacts,
+  found: HardwareFacts,
 ): Error {
   const facts = {
     directory: path,
@@ -137,7 +137,7 @@ function machineChanged(
   );
 }
 
-function makeIdentity(file: string, machine: MachineFacts): Uint8Array {
+function makeIdentity(file: string, machine: HardwareFacts): Uint8Array {
   const seed = new Uint8Array(randomBytes(32));
   writeIdentity(file, { version: identityVersion, seed: toHex(seed), machine });
   return seed;
@@ -214,7 +214,7 @@ function readHolder(path: string): number | undefined {
   }
 }
 
-function describe(machine: MachineFacts): string {
+function describe(machine: HardwareFacts): string {
   return Object.entries(machine)
     .map(([name, value]) => `${name}=${value}`)
     .join(" ");
@@ -231,9 +231,9 @@ function usable<T>(file: string, change: () => T): T {
 }
 
 /** By name. Unavailable facts are left out. */
-export type MachineFacts = Readonly<Record<string, string>>;
+export type HardwareFacts = Readonly<Record<string, string>>;
 
-export function readMachineFacts(environment: Readonly<Record<string, string | undefined>>): MachineFacts {
+export function readHardwareFacts(environment: Readonly<Record<string, string | undefined>>): HardwareFacts {
   const injected = environment["WEAVE_MACHINE_FACTS"];
   if (injected !== undefined && injected !== "") return { injected };
   return withoutUndefined({
@@ -246,7 +246,7 @@ export function readMachineFacts(environment: Readonly<Record<string, string | u
 }
 
 /** The names of facts that both have and that differ. A fact that only one of them has is ignored. */
-export function changedFacts(remembered: MachineFacts, found: MachineFacts): readonly string[] {
+export function changedFacts(remembered: HardwareFacts, found: HardwareFacts): readonly string[] {
   return Object.keys(remembered).filter((name) => found[name] !== undefined && found[name] !== remembered[name]);
 }
 
@@ -271,7 +271,7 @@ function bootDisk(): string | undefined {
   }
 }
 
-function withoutUndefined(facts: Readonly<Record<string, string | undefined>>): MachineFacts {
+function withoutUndefined(facts: Readonly<Record<string, string | undefined>>): HardwareFacts {
   const known: Record<string, string> = {};
   for (const [name, value] of Object.entries(facts)) if (value !== undefined) known[name] = value;
   return known;
