@@ -105,6 +105,7 @@ test("a scrape has the numbers in base units, with reasons and directions as lab
   const labels = 'peer="02:00:00:00:00:01",name="h1"';
   for (const line of [
     'weave_build_info{version="1.2.3"} 1',
+    'weave_ignored_errors_total{reason="policy-is-retried"} 2',
     "weave_uptime_seconds 1.5",
     "weave_datapath_answer_age_seconds 0.5",
     'weave_datapath_frames_total{direction="out"} 7',
