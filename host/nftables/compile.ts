@@ -101,11 +101,6 @@ class RuleCompiler {
       this.#select("meta mark");
       this.#put({ name: "bitwise", sreg: first, dreg: first, len: xor.length, mask: xor.map((byte) => ~byte), xor });
       this.#put(assignments["meta mark"].store);
-    } else if ("deliverTo" in statement) {
-      this.#load("pkt_type", "host");
-      this.#put({ name: "meta", key: metaKeys.pkttype, sreg: first });
-      this.#load("ether_addr", statement.deliverTo);
-      this.#put({ name: "payload", base: headers.link, offset: 0, len: types.ether_addr.bytes, sreg: first });
     } else if ("change" in statement) {
       const { key, data, each } = statement;
       // Check the headers before loading anything, because the check uses a register.

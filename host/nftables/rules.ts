@@ -64,7 +64,6 @@ export type Statement =
   | { readonly log: { readonly prefix: string; readonly group: number; readonly snaplen: number } }
   | { readonly assign: Assignable; readonly source: Source }
   | { readonly addToMark: number }
-  | { readonly deliverTo: string }
   | {
       readonly change: "add" | "update" | "delete";
       readonly set: string;
@@ -170,7 +169,5 @@ export const masquerade = (how: { readonly isRandom?: boolean; readonly port?: S
 });
 /** Destination NAT to an IPv4 address. */
 export const translateTo = (address: string): Statement => ({ translateTo: address });
-/** Hands a frame to the host's IP stack, by giving it this MAC of the bridge as destination. Family `bridge` only. */
-export const deliverTo = (mac: string): Statement => ({ deliverTo: mac });
 /** Sends it out of the interface with this index. Family `netdev` only. */
 export const forwardTo = (interfaceIndex: number): Statement => ({ forwardTo: interfaceIndex });
