@@ -408,4 +408,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 7cd479524dc8f080b2eaa16208428abc8994a11876d950a16c0775216db61517
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum cf5989aae02f5bc35dbe34a1a7a946f52fc812ff163dda667acf6224e7648ead
