@@ -3,7 +3,7 @@
  * and gets more from other hosts.
  *
  * `step` takes one input: a request, a message of another host, a change of reachable peers, or the time. Then
- * `#settle` lets each part continue: the store check, an admin's work, waiting requests. Outputs leave in
+ * `#advance` lets each part continue: the store check, an admin's work, waiting requests. Outputs leave in
  * one order: writes to disk first, then answers and messages (outbox.ts). Nothing is signed or given before the store
  * is confirmed (store-check.ts). The caller is `router/core.ts`. Cost: O(tokens) after a change of tokens, else O(1).
  */
@@ -164,7 +164,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         this.#gracefulLeave.cancel(input.request);
         break;
     }
-    this.#settle(now);
+    this.#advance(now);
     return this.#outbox.flush(this.#replica.ring);
   }
 
@@ -280,8 +280,8 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     else this.#allocator.add(request, body);
   }
 
-  #settle(now: Millis): void {
-    if (this.#replica.ring) this.#settlePrimed(now);
+  #advance(now: Millis): void {
+    if (this.#replica.ring) this.#advanceWithRing(now);
     this.#gracefulLeave.advance(now, this.#storeCheck.mayGive, this.#foreignMeshes.without(this.#present));
     this.#allocator.serve(this.#moment(now));
     this.#spaceRequests.forgetIdle(now);
@@ -289,7 +289,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (this.#storeCheck.mayGive) this.#reconciler.writeUsage();
   }
 
-  #settlePrimed(now: Millis): void {
+  #advanceWithRing(now: Millis): void {
     this.#announce();
     this.#noticeOldStore(now);
     this.#messages.askForRecords(now, this.#self);
