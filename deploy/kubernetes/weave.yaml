@@ -408,4 +408,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum cf5989aae02f5bc35dbe34a1a7a946f52fc812ff163dda667acf6224e7648ead
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 58f6e51bd207a3c16685563a7bf1a2df8b5bb75f0c377ae8005239ca75ed81d9

@@ -92,7 +92,7 @@ test.each(Object.entries(optionSchemas))("the router takes the values that %s ma
   expect(values).not.toEqual([]);
   for (const value of values) {
     expect(isValid(value), `${value}`).toBe(true);
-    const sources = { environment: { WEAVE_PASSWORD: "secret" }, file: "/dev/null" };
+    const sources = { environment: { WEAVE_PASSWORD: "a password of sufficient length" }, file: "/dev/null" };
     readConfig({ ...sources, arguments: [], configuration: `${name} = ${value}\n` });
   }
 });
