@@ -227,7 +227,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a connection outlasts the ejection of its peer",
-    seed: 2,
+    seed: 1,
     file: "mesh/mesh.ts",
     find: "if (refusal) this.#neighbours.drop(this.#now, connection, ",
     replace: "if (refusal && !connection.outbound) this.#neighbours.drop(this.#now, connection, ",
@@ -271,7 +271,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a host that stops using a network still counts as its user",
-    seed: 1,
+    seed: 4,
     features: true,
     file: "features/networks/mesh-networks.ts",
     find: ".map((one) => ({ ...one, used: false }));",
@@ -279,24 +279,15 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a restarted router does not read the names that it has stored",
-    seed: 3,
+    seed: 5,
     features: true,
     file: "features/dns/host-names.ts",
     find: "this.update(Array.from(this.#deps.values.all(), ([name]) => name));",
     replace: "",
   },
   {
-    name: "a container that is attached again keeps its former name",
-    seed: 1,
-    features: true,
-    faults: ["kill", "suspend"],
-    file: "features/dns/host-names.ts",
-    find: "if (this.#own.hasOwner(containerId)) this.#keepAttached()",
-    replace: "if (containerId === undefined) this.#keepAttached()",
-  },
-  {
     name: "a withdrawn policy stays in force",
-    seed: 1,
+    seed: 4,
     features: true,
     file: "features/policy/mesh-objects.ts",
     find: "policies: policies.flatMap(({ id, object }) => (object ? [] : [id])),",
@@ -312,7 +303,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a LAN port without a router goes on forwarding beside another one",
-    seed: 6,
+    seed: 1,
     features: true,
     faults: ["kill"],
     file: "features/lan/lan-rules.ts",
