@@ -236,9 +236,8 @@ export const mutants: readonly Mutant[] = [
     name: "an ejected host may connect again",
     seed: 1,
     file: "mesh/connections/peer-admission.ts",
-    find: "if (!members || members.isMember(peer)) return undefined;",
-    replace:
-      'if (!members || members.isMember(peer) || members.whyRefuse(peer, credentials) === "ejected") return undefined;',
+    find: "if (members.isMember(peer)) return undefined;",
+    replace: 'if (members.isMember(peer) || members.whyRefuse(peer, credentials) === "ejected") return undefined;',
   },
   {
     name: "a restarted router keeps the sessions of ejected hosts",
