@@ -220,7 +220,7 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
 
 function connectionView(
   connection: ConnectionStatus,
-  { mesh, datapath }: RouterStatus,
+  { datapath }: RouterStatus,
   facts: ShellFacts,
   known: ReadonlyMap<PeerKey, Named>,
 ): ConnectionView {
@@ -235,7 +235,7 @@ function connectionView(
     state: connection.state,
     id: called?.id ?? null,
     name: called?.name ?? null,
-    encrypted: mesh.encrypted,
+    encrypted: datapath.encrypted,
     oneWay: connection.oneWay ?? false,
     translated: connection.translated ?? false,
     clockAheadMs: connection.clockAheadMs === undefined ? null : Math.round(connection.clockAheadMs),
