@@ -1,4 +1,5 @@
 /** A host in the graph of a small mesh: its roles, its containers with their separate networks, and its routes. */
+import { hostLabel } from "../../../api/host-label.ts";
 import type { MapContainerView, MapHostView } from "../../../api/mesh-map.ts";
 import type { Box, Size } from "./layout.ts";
 import { containerTitle, type Mesh, routesOf } from "./mesh.ts";
@@ -34,7 +35,7 @@ export function HostCard({ host, mesh, box, isFaded }: Props) {
     >
       <div class="title">
         <span class={`dot ${host.state}`} />
-        <b>{host.name || host.id}</b>
+        <b>{hostLabel(host)}</b>
         <HostTags host={host} mesh={mesh} />
       </div>
       <ul>

@@ -1,4 +1,5 @@
 /** The sidebar: problems that need attention, and the lists of hosts, networks and routes. */
+import { hostLabel } from "../../../api/host-label.ts";
 import { count } from "./format.ts";
 import { mesh } from "./live.ts";
 import { isAbout, type Mesh } from "./mesh.ts";
@@ -25,7 +26,7 @@ export function Hosts() {
           <li key={host.id}>
             <a href={addressOf({ host: host.id })} aria-current={selected.value === host.id ? "true" : undefined}>
               <span class={`dot ${host.state}`} />
-              <b>{host.name || host.id}</b>
+              <b>{hostLabel(host)}</b>
               <small>
                 {host.state === "reachable"
                   ? count(host.containers.length + host.more.containers, "container")

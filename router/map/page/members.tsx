@@ -1,4 +1,5 @@
 /** The mesh's admins, members and ejected hosts, and its open invitations. */
+import { hostLabel } from "../../../api/host-label.ts";
 import type { InvitationView, MembersView, MemberView } from "../../../api/members.ts";
 import { count, formatAge } from "./format.ts";
 import { mesh } from "./live.ts";
@@ -29,7 +30,7 @@ export function Members() {
           </thead>
           <tbody>
             {found.slice(0, rowsMax).map((member) => (
-              <Member key={member.key} member={member} />
+              <Member key={member.key} member={member} hasPhrase={view.admission === "invitation"} />
             ))}
           </tbody>
         </table>
@@ -58,8 +59,14 @@ function Summary({ view }: { readonly view: MembersView }) {
 
 const decisions = { admin: "appointed", member: "admitted", ejected: "ejected" };
 
-function Member({ member: { id, name, state, by, at, reachable, networks } }: { readonly member: MemberView }) {
-  const title = <b>{name || id}</b>;
+function Member({
+  member: { id, name, state, by, at, reachable, networks },
+  hasPhrase,
+}: {
+  readonly member: MemberView;
+  readonly hasPhrase: boolean;
+}) {
+  const title = <b>{hostLabel({ id, name })}</b>;
   return (
     <tr class={state === "ejected" ? "grave" : ""}>
       <td>{mesh.value?.hosts.has(id) ? <a href={addressOf({ host: id })}>{title}</a> : title}</td>
@@ -67,7 +74,7 @@ function Member({ member: { id, name, state, by, at, reachable, networks } }: { 
         {state} <Confined networks={networks} /> {state !== "ejected" && !reachable && <small>not reachable</small>}
       </td>
       <td>
-        {decisions[state]} by {by ?? "the recovery key"}
+        {decisions[state]} by {by ?? (hasPhrase ? "the recovery phrase" : "itself")}
       </td>
       <td class="number">{formatAge(Date.now() - 1_000 * at)} ago</td>
     </tr>
