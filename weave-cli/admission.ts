@@ -1,4 +1,4 @@
-/** The wait of `weave join` for an admin, and the advice when none answers. */
+/** The wait of `weave join` for an admin and of `weave launch` for the founder, and the advice when none answers. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
 import type { StatusView } from "../api/status.ts";
@@ -10,6 +10,8 @@ import { note } from "./output.ts";
 const admissionSeconds = 30;
 /** A slow link extends the wait: the dial, the handshake and the exchange of records take this many round trips. */
 const admissionRoundTrips = 8;
+/** Enough for a dial, a wait for a pending admission, and the first ring. */
+const foundingMs = 2_500;
 const pollMs = 200;
 const firewallAdvice = [
   "The admin that printed the token must be running, and a member must accept TCP and UDP at an address of the token.",
@@ -44,5 +46,23 @@ export async function awaitAdmission(): Promise<StatusView> {
       "Then check here with weave status --wait 60",
     ];
     throw cliError("LAUNCH_TIMEOUT", lines.join("\n"), { seconds: admissionSeconds });
+  }
+}
+
+/**
+ * With a password: gives the hosts that this one names a moment to answer. It does not wait for them, because a script may launch one
+ * host after the other. The router keeps trying afterwards.
+ * @throws NOT_A_MEMBER if all of them refuse this host
+ */
+export async function awaitFounding(first: StatusView): Promise<StatusView> {
+  const deadline = performance.now() + foundingMs;
+  for (let status = first; ; status = await new WeaveClient().call("GET /v1/status")) {
+    const { router, ipam, targets } = status;
+    if (router.admission === "invitation" || ipam.range !== null || targets.length === 0) return status;
+    const others = status.connections.filter(({ reasonCode }) => reasonCode !== "self");
+    if (others.some(({ outbound }) => outbound) && others.every(({ state }) => state === "failed"))
+      throw new WeaveError("NOT_A_MEMBER", ipam.detail);
+    if (performance.now() > deadline) return status;
+    await sleep(pollMs);
   }
 }

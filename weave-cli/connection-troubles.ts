@@ -7,9 +7,10 @@ import { duration } from "./render.ts";
 
 /** One for each host that the router cannot connect to, or refused. */
 export function failingConnections(status: StatusView): readonly ConnectionView[] {
-  const failing = status.connections.filter(
-    (one) => one.state === "failed" || (one.state === "retrying" && !isBeyondTunnel(one, status)),
-  );
+  // All hosts may have one list of targets, with this host in it.
+  const failing = status.connections
+    .filter(({ reasonCode }) => reasonCode !== "self")
+    .filter((one) => one.state === "failed" || (one.state === "retrying" && !isBeyondTunnel(one, status)));
   // Prefer a failure that needs the user to a timeout at another address of the same host.
   const byHost = Map.groupBy(failing, ({ id, remote }) => id ?? remote);
   return [...byHost.values()].flatMap((rows) => rows.find(({ state }) => state === "failed") ?? rows.slice(0, 1));

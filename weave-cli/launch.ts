@@ -20,7 +20,7 @@ import { missingOptions } from "../host/kernel/missing-options.ts";
 import { lackText } from "../host/kernel/options.ts";
 import { placeFile } from "../host/place-file.ts";
 import { routerProgram } from "../host/program.ts";
-import { awaitAdmission, isOutsider } from "./admission.ts";
+import { awaitAdmission, awaitFounding, isOutsider } from "./admission.ts";
 import { awaitHostNames } from "./await-host-names.ts";
 import { failingConnections, failureText } from "./connection-troubles.ts";
 import { assertRoot } from "./error.ts";
@@ -38,6 +38,8 @@ import { installUnits, isPackaged, isSystemd, ownsMachine, startAtBoot, stopUnit
 /** Values by the names of options. A switch has the value `true`. */
 type Flags = ReadonlyMap<string, string>;
 
+const waysIn = ["join", "open", "password-file"];
+
 /** `words`: peers, and perhaps a token. */
 export async function launch(words: readonly string[], options: Readonly<Record<string, unknown>>): Promise<void> {
   assertRoot("launch");
@@ -54,7 +56,7 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   // The command obeys this flag itself.
   const isCopy = flags.get("identity") === "new" && flags.delete("identity");
   const running = isCopy ? undefined : await runningRouter();
-  if (running && !(flags.has("join") && (await isOutsider(running)))) throw alreadyRunning(running, flags);
+  if (running && !(await mayChooseAgain(running, flags))) throw alreadyRunning(running, flags);
   if (!flags.has("proxy") && inheritsProxy()) flags.set("proxy", "env");
   adoptProxy(flags);
   const configuration = withChanges(asked, changesOf(flags, peers));
@@ -74,8 +76,14 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   if (isSystemd()) await startAtBoot(true);
   removeUnusedProxy();
   installPodmanPlugin();
-  const admitted = flags.has("join") ? await awaitAdmission() : started;
+  const admitted = flags.has("join") ? await awaitAdmission() : await awaitFounding(started);
   await report(await awaitPortMapping(admitted), flags, options["json"] === true);
+}
+
+/** A host that is not a part of a mesh yet may be launched again, with another token or password. */
+async function mayChooseAgain(running: StatusView, flags: Flags): Promise<boolean> {
+  if (!waysIn.some((name) => flags.has(name))) return false;
+  return running.router.admission === "invitation" ? isOutsider(running) : running.ipam.range === null;
 }
 
 /** Every token begins with the tag and the length of the mesh's key. So a token that was cut short is not taken for a host. */
@@ -107,8 +115,7 @@ function argumentsOf(flags: Flags, peers: readonly string[]): readonly string[] 
 /** Settings of earlier launches stay, unless they contradict this one. */
 function changesOf(flags: Flags, peers: readonly string[]): Changes {
   const changes = new Map<string, string | undefined>();
-  if (["join", "open", "password-file"].some((name) => flags.has(name)))
-    changes.set("open", undefined).set("password-file", undefined);
+  if (waysIn.some((name) => flags.has(name))) changes.set("open", undefined).set("password-file", undefined);
   // A copied disk has the name of the original.
   if (flags.get("identity") === "new") changes.set("name", undefined);
   for (const [name, value] of flags) if (!oneTimeOptions.includes(name)) changes.set(name, value);
@@ -203,10 +210,9 @@ async function report(admitted: StatusView, flags: Flags, json: boolean): Promis
   // The recovery phrase is shown below, with the same advice as in its warning.
   const phraseFile = recoveryPhraseFile(status.router.stateDirectory);
   for (const warning of status.router.warnings) if (!warning.includes(phraseFile)) note(`weave: warning: ${warning}`);
-  // The router is ready although other hosts refuse it. All hosts may have one list of targets, with this host in it.
+  // The router is ready although other hosts refuse it.
   for (const refused of failingConnections(status))
-    if (refused.state === "failed" && refused.outbound && refused.reasonCode !== "self")
-      note(`weave: warning: ${failureText(refused)}`);
+    if (refused.state === "failed" && refused.outbound) note(`weave: warning: ${failureText(refused)}`);
   for (const option of await missingOptions()) note(`weave: ${lackText(option)}`);
   if (isRouted) note(`weave: this mesh is routed: ${routedLimits}`);
   showRecoveryPhrase(status);

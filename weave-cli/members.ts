@@ -3,7 +3,9 @@
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../api/client.ts";
+import { parseConfigFile } from "../api/config-file.ts";
 import { apiError } from "../api/error.ts";
+import { configFile } from "../api/launch-options.ts";
 import { type MembersView, type MemberView, usesMax } from "../api/members.ts";
 import { recoveryPhraseFile } from "../api/paths.ts";
 import { portMappingTexts } from "../api/port-mapping.ts";
@@ -12,6 +14,7 @@ import { WeaveError } from "../base/error.ts";
 import { warnOfClocks } from "./doctor/clock.ts";
 import { note, print } from "./output.ts";
 import { duration, table } from "./render.ts";
+import { readSettings, storeSettings, withChanges } from "./stored-settings.ts";
 
 interface Json {
   readonly json?: boolean;
@@ -154,6 +157,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
   const client = new WeaveClient();
   if (options.new === true) {
     const key = await client.call("POST /v1/members/recovery-key");
+    forgetPassword();
     showRecoveryPhrase(await client.call("GET /v1/status"));
     print(
       { json },
@@ -164,6 +168,7 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
   } else if (options.accept !== undefined) {
     note("weave: waiting for the records of the new recovery key, up to 30 s");
     const answer = await client.call("PUT /v1/members/recovery-key", { fingerprint: options.accept });
+    forgetPassword();
     print({ json }, answer, () => "this host uses the new recovery key");
   } else {
     const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
@@ -174,6 +179,13 @@ export async function recover({ json = false, dismiss = [], ...options }: Recove
         : `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}`,
     );
   }
+}
+
+/** The recovery phrase has replaced the password, so the next launch must not need its file. @throws SETUP_NOT_POSSIBLE */
+function forgetPassword(): void {
+  const text = readSettings();
+  if (parseConfigFile(text, configFile).settings.has("password-file"))
+    storeSettings(withChanges(text, new Map([["password-file", undefined]])));
 }
 
 /** From the file, the terminal, or the first line of standard input. @throws CONFIG_FILE_UNREADABLE, RECOVERY_PHRASE_WRONG */

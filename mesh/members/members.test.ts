@@ -413,7 +413,7 @@ test("a recovery phrase replaces the password, and all hosts stay members", () =
   expect(first.states()).toEqual(["h1 admin", "h2 member"]);
   expect(first.members.status().admission).toBe("invitation");
   const late = new Host(3, { password });
-  expect(first.meet(late)[0]).toBeDefined();
+  expect(first.meet(late)[0]).toBe("not-a-member");
   expect(first.members.isMember(late.key)).toBe(false);
 });
 

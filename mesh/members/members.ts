@@ -13,7 +13,7 @@ import type { Identity } from "../../crypto/identity.ts";
 import type { RefusalCode } from "../../crypto/refusal.ts";
 import type { ChannelState } from "../../gossip/gossip-types.ts";
 import type { RecordChanges } from "../../gossip/record-set.ts";
-import { encodeRecords, payloadsOf } from "../../gossip/signed-record.ts";
+import { authorOf, decodeRecords, encodeRecords, payloadsOf } from "../../gossip/signed-record.ts";
 import { Absences } from "./absences.ts";
 import { Admin, type AdminContext } from "./admin.ts";
 import { membersChannel } from "./channel.ts";
@@ -176,6 +176,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (this.isMember(peer)) return undefined;
     if (!this.#mesh || this.#next) return "admission-pending";
     const code = whyRefuse(this.#mesh, this.#self, peer, credentials, this.#secondsOn);
+    // A record of the replaced key, such as the admission by a former password, never enters ours.
+    const authors = decodeRecords(decodeCredentials(credentials).records)?.map(authorOf);
+    if (code === "admission-pending" && authors?.length === 1 && authors[0] === this.#previousKey)
+      return "not-a-member";
     // A member that reaches no admin misses new invitations.
     const isCutOff = !this.isAdmin(this.#self) && this.#mesh.membership.presentAdmins(this.#present).length === 0;
     return code === "invitation-invalid" && isCutOff ? "admission-pending" : code;

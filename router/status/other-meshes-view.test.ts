@@ -37,8 +37,8 @@ test("the smaller mesh gives way, and both ends name the same hosts", () => {
     ["a", "b"],
     ["c", "d", "e"],
   ];
-  expect(adviceAt(end(1, small, 2, large))).toMatch(/^on a, b \(.*run weave reset, then .*ADDRESS: of c\)$/);
-  expect(adviceAt(end(2, large, 1, small))).toMatch(/^on a, b \(.*run weave reset, then .*ADDRESS: of c\)$/);
+  expect(adviceAt(end(1, small, 2, large))).toMatch(/^on a, b \(.*run weave reset --force, then .*ADDRESS: of c\)$/);
+  expect(adviceAt(end(2, large, 1, small))).toMatch(/^on a, b \(.*run weave reset --force, then .*ADDRESS: of c\)$/);
   // If the sizes are equal, the mesh with the higher id gives way.
   expect(adviceAt(end(1, ["a"], 2, ["c"]))).toMatch(/^on c /);
   expect(adviceAt(end(2, ["c"], 1, ["a"]))).toMatch(/^on c /);

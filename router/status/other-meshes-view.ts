@@ -85,7 +85,7 @@ function adviceFor(
     password: `weave launch --password-file FILE ADDRESS (FILE: as before; ADDRESS: of ${to})`,
     open: `weave launch --open ADDRESS (ADDRESS: of ${to})`,
   }[kind];
-  return `on ${hosts} (the smaller mesh; its containers must be attached again) run weave reset, then ${join}`;
+  return `on ${hosts} (the smaller mesh; its containers must be attached again) run weave reset --force, then ${join}`;
 }
 
 function hostsText(names: readonly string[], count: number): string {

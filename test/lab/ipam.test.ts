@@ -137,9 +137,9 @@ describe("hosts launched apart with --open", () => {
 
   test.runIf(isFull)("with other ranges refuse each other before there is a ring", async () => {
     const launch = (host: string, range: string, ...peers: string[]) =>
-      lab.ok(host, "weave", "launch", "--open", `--name=${host}`, `--ipalloc-range=${range}`, ...peers);
-    await launch("h3", "10.40.0.0/16");
-    await launch("h4", "10.41.0.0/16", underlayOf("h3"));
+      lab.exec(host, "weave", "launch", "--open", `--name=${host}`, `--ipalloc-range=${range}`, ...peers);
+    expect((await launch("h3", "10.40.0.0/16")).status).toBe(0);
+    expect((await launch("h4", "10.41.0.0/16", underlayOf("h3"))).status).toBe(5);
     await refused("h4", "h3", "other-range");
     await refused("h3", "h4", "other-range");
     await Promise.all(["h3", "h4"].map((host) => lab.ok(host, "weave", "reset", "--force")));

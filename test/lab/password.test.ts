@@ -42,6 +42,8 @@ test("three hosts that start at once with one command form one mesh, with one ad
   const names = async () => (await statesOn("h1")).map((row) => row.split(" ")[0]).join();
   await until(async () => (await names()) === "ubuntu,ubuntu-2,ubuntu-3", { what: "three names" });
   expect((await statesOn("h1")).filter((row) => row.endsWith("admin"))).toHaveLength(1);
+  // Each host names itself too, which is not a fault.
+  expect(await lab.ok("h1", "weave", "status")).not.toContain("leads back");
   const [first] = await onAll(async (host) => (await lab.ok(host, "weave", "expose")).trim().split(/[\s/]/)[0] ?? "");
   await until(async () => (await lab.exec("h3", "ping", "-c1", "-W1", first ?? "")).status === 0, { what: "a ping" });
 });
@@ -56,13 +58,21 @@ test("any host removes the founder, and says that this locks no host out", async
   );
   await until(async () => (await statesOn(other)).includes(`${founder?.name} ejected`), { what: "the ejection" });
 
-  // A recovery phrase replaces the password, which may stay in the options.
+  // A recovery phrase replaces the password.
   const { fingerprint } = await lab.json<{ fingerprint: string }>(remover, "recover", "--new");
   await lab.ok(other, "weave", "recover", "--accept", fingerprint);
-  await lab.ok(other, "sh", "-c", "weave stop && weave launch");
+  await lab.ok(other, "sh", "-c", `rm ${passwordFile}; weave stop && weave launch`);
   await awaitReady(other);
   expect(await lab.json<MembersView>(other, "host", "ls")).toMatchObject({ admission: "invitation", fingerprint });
-  await lab.ok(remover, "weave", "invite");
+  const { token } = await lab.json<{ token: string }>(remover, "invite");
+
+  // The former password admits no host now, and the refused host can join without a reset.
+  const late = hosts.find((host) => host !== remover && host !== other) ?? "";
+  await lab.ok(late, "weave", "reset", "--force");
+  expect(await lab.exec(late, "weave", "launch", "--password-file", passwordFile, addressOf(remover))).toMatchObject(
+    failure(5, /weave join TOKEN/),
+  );
+  await lab.ok(late, "weave", "join", token);
 });
 
 test("status names a missing host, and weave found ends the wait", async () => {

@@ -53,10 +53,11 @@ async function meshStandsAlone(): Promise<void> {
 
 test("another password, or none, is refused with the reason at both ends", async () => {
   await writeFile(join((await hostOf("h4")).folder, "etc/password"), "not that of the others");
-  await Promise.all([
-    lab.ok("h4", "weave", "launch", "--name=h4", "--password-file=/etc/weave/password", addressOf("h1")),
-    lab.ok("h5", "weave", "launch", "--open", "--name=h5", addressOf("h1")),
+  const launched = await Promise.all([
+    lab.exec("h4", "weave", "launch", "--name=h4", "--password-file=/etc/weave/password", addressOf("h1")),
+    lab.exec("h5", "weave", "launch", "--open", "--name=h5", addressOf("h1")),
   ]);
+  expect(launched.map(({ status }) => status)).toEqual([5, 5]);
   for (const [stranger, code] of [
     ["h4", "wrong-password"],
     ["h5", "wrong-password"],
