@@ -1,4 +1,4 @@
-/** What each end of a connection learns before the other one is a member, and which addresses get a handshake slot. */
+/** The facts that each end of a connection learns before the other one is a member, and which addresses get a handshake slot. */
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";

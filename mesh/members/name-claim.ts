@@ -1,6 +1,6 @@
 /**
  * The name of a host that has just admitted itself with a password. It signed the name before it knew the members, so it takes
- * another one if a member has the same. A minute after it met the first member its name stays, whoever joins later.
+ * another one if a member has the same. A minute after it met the first member its name stays.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";

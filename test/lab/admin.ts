@@ -1,4 +1,4 @@
-/** What the admin of a `meshLab`, h1, does for the other hosts. */
+/** The commands that h1, the admin of a `meshLab`, runs for the other hosts. */
 import { join } from "node:path";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { labFolder } from "../../weave-cli/lab/state.ts";

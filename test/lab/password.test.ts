@@ -1,4 +1,4 @@
-/** What users of Weave Net type: one command on all hosts at once, or `weave launch` and later `weave connect`. */
+/** The commands of Weave Net's users: one command on all hosts at once, or `weave launch` and later `weave connect`. */
 import { expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import type { StatusView } from "../../api/status.ts";

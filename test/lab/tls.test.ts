@@ -1,4 +1,4 @@
-/** What a TLS client that we did not write, Node's own, gets from a router's port. It has no token and no password. */
+/** A TLS client that we did not write, Node's own, connects to a router's port. It has no token and no password. */
 import { execPath } from "node:process";
 import { expect, test } from "vitest";
 import { refusalMeanings } from "../../crypto/refusal.ts";
