@@ -32,3 +32,17 @@ test("a bridge that is removed and created again has no setting that another pro
   for (const call of [create, 'bridge.removeBridge("b")', create]) await program.ask(call);
   expect(await program.ask("restore()")).toEqual([]);
 });
+
+test("a new value is not taken for another program's change while settings are restored", async () => {
+  await using host = await scratchNamespace("settings");
+  // A restore begins in each turn of the event loop, also between the write and its end.
+  const change = `async function change(value) {
+    let isWritten = false;
+    const written = writeSysctls({ [forwarding]: value }).then(() => { isWritten = true; });
+    const restores = [];
+    while (!isWritten) { restores.push(restore()); await new Promise(setImmediate); }
+    return [(await Promise.all(restores)).flat(), await written.then(() => readSysctl(forwarding))];
+  }`;
+  using program = scratchProgram(host, setUp + change);
+  for (const value of "1010101010") expect(await program.ask(`change("${value}")`)).toEqual([[], value]);
+});

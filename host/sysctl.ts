@@ -9,6 +9,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { run } from "./run.ts";
+import { oneAtATime } from "./turns.ts";
 
 const root = "/proc/sys";
 
@@ -16,6 +17,8 @@ const root = "/proc/sys";
 const kept = new Map<string, string>();
 /** The values that other programs gave to kept settings, until `restoreSysctls` reports them. */
 let resets = new Map<string, string>();
+/** A restore during a write would take the new value for another program's, and write the old one again. */
+const inTurn = oneAtATime();
 
 /** False when the kernel was started without IPv6. */
 export const hasIpv6: boolean = existsSync(`${root}/net/ipv6`);
@@ -64,12 +67,14 @@ export async function switchOffIpv6(interfaces: readonly string[], netns?: strin
 /** Writes the values that differ. A file that cannot be written fails with the system's own error, which names it. */
 export async function writeSysctls(settings: Readonly<Record<string, string>>, netns?: string): Promise<void> {
   if (netns !== undefined) return writeInNamespace(settings, netns);
-  for (const [name, value] of Object.entries(settings)) {
-    const found = await readSysctl(name);
-    if (found !== value) await writeFile(`${root}/${name}`, value);
-    if (found !== undefined && found !== value && kept.get(name) === value) resets.set(name, found);
-    kept.set(name, value);
-  }
+  await inTurn(async () => {
+    for (const [name, value] of Object.entries(settings)) {
+      const found = await readSysctl(name);
+      if (found !== value) await writeFile(`${root}/${name}`, value);
+      if (found !== undefined && found !== value && kept.get(name) === value) resets.set(name, found);
+      kept.set(name, value);
+    }
+  });
 }
 
 /**
@@ -77,12 +82,14 @@ export async function writeSysctls(settings: Readonly<Record<string, string>>, n
  * call. Settings of an interface that is gone are left out: the function that makes the interface sets them. A setting
  * that cannot be written goes to `refused`, and the next call tries it again.
  */
-export async function restoreSysctls(
-  refused: (name: string, error: Error) => void,
-): Promise<ReadonlyMap<string, string>> {
+export function restoreSysctls(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
+  return inTurn(() => restoreNow(refused));
+}
+
+async function restoreNow(refused: (name: string, error: Error) => void): Promise<ReadonlyMap<string, string>> {
   for (const [name, value] of kept) {
     const found = await readSysctl(name);
-    // It may have been released, or got another value, while the file was read.
+    // It may have been released while the file was read.
     if (found === undefined || found === value || kept.get(name) !== value) continue;
     try {
       await writeFile(`${root}/${name}`, value);
