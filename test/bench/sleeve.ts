@@ -44,7 +44,7 @@ export function ours(row: OurRow): Row {
       await prepare?.(ground);
       const [one, two] = ground.places;
       const password = `${ground.folder}/password`;
-      writeFileSync(password, "bench\n", { mode: 0o600 });
+      writeFileSync(password, "the password of the benchmark\n", { mode: 0o600 });
       const common = [
         ...words,
         `--mtu=${containerMtu}`,
