@@ -75,7 +75,7 @@ export const MapRingView = v.object({
         first: v.string(),
         last: about(v.string(), "Included."),
         owner: about(v.string(), "The id of a host, which may be gone."),
-        free: about(integer, "Free addresses, according to the ring's records."),
+        used: about(integer, "Addresses in use, according to the ring's records."),
         disputed: about(v.boolean(), "The records contradict each other, so no host allocates here."),
       }),
     ),

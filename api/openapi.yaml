@@ -2242,9 +2242,9 @@ components:
               first: {type: string}
               last: {type: string, description: Included.}
               owner: {type: string, description: "The id of a host, which may be gone."}
-              free: {type: integer, description: "Free addresses, according to the ring's records."}
+              used: {type: integer, description: "Addresses in use, according to the ring's records."}
               disputed: {type: boolean, description: "The records contradict each other, so no host allocates here."}
-            required: [first, last, owner, free, disputed]
+            required: [first, last, owner, used, disputed]
           description: In order, without gaps.
       required: [range, parts]
     MapView:

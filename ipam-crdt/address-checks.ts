@@ -1,11 +1,12 @@
 /**
  * Checks of the addresses and subnets that users ask for. The first and the last address of a subnet (network and broadcast)
- * are never given to a container, neither of the mesh's range nor of the subnet asked for.
+ * are never given to a container, neither of the mesh's range nor of the subnet asked for. An address that ends in .0 or .255 is given
+ * only to a user who asks for it.
  */
 
 import { type Cidr, cidrSize, formatCidr, formatIpv4, type Ipv4, networkOf } from "../base/address.ts";
 import type { AddressOwner, HostTerms, IpamReply } from "./ipam-types.ts";
-import { covers, joined, type Range, rangeOf, without } from "./range.ts";
+import { covers, joined, type Range, rangeOf, within, without } from "./range.ts";
 
 export type Refusal = Extract<IpamReply, { readonly ok: false }>;
 
@@ -17,6 +18,17 @@ export function refusal(code: string, message: string): Refusal {
 export function givable(subnet: Cidr): Range {
   const { start, end } = rangeOf(subnet);
   return { start: start + 1, end: end - 1 };
+}
+
+/** Whether weave may choose the address. Some programs and firewalls take .0 and .255 for network and broadcast in any subnet. */
+export function isChoosable(address: Ipv4): boolean {
+  return address % 256 !== 0 && address % 256 !== 255;
+}
+
+/** How many addresses of `ranges` (sorted and apart) weave may choose in `subnet`. */
+export function choosableCount(ranges: readonly Range[], subnet: Cidr): number {
+  const below = (end: number) => end - Math.ceil(end / 256) - Math.floor(end / 256);
+  return within(ranges, givable(subnet)).reduce((sum, { start, end }) => sum + below(end) - below(start), 0);
 }
 
 /** Why no address can be picked in `subnet`. */

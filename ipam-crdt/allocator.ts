@@ -7,9 +7,11 @@ import { type Cidr, formatCidr, formatIpv4, type Ipv4 } from "../base/address.ts
 import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import {
+  choosableCount,
   givable,
   holderText,
   inUse,
+  isChoosable,
   outsideNetworks,
   type Refusal,
   refusal,
@@ -291,13 +293,13 @@ export class Allocator {
     return state;
   }
 
-  /** The owners of space in `wanted`, each with its free addresses according to its usage record. */
+  /** The owners of space in `wanted`, each with the addresses that we could use, according to its usage record. */
   #donors(wanted: Cidr, present: ReadonlySet<PeerKey>): readonly Donor[] {
-    const window = rangeOf(wanted);
-    const used = wanted.prefixLength === 32 ? new Map<PeerKey, number>() : usedByOwner(this.#replica, window);
+    const isExact = wanted.prefixLength === 32;
+    const used = isExact ? new Map<PeerKey, number>() : usedByOwner(this.#replica, givable(wanted), isChoosable);
     const donors: Donor[] = [];
     for (const [key, ranges] of this.#replica.ownership?.owned ?? []) {
-      const size = sizeOf(within(ranges, window));
+      const size = isExact ? sizeOf(within(ranges, rangeOf(wanted))) : choosableCount(ranges, wanted);
       if (key === this.#replica.identity.key || size === 0) continue;
       donors.push({ key, free: Math.max(0, size - (used.get(key) ?? 0)), present: present.has(key) });
     }
@@ -318,8 +320,7 @@ export class Allocator {
     const freeIn = (block: Cidr) =>
       this.#donors(block, present).reduce((sum, donor) => sum + (donor.present ? donor.free : 0), 0);
     const blocks = largestBlocks(ranges).map((block) => ({ block, free: freeIn(block) }));
-    // The first and the last address of the subnet are never given.
-    return blocks.toSorted((a, b) => b.free - a.free).find(({ free }) => free > 2)?.block;
+    return blocks.toSorted((a, b) => b.free - a.free).find(({ free }) => free > 0)?.block;
   }
 
   /** Searches for an address that a container of ours has and another host owns. */
@@ -350,10 +351,10 @@ function largestBlocks(ranges: readonly Range[]): readonly Cidr[] {
 }
 
 /** How many addresses each peer has given to its containers in `window`, according to the records. */
-export function usedByOwner(replica: Replica, window: Range): Map<PeerKey, number> {
+export function usedByOwner(replica: Replica, window: Range, isCounted = (_: Ipv4) => true): Map<PeerKey, number> {
   const counts = new Map<PeerKey, number>();
   for (const [peer, { blocks }] of replica.ring?.usages() ?? []) {
-    const used = blocks.flatMap(usedIn).filter((address) => contains(window, address));
+    const used = blocks.flatMap(usedIn).filter((address) => contains(window, address) && isCounted(address));
     if (used.length > 0) counts.set(peer, used.length);
   }
   return counts;

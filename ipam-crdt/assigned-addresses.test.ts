@@ -20,7 +20,8 @@ it("an address whose freeing is forgotten, since too many came after, counts as 
   // The resting address is skipped; each of the others is released at once.
   for (let i = 1; i < freedMax; i++) assigned.release(give(i, 0), 0);
   const kept = give(freedMax, 0);
-  expect(kept).toBe(first + freedMax);
+  // Each 256 addresses have 254 that are chosen.
+  expect(kept).toBe(first + Math.floor(freedMax / 254) * 256 + (freedMax % 254));
   assigned.release(kept, 0);
   // One more than are remembered: the first is as new again, and the lowest of a block that was begun.
   expect(assigned.restsFor(first, 0)).toBe(0);

@@ -14,6 +14,7 @@
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
+import { isChoosable } from "./address-checks.ts";
 import { type AddressOwner, floatingOwner } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { contains, isWithinAny, joined, type Range, within } from "./range.ts";
@@ -241,7 +242,7 @@ export class AssignedAddresses {
     }
   }
 
-  /** Which address of `ours` (sorted) goes next; `undefined` when all are used or rest. */
+  /** Which address of `ours` (sorted) goes next; `undefined` when all are used, rest, or may not be chosen. */
   pick(ours: readonly Range[], now: Millis): Ipv4 | undefined {
     this.restUntold(ours, now);
     const fresh = this.#lowestNeverGiven(ours);
@@ -252,7 +253,7 @@ export class AssignedAddresses {
   #lowestNeverGiven(ours: readonly Range[]): Ipv4 | undefined {
     for (const { start, end } of ours) {
       let address = this.#givenUpTo.get(start) ?? start;
-      while (address < end && (this.isUsed(address) || this.#freed.has(address))) address++;
+      while (address < end && (this.isUsed(address) || this.#freed.has(address) || !isChoosable(address))) address++;
       if (this.#givenUpTo.size >= cursorsMax) this.#givenUpTo.clear();
       this.#givenUpTo.set(start, address);
       if (address < end) return address;
@@ -263,7 +264,7 @@ export class AssignedAddresses {
   #leastRecentlyFreed(ours: readonly Range[], now: Millis): Ipv4 | undefined {
     for (const [address, freedAt] of this.#freed) {
       if (now < freedAt + restMs) return undefined;
-      if (ours.some((range) => address >= range.start && address < range.end)) return address;
+      if (isChoosable(address) && ours.some((range) => contains(range, address))) return address;
     }
     return undefined;
   }

@@ -1,28 +1,33 @@
 /**
  * Chooses the block that an owner gives to a host without free addresses: the largest free aligned one in the requested
  * range, or its upper half if it is more than half of the free space there. So both hosts keep large aligned blocks,
- * and a peer is asked about log2(range) times.
+ * and a peer is asked about log2(range) times. The block has an address that the host may choose, unless the host asked for one address.
  */
-import { largestAlignedBlock, type Range, sizeOf, within, without } from "./range.ts";
+import type { Cidr } from "../base/address.ts";
+import { choosableCount } from "./address-checks.ts";
+import { largestAlignedBlock, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 
-/** The part of `owned` to give away in `window`; undefined when nothing is free. `busy` is sorted and apart. `sizeMax` is a power of two. */
+/** The part of `owned` to give away in `wanted`; undefined when nothing is free. `busy` is sorted and apart. `sizeMax` is a power of two. */
 export function donatedBlock(
   owned: readonly Range[],
   busy: readonly Range[],
-  window: Range,
+  wanted: Cidr,
   sizeMax: number = Number.POSITIVE_INFINITY,
 ): Range | undefined {
+  const isUseful = (block: Range) => wanted.prefixLength > 30 || choosableCount([block], wanted) > 0;
   let best: Range | undefined;
   let free = 0;
-  for (const piece of within(owned, window).flatMap((range) => without(range, busy))) {
+  for (const piece of within(owned, rangeOf(wanted)).flatMap((range) => without(range, busy))) {
     free += piece.end - piece.start;
     const block = largestAlignedBlock(piece);
-    if (block && (!best || sizeOf([block]) >= sizeOf([best])) && !isUseless(block, window)) best = block;
+    if (block && (!best || sizeOf([block]) >= sizeOf([best])) && isUseful(block)) best = block;
   }
   if (!best) return undefined;
   const size = best.end - best.start;
   const given = size > free / 2 && size > 1 ? size / 2 : size;
-  return { start: best.end - Math.min(given, sizeMax), end: best.end };
+  const upper = { start: best.end - Math.min(given, sizeMax), end: best.end };
+  // Only the upper half of two addresses can be useless.
+  return isUseful(upper) ? upper : best;
 }
 
 const ephemeralGiftMin = 16;
@@ -33,10 +38,4 @@ const ephemeralGiftMin = 16;
  */
 export function ephemeralGiftMax(itsRanges: readonly Range[], window: Range): number {
   return Math.max(ephemeralGiftMin, 2 ** Math.floor(Math.log2(sizeOf(within(itsRanges, window)))));
-}
-
-/** A subnet's network or broadcast address alone is of no use. */
-function isUseless(block: Range, window: Range): boolean {
-  if (block.end - block.start > 1 || window.end - window.start < 4) return false;
-  return block.start === window.start || block.end === window.end;
 }

@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import { type Cidr, cidrContains, cidrSize, formatIpv4, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { standInCrypto } from "../crypto/stand-in.ts";
+import { donatedBlock } from "./donation.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
 import { Outbox } from "./outbox.ts";
 import { alignedBlocks, isWithinAny } from "./range.ts";
@@ -230,6 +231,49 @@ describe("an exact address", () => {
     world.runFor(10_000);
     expect(replies[1]).toEqual({ ok: true, addresses: [wanted] });
     expect(allocate(world, 0, "web").reply).toMatchObject({ ok: true, addresses: [wanted] });
+  });
+});
+
+describe("addresses that end in .0 or .255", () => {
+  const wide = parseCidr("10.9.0.0/23") as Cidr;
+  const [last, first] = [wide.address + 255, wide.address + 256];
+  const wideMesh = () => {
+    const world = new World(1, standInCrypto, 2, () => ({ range: wide }));
+    for (const node of world.nodes) world.start(node);
+    divide(world);
+    return world;
+  };
+  const claim = (world: World, node: number, address: number) =>
+    ask(world, node, { kind: "claim", owner: eth0(`at-${address}`), address: { address, prefixLength: 23 } }).reply;
+
+  it("are given on request and never chosen, also after a release", { timeout: 60_000 }, () => {
+    const world = wideMesh();
+    expect([claim(world, 0, last).ok, claim(world, 0, first).ok]).toEqual([true, true]);
+    world.release(world.node(0), `at-${first}`);
+    world.runFor(61_000);
+    expect(refusedWith(fill(world, 0))).toMatch(/^IPAM_NO_SPACE/);
+    const { allocations } = world.node(0).ipam!.status();
+    const held = allocations.flatMap(({ addresses }) => addresses.map(({ address }) => formatIpv4(address)));
+    expect(held).toHaveLength(2 * 254 + 1);
+    expect(held.filter((text) => /\.(0|255)$/.test(text))).toEqual(["10.9.0.255"]);
+  });
+
+  it("are no reason to wait for an absent owner", { timeout: 60_000 }, () => {
+    const world = wideMesh();
+    fill(world, 0);
+    expect(claim(world, 1, first).ok).toBe(true);
+    world.release(world.node(1), `at-${first}`);
+    world.runFor(5_000);
+    world.partition([0, 1]);
+    world.runFor(200);
+    expect(refusedWith(allocate(world, 0, "more"))).toMatch(/^IPAM_NO_SPACE/);
+  });
+
+  it("are not donated alone, unless one of them is asked for", () => {
+    expect(donatedBlock([{ start: last, end: first + 1 }], [], wide)).toBeUndefined();
+    expect(donatedBlock([{ start: last - 1, end: first }], [], wide)).toEqual({ start: last - 1, end: first });
+    const one = donatedBlock([{ start: last, end: first + 1 }], [], { address: last, prefixLength: 32 });
+    expect(one).toEqual({ start: last, end: first });
   });
 });
 

@@ -14,7 +14,7 @@ import { donatedBlock } from "./donation.ts";
 import { newGenesis } from "./genesis.ts";
 import { heirAmong } from "./graceful-leave.ts";
 import { Outbox } from "./outbox.ts";
-import { alignedBlocks, rangeOf, sizeOf } from "./range.ts";
+import { alignedBlocks, sizeOf } from "./range.ts";
 import { Reconciler } from "./reconcile.ts";
 import { Replica } from "./replica.ts";
 import { RingAdmin } from "./ring-admin.ts";
@@ -74,7 +74,7 @@ class Mesh {
     const { key } = sizes.reduce((most, one) => (one.size > most.size ? one : most));
     const joiner = this.#admit();
     this.#as(this.present.get(key) as Identity, () => {
-      const block = donatedBlock(this.replica.owned(), [], rangeOf(cidr));
+      const block = donatedBlock(this.replica.owned(), [], cidr);
       if (!block || !alignedBlocks(block).every((prefix) => this.replica.hasRoomFor(prefix))) expect.fail("no space");
       this.replica.assign([block], joiner.key);
     });

@@ -22,7 +22,7 @@ describe("founding", () => {
     world.start(world.node(0));
     expect(addressIn(allocated(world, 0, "c1", undefined, 10))).toBe("10.32.0.1/12");
     world.start(world.node(1));
-    expect(addressIn(allocated(world, 1, "c2", undefined, 5_000))).toBe("10.44.0.0/12");
+    expect(addressIn(allocated(world, 1, "c2", undefined, 5_000))).toBe("10.44.0.1/12");
     expect(world.agrees()).toBe(true);
     expect(world.nodes.map(({ meshOutputs }) => meshOutputs)).toEqual([1, 1]);
   });

@@ -176,7 +176,7 @@ export class Messages {
     const busy = single ? [] : assigned.busyRanges(now);
     const isEphemeral = terms.ephemeralSeconds !== undefined;
     const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
-    const block = donatedBlock(replica.owned(), busy, wanted, most);
+    const block = donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
     if (!block) {
       this.#tell(from, answer);
       return;

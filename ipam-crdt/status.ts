@@ -111,7 +111,7 @@ function ownersOf(
   });
 }
 
-/** The whole range in order and without gaps: the owner of each part, and how much of it is free. */
+/** The whole range in order and without gaps: the owner of each part, and how much of it is in use. */
 function ringParts({ ring }: Replica): readonly RingPart[] {
   if (ring === undefined) return [];
   const { owned, disputes } = ring.ownership;
@@ -126,7 +126,7 @@ function ringParts({ ring }: Replica): readonly RingPart[] {
       if (parts[at]?.owner === peer) used[at] = (used[at] ?? 0) + 1;
     }
   }
-  return parts.map((part, at) => ({ ...part, free: part.end - part.start - (used[at] ?? 0) }));
+  return parts.map((part, at) => ({ ...part, used: used[at] ?? 0 }));
 }
 
 function inOrder(a: Range, b: Range): number {

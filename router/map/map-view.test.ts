@@ -33,8 +33,8 @@ function statusWith(bytes: number, asOf = 0, path: object = { kind: "direct" }):
       ownerOf: () => "3",
       range: { address: 0x0a20_0000, prefixLength: 24 },
       parts: () => [
-        { start: 0x0a20_0000, end: 0x0a20_0080, owner: "2", isDisputed: false, free: 127 },
-        { start: 0x0a20_0080, end: 0x0a20_0100, owner: "1", isDisputed: false, free: 128 },
+        { start: 0x0a20_0000, end: 0x0a20_0080, owner: "2", isDisputed: false, used: 1 },
+        { start: 0x0a20_0080, end: 0x0a20_0100, owner: "1", isDisputed: false, used: 0 },
       ],
     },
     datapath: {
@@ -160,8 +160,8 @@ test("the map has all hosts, what they said and how old that is, with names and 
   expect(map.ring).toEqual({
     range: "10.32.0.0/24",
     parts: [
-      { first: "10.32.0.0", last: "10.32.0.127", owner: idOf("2"), free: 127, disputed: false },
-      { first: "10.32.0.128", last: "10.32.0.255", owner: idOf("1"), free: 128, disputed: false },
+      { first: "10.32.0.0", last: "10.32.0.127", owner: idOf("2"), used: 1, disputed: false },
+      { first: "10.32.0.128", last: "10.32.0.255", owner: idOf("1"), used: 0, disputed: false },
     ],
   });
 });

@@ -136,11 +136,11 @@ function ringView({ ipam }: RouterStatus, named: (key: PeerView["key"]) => Named
   if (ipam.range === undefined) return null;
   return {
     range: formatCidr(ipam.range),
-    parts: ipam.parts().map(({ start, end, owner, isDisputed, free }) => ({
+    parts: ipam.parts().map(({ start, end, owner, isDisputed, used }) => ({
       first: formatIpv4(start),
       last: formatIpv4(end - 1),
       owner: named(owner).id,
-      free,
+      used,
       disputed: isDisputed,
     })),
   };

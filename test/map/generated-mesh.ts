@@ -151,7 +151,7 @@ function partOf(number: number, hosts: number, containersEach: number): MapRingP
     first: addressOf(number * size),
     last: addressOf(last),
     owner: idOf(number),
-    free: last - number * size + 1 - used,
+    used,
     disputed: number === 17,
   };
 }

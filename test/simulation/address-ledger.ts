@@ -37,7 +37,7 @@ export class AddressLedger {
   }
 
   /**
-   * Addresses of the range that no container has, that do not rest, and that no router may reserve for a container that
+   * Addresses of the range that a router may choose, that no container has, that do not rest, and that no router may reserve for a container that
    * is gone.
    */
   freeIn(now: Millis, range: Cidr): number {
@@ -51,6 +51,7 @@ export class AddressLedger {
     }
     const edges = [range.address, range.address + cidrSize(range.prefixLength) - 1];
     for (const edge of edges) taken.add(edge);
+    for (let address = range.address; isInside(address); address++) if (endsIn0Or255(address)) taken.add(address);
     return cidrSize(range.prefixLength) - taken.size;
   }
 
@@ -79,6 +80,7 @@ export class AddressLedger {
     const offset = address - range.address;
     const size = cidrSize(range.prefixLength);
     if (offset <= 0 || offset >= size - 1) return `${text} is no host's address in the range`;
+    if (!chosen && !other && endsIn0Or255(address)) return `${text} was given to ${name}, which did not ask for it`;
     const freed = this.#freedAt.get(address);
     const moved = freed !== undefined && nameOf(freed) !== name;
     if (moved && !chosen && now - freed.at < restMs) {
@@ -148,6 +150,10 @@ export class AddressLedger {
       this.#forgotten.add(address);
     }
   }
+}
+
+function endsIn0Or255(address: Ipv4): boolean {
+  return (address + 1) % 256 < 2;
 }
 
 function nameOf(holder: Holder): string {

@@ -15,7 +15,6 @@ interface Drawn {
   readonly part: MapRingPartView;
   readonly owner: string;
   readonly size: number;
-  readonly used: number;
   /** Radians from the top, clockwise. */
   readonly from: number;
   readonly to: number;
@@ -37,7 +36,7 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
     `${owner} ${rangeOf(part)}`.toLowerCase().includes(search.value.trim().toLowerCase()),
   );
   const size = parts.reduce((sum, part) => sum + part.size, 0);
-  const used = parts.reduce((sum, part) => sum + part.used, 0);
+  const used = parts.reduce((sum, { part }) => sum + part.used, 0);
   const at = parts.find(({ part }) => part.first === pointed.value);
   return (
     <section class="ring" aria-label="Addresses">
@@ -52,7 +51,7 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
           {at ? rangeOf(at.part) : `${used.toLocaleString("en-GB")} of ${size.toLocaleString("en-GB")} in use`}
         </text>
         {at && (
-          <text y="24">{`${at.used.toLocaleString("en-GB")} in use, ${at.part.free.toLocaleString("en-GB")} free`}</text>
+          <text y="24">{`${at.part.used.toLocaleString("en-GB")} of ${at.size.toLocaleString("en-GB")} in use`}</text>
         )}
       </svg>
       <Scroll name="Parts of the ring">
@@ -62,12 +61,11 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
               <th>Range</th>
               <th>Owner</th>
               <th class="number">In use</th>
-              <th class="number">Free</th>
               <th class="number">Share</th>
             </tr>
           </thead>
           <tbody>
-            {shown.map(({ part, owner, used: inUse, size: length, hue }) => (
+            {shown.map(({ part, owner, size: length, hue }) => (
               <tr key={part.first} class={part.disputed ? "grave" : ""}>
                 <td>
                   <code>{rangeOf(part)}</code>
@@ -77,8 +75,7 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
                   <span class="swatch" style={{ "--hue": String(hue) }} />{" "}
                   <a href={addressOf({ host: part.owner })}>{owner}</a>
                 </td>
-                <td class="number">{inUse.toLocaleString("en-GB")}</td>
-                <td class="number">{part.free.toLocaleString("en-GB")}</td>
+                <td class="number">{part.used.toLocaleString("en-GB")}</td>
                 <td class="number">{formatShare(length / size)}</td>
               </tr>
             ))}
@@ -90,7 +87,8 @@ function Ring({ ring, mesh }: { readonly ring: MapRingView; readonly mesh: Mesh 
 }
 
 function Part({ drawn, pointed }: { readonly drawn: Drawn; readonly pointed: Signal<string | undefined> }) {
-  const { part, from, to, used, size, hue } = drawn;
+  const { part, from, to, size, hue } = drawn;
+  const { used } = part;
   const band = (innerRadius: number, outerRadius: number, endAngle: number) =>
     arc()({ innerRadius, outerRadius, startAngle: from, endAngle, padAngle: 0.008 }) ?? "";
   // A minimum angle, or one address of a million would be invisible.
@@ -129,7 +127,6 @@ function drawnOf(ring: MapRingView, { hosts }: Mesh): readonly Drawn[] {
       part,
       owner: titleOf(hosts, part.owner),
       size,
-      used: size - part.free,
       from,
       to: angle,
       hue,
