@@ -2,18 +2,22 @@
  * Docker's address plugin (libnetwork's remote IPAM driver): a pool is a subnet of the mesh's range, on all hosts the
  * same, and each host allocates from its own part. Docker's requests name no container, so an owner is made up, under
  * which the container's interface is recorded later. Networks with `--ipam-driver null` do not use it.
+ *
+ * A pool's id is its subnet, or with `--ip-range` the subnet, a comma and that range. Without `--subnet` the mesh's network decides,
+ * but Docker has not named it yet. Such a pool contains all addresses, and its id is a made-up gateway, which Docker's API lists
+ * with the network (decision 0043). The id of an IPv6 pool is `ipv6:` and that of the IPv4 pool.
  */
 import { randomBytes } from "node:crypto";
 import type { AddressRequest } from "../../api/address-notation.ts";
 import { type Cidr, cidrContains, cidrSize, formatCidr, parseCidr, parseIpv4, subnetOf } from "../../base/address.ts";
 import { type Fields, fieldsAt, textAt, wrong } from "../../base/fields.ts";
-import { familyOf, ipOf } from "../../base/ip.ts";
+import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { dockersPrefix, isDockers } from "../containers/owners.ts";
-import { dockerError, unsupported, wrongIpam } from "./error.ts";
+import { dockerError, unsupported } from "./error.ts";
 import type { DockerOverlay } from "./network-names.ts";
 import { separateSubnets } from "./network-routes.ts";
 
@@ -22,13 +26,16 @@ export const addressSpace = "weave";
 /** Docker appends a number to get the interface's name in the container. The same as in Weave Net. */
 export const interfacePrefix = "ethwe";
 const gatewayKey = "com.docker.network.gateway";
+const ipv6Pools = "ipv6:";
 
-/** With `--ip-range` the pool's id is the subnet, a comma and that range. */
 export function requestPool(request: Fields, overlay: DockerOverlay): object {
   const text = textAt(request, "Pool");
   if (request["V6"] === true) return requestIpv6Pool(text, overlay);
-  // Docker does not name the network here, so the hosts could not agree on a subnet.
-  if (text === undefined) throw wrongIpam("--ipam-driver weave needs --subnet");
+  if (text === undefined) {
+    const id = `0.${randomBytes(3).join(".")}`;
+    overlay.latest.pool = { id, subnet: undefined };
+    return poolAnswer(id, "0.0.0.0/0", `${id}/0`);
+  }
   const subnet = parseCidr(text);
   if (subnet === undefined) throw wrong("Pool", text, "a subnet");
   const range = overlay.range();
@@ -39,18 +46,25 @@ export function requestPool(request: Fields, overlay: DockerOverlay): object {
     const remedy = "Choose a --subnet, in Compose a `subnet`, that `weave network ls` does not show";
     throw dockerError("DOCKER_OPTION_UNSUPPORTED", `${why}. ${remedy}`, { option: "--subnet" });
   }
-  overlay.latest.subnet = subnet;
-  return poolAnswer(formatCidr(subnet), textAt(request, "SubPool"));
+  const id = [formatCidr(subnet), textAt(request, "SubPool") ?? []].flat().join();
+  overlay.latest.pool = { id, subnet };
+  return poolAnswer(id, formatCidr(subnet));
 }
 
 /** `createNetwork` refuses it unless it belongs to the IPv4 subnet. */
 function requestIpv6Pool(text: string | undefined, overlay: DockerOverlay): object {
-  return poolAnswer(text ?? ipv6For(overlay.latest.subnet ?? overlay.range(), overlay), undefined);
+  const { id = "", subnet } = overlay.latest.pool ?? {};
+  return poolAnswer(ipv6Pools + id, text ?? ipv6PoolFor(subnet, overlay));
 }
 
-function poolAnswer(subnet: string, part: string | undefined): object {
-  // Docker wants a gateway in each pool. No container has this address, and containers leave by Docker's own bridge.
-  return { PoolID: part ? `${subnet},${part}` : subnet, Pool: subnet, Data: { [gatewayKey]: subnet } };
+/** `subnet`: the IPv4 pool; undefined: the network has no `--subnet`. @throws DOCKER_OPTION_UNSUPPORTED */
+export function ipv6PoolFor(subnet: Cidr | undefined, overlay: DockerOverlay): string {
+  return subnet === undefined ? "::/0" : ipv6For(subnet, overlay);
+}
+
+/** Docker wants a gateway in each pool. No container has this address, and containers leave by Docker's own bridge. */
+function poolAnswer(id: string, subnet: string, gateway = subnet): object {
+  return { PoolID: id, Pool: subnet, Data: { [gatewayKey]: gateway } };
 }
 
 /** Proposes the same subnet on each host. It has the same last bits, so that fixed addresses change only at their start. */
@@ -69,19 +83,17 @@ function outside(subnet: Cidr, range: Cidr): Error {
 }
 
 export async function requestAddress(request: Fields, overlay: DockerOverlay, signal: AbortSignal): Promise<object> {
-  const [id = "", partText] = (textAt(request, "PoolID") ?? "").split(",");
+  const id = textAt(request, "PoolID") ?? "";
   const text = textAt(request, "Address");
   // `--gateway`. Docker only displays it.
   if (textAt(fieldsAt(request, "Options"), "RequestAddressType") === gatewayKey)
-    return { Address: `${text}/${id.split("/")[1]}` };
-  if (familyOf(id) === "IPv6") return { Address: requestIpv6Address(id, text, overlay) };
-  const [pool, part] = [parseCidr(id), parseCidr(partText ?? id)];
-  if (pool === undefined || part === undefined) throw wrong("PoolID", id, "a subnet");
-  await ensureNetworkOf(pool, overlay, signal);
+    return { Address: `${text}/${text?.includes(":") ? 128 : 32}` };
+  if (id.startsWith(ipv6Pools)) return { Address: requestIpv6Address(id, text, overlay) };
+  const { pool, part } = await subnetsOf(id, overlay, signal);
   const owner = ownerFor(randomBytes(6).toString("hex"));
   const { ipv4, ipv6 } = await overlay.allocate(owner, addressRequestOf(text, pool, part), signal);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
-  if (ipv6 !== undefined) overlay.latest.ipv6.set(ipv6For(pool, overlay), ipv6For(given, overlay));
+  if (ipv6 !== undefined) overlay.latest.ipv6.set(ipv6Pools + id, ipv6For(given, overlay));
   // The prefix of `weave` would overlap the routes of separate networks (network-routes.ts).
   const isSingle = isDefault(ipv4, overlay) && separateSubnets(overlay).length > 0;
   return { Address: formatCidr(isSingle ? { ...given, prefixLength: 32 } : given) };
@@ -97,7 +109,7 @@ function requestIpv6Address(pool: string, wanted: string | undefined, overlay: D
 }
 
 /** The IPv6 subnet or address that belongs to an IPv4 one. @throws DOCKER_OPTION_UNSUPPORTED */
-export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
+function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
   const prefix = overlay.ipv6Prefix();
   if (prefix === undefined) throw unsupported("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");
   return ipv6Of(prefix, ipv4);
@@ -106,6 +118,22 @@ export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
 /** Whether an address with its prefix, or a subnet, is that of the network `weave`. */
 export function isDefault(address: Cidr, overlay: Overlay): boolean {
   return formatCidr(subnetOf(address)) === formatCidr(overlay.subnet());
+}
+
+/** The subnet of the pool with this id, and the part of it from which addresses are chosen. */
+async function subnetsOf(
+  id: string,
+  overlay: DockerOverlay,
+  signal: AbortSignal,
+): Promise<Record<"pool" | "part", Cidr>> {
+  if (parseIpv4(id) !== undefined) {
+    const pool = await overlay.ensureNetwork((await overlay.dockerNetworks.get(id)).name, undefined, signal);
+    return { pool, part: pool };
+  }
+  const [pool, part = pool] = id.split(",").map(parseCidr);
+  if (pool === undefined || part === undefined) throw wrong("PoolID", id, "a subnet");
+  await ensureNetworkOf(pool, overlay, signal);
+  return { pool, part };
 }
 
 /** Before the first address is taken: the mesh creates no network in a subnet that has addresses in use. */

@@ -57,7 +57,7 @@ test.each([
   [{ IPv4Data: [pool, pool] }, /second --subnet/],
   [{ IPv4Data: [{ ...pool, AuxAddresses: { a: "10.33.0.5/16" } }] }, /`ip_range`.*`aux_addresses`/],
   [{ IPv4Data: [pool], IPv6Data: [{ Pool: "fd01::/64" }] }, /must be fd00::a21:0\/112.*`ipam.config`/],
-  [{ IPv4Data: [{ AddressSpace: "LocalDefault" }] }, /--ipam-driver null NAME.*`driver: weave` under `ipam`/],
+  [{ IPv4Data: [{ AddressSpace: "LocalDefault" }] }, /--ipam-driver weave NAME.*`ipam: { driver: weave }`/],
 ])("the network %j is refused with a remedy", async (request, remedy) => {
   const answer = await answerDocker("NetworkDriver.CreateNetwork", request, overlayWith([]), signal);
   expect(answer).toMatchObject({ Err: expect.stringMatching(remedy) });
@@ -69,7 +69,6 @@ test.each([
   ["IpamDriver.RequestPool", { Pool: "10.46.17.0/24" }, /overlaps 10\.46\.16\.0\/20 of network db/],
   ["IpamDriver.RequestPool", { Pool: 7 }, /Pool must be a text, not 7/],
   ["IpamDriver.RequestAddress", { PoolID: "none" }, /PoolID/],
-  ["IpamDriver.RequestPool", {}, /needs --subnet.*--ipam-driver null/],
   ["NetworkDriver.CreateEndpoint", { Interface: { Address: "10.32.0.9/12" } }, /not asked for/],
   ["NetworkDriver.Join", { EndpointID: "gone" }, /endpoint gone/],
 ])("%s %j is refused", async (call, request, reason) => {

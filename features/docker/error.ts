@@ -17,14 +17,6 @@ export function dockerError(code: DockerErrorCode, message: string, facts: Facts
   return new WeaveError(code, message, facts);
 }
 
-/** For a network whose addresses the mesh would not assign. */
-export function wrongIpam(why: string): Error {
-  const remedy =
-    'Run `docker network create -d weave --ipam-driver null NAME`. In Compose, add `ipam: { driver: "null" }`. ' +
-    "For a network with a subnet use `--ipam-driver weave`, in Compose `driver: weave` under `ipam`";
-  return dockerError("DOCKER_OPTION_UNSUPPORTED", `${why}. ${remedy}`, { option: "--ipam-driver" });
-}
-
 /** `option` and `inCompose`: what to remove, as the command and as Compose call it. */
 export function unsupported(why: string, option: string, inCompose: string): Error {
   const text = `${why}. Leave out ${option}. In Compose, remove ${inCompose}`;

@@ -17,8 +17,11 @@ export interface DockerOverlay extends Overlay {
   readonly dockerNetworks: Pick<DockerNetworkNames, "get" | "names" | "read">;
   /** Undefined until the mesh has one. */
   ipv6Prefix(): Uint8Array | undefined;
-  /** Docker's requests for IPv6 do not name the IPv4 subnet or address that they follow. `ipv6`: the last address of each pool. */
-  readonly latest: { subnet?: Cidr; readonly ipv6: Map<string, string> };
+  /** Docker's requests for IPv6 do not name the IPv4 pool or address that they follow. `ipv6`: the last address of each pool. */
+  readonly latest: {
+    pool?: { readonly id: string; readonly subnet: Cidr | undefined };
+    readonly ipv6: Map<string, string>;
+  };
 }
 
 export interface DockerNetwork {
@@ -26,10 +29,12 @@ export interface DockerNetwork {
   readonly name: string;
   /** From `--subnet`; undefined: the mesh chooses it. */
   readonly subnet: Cidr | undefined;
+  /** The id of its pool, if it has our address plugin and no `--subnet`. */
+  readonly pool: string | undefined;
   readonly mtu: number | undefined;
 }
 
-type StoredNetwork = Pick<DockerNetwork, "name" | "mtu">;
+type StoredNetwork = Pick<DockerNetwork, "name" | "pool" | "mtu">;
 
 export const mtuOption = "com.docker.network.driver.mtu";
 
@@ -48,9 +53,10 @@ export class DockerNetworkNames {
     this.#store = store;
   }
 
-  /** @throws DOCKER_NETWORK_UNKNOWN */
+  /** `id`: that of the network or of its pool. @throws DOCKER_NETWORK_UNKNOWN */
   async get(id: string): Promise<StoredNetwork> {
-    const network = this.#stored(keyPrefix + id) ?? (await this.read()).find((one) => one.id === id);
+    const stored = this.#stored(keyPrefix + id) ?? this.#allStored().find(({ pool }) => pool === id);
+    const network = stored ?? (await this.read()).find((one) => one.id === id || one.pool === id);
     if (network !== undefined) return network;
     const text = `Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`;
     throw dockerError("DOCKER_NETWORK_UNKNOWN", text, { network: id });
@@ -58,7 +64,11 @@ export class DockerNetworkNames {
 
   /** The stored names. */
   names(): readonly string[] {
-    return Array.from(this.#store.keys(keyPrefix)).flatMap((key) => this.#stored(key)?.name ?? []);
+    return this.#allStored().map(({ name }) => name);
+  }
+
+  #allStored(): readonly StoredNetwork[] {
+    return Array.from(this.#store.keys(keyPrefix)).flatMap((key) => this.#stored(key) ?? []);
   }
 
   #stored(key: string): StoredNetwork | undefined {
@@ -76,9 +86,9 @@ export class DockerNetworkNames {
       const added = networks.filter(({ id }) => !stored.has(keyPrefix + id));
       for (const { id } of networks) stored.delete(keyPrefix + id);
       const writes = [
-        ...added.map(({ id, name, mtu }) => ({
+        ...added.map(({ id, name, pool, mtu }) => ({
           key: keyPrefix + id,
-          value: Buffer.from(JSON.stringify({ name, mtu })),
+          value: Buffer.from(JSON.stringify({ name, pool, mtu })),
         })),
         ...Array.from(stored, (key) => ({ key, value: undefined })),
       ];
@@ -91,7 +101,9 @@ export class DockerNetworkNames {
 function networkOf(listed: Fields): DockerNetwork {
   const ipam = fieldsAt(listed, "IPAM");
   const pools = textAt(ipam, "Driver") === driver ? listAt(ipam, "Config").filter(isFields) : [];
-  const [subnet] = pools.flatMap((pool) => parseCidr(textAt(pool, "Subnet") ?? "") ?? []);
+  const open = pools.find((one) => one["Subnet"] === "0.0.0.0/0");
+  const [subnet] = open ? [] : pools.flatMap((one) => parseCidr(textAt(one, "Subnet") ?? "") ?? []);
+  const pool = open && textAt(open, "Gateway");
   const mtu = Number(fieldsAt(listed, "Options")[mtuOption]) || undefined;
-  return { id: textAt(listed, "Id") ?? "", name: textAt(listed, "Name") ?? "", subnet, mtu };
+  return { id: textAt(listed, "Id") ?? "", name: textAt(listed, "Name") ?? "", subnet, pool, mtu };
 }

@@ -1,8 +1,8 @@
 /** Checks the options of `docker network create` and of Compose's `networks:`. An option takes effect, is harmless, or is refused. */
 import { parseCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
-import { addressSpace, ipv6For } from "./addresses.ts";
-import { dockerError, unsupported, wrongIpam } from "./error.ts";
+import { addressSpace, ipv6PoolFor } from "./addresses.ts";
+import { dockerError, unsupported } from "./error.ts";
 import { type DockerOverlay, mtuOption } from "./network-names.ts";
 
 /** The address space of `--ipam-driver null`. */
@@ -64,7 +64,12 @@ function checkPools(request: Fields, overlay: DockerOverlay): void {
   if (ipv4 === undefined) throw unsupported("a network of weave always has IPv4", "--ipv4=false", "`enable_ipv4`");
   const space = textAt(ipv4, "AddressSpace");
   if (space === noAddressSpace) return;
-  if (space !== addressSpace) throw wrongIpam("Docker would assign the same addresses on each host");
+  if (space !== addressSpace) {
+    const text =
+      "Docker would assign the same addresses on each host. Run `docker network create -d weave --ipam-driver weave NAME`. " +
+      "In Compose, add `ipam: { driver: weave }`";
+    throw dockerError("DOCKER_OPTION_UNSUPPORTED", text, { option: "--ipam-driver" });
+  }
   if (more.length > 0)
     throw unsupported("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
   if (Object.keys(fieldsAt(ipv4, "AuxAddresses")).length > 0) {
@@ -72,7 +77,8 @@ function checkPools(request: Fields, overlay: DockerOverlay): void {
     throw unsupported(why, "--aux-address", "`aux_addresses`");
   }
   const subnet = parseCidr(textAt(ipv4, "Pool") ?? "");
-  if (subnet === undefined || ipv6.every((pool) => textAt(pool, "Pool") === ipv6For(subnet, overlay))) return;
-  const why = `the IPv6 subnet of this network must be ${ipv6For(subnet, overlay)}, which is the default`;
+  const due = () => ipv6PoolFor(subnet?.prefixLength ? subnet : undefined, overlay);
+  if (ipv6.every((pool) => textAt(pool, "Pool") === due())) return;
+  const why = `the IPv6 subnet of this network ${subnet?.prefixLength ? `must be ${due()}, which is the default` : "follows from its IPv4 subnet"}`;
   throw unsupported(why, "the IPv6 --subnet", "it from `ipam.config`");
 }

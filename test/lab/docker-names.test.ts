@@ -51,7 +51,7 @@ beforeAll(async () => {
       await docker(host, "load --quiet --input", join(folder, "busybox.tar"));
       const hasNetwork = async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0;
       await until(hasNetwork, { what: `the network of ${host}`, everyMs: 300 });
-      await docker(host, "network create -d weave --ipam-driver null back");
+      await docker(host, "network create -d weave --ipam-driver weave back");
       await start(host, `client-${host}`, "weave");
     }),
   );
@@ -97,7 +97,7 @@ test("a container on several networks finds the names of all, and first those of
 });
 
 test("other names go where Docker sends them: to the container's --dns, and nowhere from an internal network", async () => {
-  await docker("h1", "network create -d weave --ipam-driver null --internal inner");
+  await docker("h1", "network create -d weave --ipam-driver weave --internal inner");
   expect(await findsAtOnce("--network inner", "example.org")).toEqual([""]);
   // No server listens there.
   expect(await findsAtOnce("--network weave --dns 127.0.0.9", "example.org", "far")).toEqual([

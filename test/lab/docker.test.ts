@@ -121,7 +121,7 @@ test("an address and a MAC that a user chose; refuses those of other containers 
   const taken = ["run", "--rm", "--network", "weave", "--ip", "10.32.7.7", busyboxImage, "true"];
   expect(await refused(...taken)).toMatch(/10\.32\.7\.7/);
   const create = (...words: string[]) => refused("network", "create", "--driver", "weave", ...words, "other");
-  expect(await create()).toContain("docker network create -d weave --ipam-driver null NAME");
+  expect(await create()).toContain("docker network create -d weave --ipam-driver weave NAME");
   expect(await create("--ipam-driver", "weave", "--subnet", "192.168.0.0/24")).toContain("10.32.0.0/12");
   await docker("h1", "rm", "--force", "three");
 });
@@ -170,13 +170,13 @@ test("a separate network with a subnet, and addresses that a user wants", async 
 
 test("a container is on weave and on separate networks, in either order, and keeps its routes to the whole mesh", async () => {
   const on = (line: string) => docker("h1", ...line.split(" "));
-  const create = (name: string) => on(`network create -d weave --ipam-driver null ${name}`);
+  const create = (name: string, driver: string) => on(`network create -d weave --ipam-driver ${driver} ${name}`);
   const routes = async (name: string) =>
     (await on(`exec ${name} ip route`)).match(/^10\.[\d./]+/gm)?.filter((route) => !subnets.includes(route));
   const far = await Promise.all([addressOf("h2", "two", "IPAddress"), addressOf("h2", "two", "GlobalIPv6Address")]);
   const reach = far.map((address) => `ping -c1 -W5 ${address}`).join(" && ");
   // Before release 28 Docker configures a container's interfaces in the order of their networks' names.
-  await Promise.all([create("early"), create("zlate")]);
+  await Promise.all([create("early", "weave --ipv6"), create("zlate", "null")]);
   await on(`run -d --name aa --network early ${busyboxImage}`);
   await on(`run -d --name zz --network zlate ${busyboxImage}`);
   const networks = await lab.client("h1").call("GET /v1/networks");
@@ -256,7 +256,7 @@ test.each(["SIGTERM", "SIGKILL"])(
 test("a container is back on the mesh after its Docker was killed, and nothing is left when all are gone", async () => {
   await runDetached("h1", "four", "--restart", "always");
   // Docker starts it before its API can report the network's name.
-  await docker("h1", "network", "create", "--driver", "weave", "--ipam-driver", "null", "apart");
+  await docker("h1", "network", "create", "--driver", "weave", "--ipam-driver", "weave", "apart");
   await docker("h1", "run", "--detach", "--name", "five", "--network", "apart", "--restart", "always", busyboxImage);
   await lab.ok("h1", "sh", "-c", "kill -KILL $(cat /run/docker.pid)");
   await daemons[0]?.ended;

@@ -27,4 +27,4 @@ services:
 networks:
   meet.jitsi:
     driver: weave
-    ipam: { driver: "null" }
+    ipam: { driver: weave }

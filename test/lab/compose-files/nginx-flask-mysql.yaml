@@ -22,7 +22,7 @@ services:
 networks:
   backnet:
     driver: weave
-    ipam: { driver: "null" }
+    ipam: { driver: weave }
   frontnet:
     driver: weave
-    ipam: { driver: "null" }
+    ipam: { driver: weave }
