@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 interface Addon {
   /** 0, or an errno. Call it once. `changed` is called when `takeChanges` has something to report. */
   openWatch(changed: () => void): number;
-  /** Bits, which kernel/watch.ts names, and the names of our nftables tables that other programs changed. */
-  takeChanges(): readonly [bits: number, ...tables: string[]];
+  /** Bits, which kernel/watch.ts names; netlink messages about interfaces; the nftables tables that other programs changed. */
+  takeChanges(): readonly [bits: number, messages: Buffer, ...tables: string[]];
   /** A descriptor, or a negative errno. */
   openLog(group: number): number;
   /** For each packet: the rule's prefix, and its first bytes from the IP header on. */

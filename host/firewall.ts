@@ -13,6 +13,7 @@ import { ipv4Addresses } from "./netlink/address.ts";
 import { netnsIdentityIfAny, ownNetnsIdentity } from "./netns.ts";
 import { bridgeOf, separateBridgePrefix, separateNetworks } from "./network-devices.ts";
 import { hasChain, hasTable, listRules } from "./nftables/listing.ts";
+import type { Table } from "./nftables/transaction.ts";
 import { run } from "./run.ts";
 import { oneAtATime } from "./turns.ts";
 
@@ -29,14 +30,13 @@ interface Chain {
 }
 
 const ufwInput: Chain = { family: "ip", name: "ufw-after-input" };
-const ufwForward: readonly Chain[] = [
-  { family: "ip", name: "ufw-after-forward" },
-  { family: "ip6", name: "ufw6-after-forward" },
-];
+/** firewalld has it with its back end iptables. */
+const firewalldDirect: Chain = { family: "ip", name: "INPUT_direct" };
 const forwardChains: readonly Chain[] = [
   { family: "ip", name: "DOCKER-USER" },
   { family: "ip6", name: "DOCKER-USER" },
-  ...ufwForward,
+  { family: "ip", name: "ufw-after-forward" },
+  { family: "ip6", name: "ufw6-after-forward" },
 ];
 /** spoof-rules.ts lets only containers' DNS reach this address. */
 const dnsRules: Rules = ["udp", "tcp"].map((protocol) =>
@@ -62,16 +62,19 @@ export function allowForwarding(bridge: string, netns?: string, isRouted = false
   });
 }
 
-/** Changes when ufw or firewalld starts or reloads. Empty without them. It starts no program. */
+/** Changes when Docker, ufw or firewalld starts, or a program changes a chain that holds our rules. It starts no program. */
 export async function firewallsRevision(): Promise<string> {
-  const rules = [ufwInput, ...ufwForward].map(({ family, name }) => listRules({ family, name: "filter", chain: name }));
-  // Its forward chains begin empty, so they do not show that the rules for IPv6 are loaded.
-  rules.push(listRules({ family: "ip6", name: "filter", chain: "ufw6-after-input" }));
-  rules.push(listRules({ ...firewalldTable, chain: "filter_FORWARD" }));
-  return (await Promise.all(rules))
-    .flat()
-    .map(({ handle }) => handle)
-    .join();
+  // The forward chains of ufw begin empty, so they do not show that its rules for IPv6 are loaded.
+  const chains: readonly Chain[] = [
+    ufwInput,
+    ...forwardChains,
+    { family: "ip6", name: "ufw6-after-input" },
+    firewalldDirect,
+  ];
+  const handles = async (table: Table, chain: string) =>
+    (await hasChain(table, chain)) && (await listRules({ ...table, chain })).map(({ handle }) => handle);
+  const found = chains.map(({ family, name }) => handles({ family, name: "filter" }, name));
+  return JSON.stringify(await Promise.all([...found, handles(firewalldTable, "filter_FORWARD")]));
 }
 
 /** Takes our rules out of the others' chains again. */
@@ -224,6 +227,6 @@ async function firewalldIsOurs(): Promise<boolean> {
   if (!["/usr/bin/firewall-cmd", "/bin/firewall-cmd"].some((path) => existsSync(path))) return false;
   if ((await netnsIdentityIfAny("/proc/1/ns/net")) !== ownNetnsIdentity) return false;
   // The rules of either back end. Without them it does not run, and its command takes half a second to say so.
-  if (!(await hasTable(firewalldTable)) && !(await mayExist({ family: "ip", name: "INPUT_direct" }))) return false;
+  if (!(await hasTable(firewalldTable)) && !(await mayExist(firewalldDirect))) return false;
   return (await run("firewall-cmd", ["--state"], { acceptStatus: anyStatus })).status === 0;
 }

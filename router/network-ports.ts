@@ -57,7 +57,7 @@ export class NetworkPorts {
   async begin(): Promise<void> {
     for (const network of await separateNetworks()) this.#present.add(network);
     void this.#checkAdopted();
-    kernelOf().watch(({ interfaces }) => (interfaces ? this.#inTurn(() => this.#restore()) : undefined));
+    kernelOf().watch(({ devices }) => (devices ? this.#inTurn(() => this.#restore()) : undefined));
   }
 
   close(): void {

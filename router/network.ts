@@ -35,6 +35,7 @@ import {
 import { filterNewBridge } from "../host/bridged-frames.ts";
 import {
   allowForwarding,
+  firewalldTable,
   firewallsRevision,
   hasAddress,
   separateBridges,
@@ -150,17 +151,19 @@ export class HostNetwork {
   }
 
   begin(): void {
-    kernelOf().watch(({ interfaces }) => (interfaces ? this.#restoreBridge() : undefined));
+    kernelOf().watch(({ devices }) => (devices ? this.#restoreBridge() : undefined));
     let served = "";
-    kernelOf().watch(async ({ nftables, interfaces }) => {
+    kernelOf().watch(async (changed) => {
       const needs = [await hasAddress(overlayBridge), this.#parts.hasSeparateNetworks()].join();
-      if (nftables || needs !== served || (interfaces && (await usesLegacyTables()))) await this.allowForwarding();
+      // `firewallsRevision` shows neither the zones of firewalld nor the chains of iptables-legacy.
+      const isUnsure = changed.table(firewalldTable.name) || (changed.interfaces && (await usesLegacyTables()));
+      if (isUnsure || needs !== served) await this.allowForwarding();
       served = needs;
     }, firewallsPauseMs);
     kernelOf().watch(({ rules }) => (rules ? this.#reconcileFirewalls() : undefined));
   }
 
-  /** After `ufw reload` or the first start of firewalld, containers cannot wait for `firewallsPauseMs`. */
+  /** Docker changes its rules for each published port, and that must start no program. */
   async #reconcileFirewalls(): Promise<void> {
     const revision = await firewallsRevision();
     if (revision !== this.#firewallsRevision) await this.allowForwarding();

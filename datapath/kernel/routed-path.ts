@@ -155,15 +155,15 @@ export class RoutedShell {
     return this.#inTurn(async () => {
       if (this.#isEnded) return;
       await this.#mendRouted(changed);
-      await this.#mendTunnels(changed.interfaces || changed.routes);
+      await this.#mendTunnels(changed.devices || changed.routes);
     });
   }
 
   async #mendRouted(changed: KernelChanges): Promise<void> {
-    const { interfaces, routes } = changed;
+    const { devices, routes } = changed;
     if (changed.table(routedTable.name)) this.#routes?.doubt();
-    if (interfaces || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
-    if (interfaces) await this.#restoreRouted();
+    if (devices || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
+    if (devices) await this.#restoreRouted();
   }
 
   async #restoreRouted(): Promise<void> {

@@ -131,7 +131,7 @@ export class FastPathShell {
     const isTableChanged = changed.table(guardTable.name);
     return this.#inTurn(async () => {
       const devices = this.#devices;
-      if (this.#isRetired || devices === undefined || !(isTableChanged || changed.interfaces)) return;
+      if (this.#isRetired || devices === undefined || !(isTableChanged || changed.devices)) return;
       const isIntact = await hasDevices(devices);
       if (isTableChanged || !isIntact) this.#tell(await ensureFastPath(settings));
       const damaged = this.#devices ? await damagedNetworks([...this.#networks], this.#devices) : [];

@@ -129,9 +129,9 @@ export class HostDocker {
     this.#unsubscribe?.();
   }
 
-  async #reconcile({ interfaces, ports }: KernelChanges): Promise<void> {
+  async #reconcile({ interfaces }: KernelChanges): Promise<void> {
     if (this.#isClosed) return;
-    await this.#resolvers?.reconcile(interfaces || ports);
+    await this.#resolvers?.reconcile(interfaces);
     if (this.#unsubscribe === undefined && !(await this.#subscribe())) return;
     for (const id of this.#undescribed) if (this.#undescribed.delete(id)) void this.#retrying(() => this.#publish(id));
     const subnet = this.#deps.subnet();
@@ -155,6 +155,7 @@ export class HostDocker {
     this.#network.doubt();
     void this.#retrying(async () => {
       await this.networks.read();
+      void this.#retrying(() => this.#deps.allowForwarding());
       await this.#resolvers?.networkChanged(undefined);
       // One container must not keep the ports of the others closed.
       await Promise.all((await containersOnMesh()).map((id) => this.#retrying(() => this.#publish(id))));

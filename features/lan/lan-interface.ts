@@ -6,6 +6,7 @@
 import { readFile } from "node:fs/promises";
 import { ipFamilies } from "../../base/ip.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
+import { linkSummaries } from "../../host/kernel/watch.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { getLink, type Link, listLinks, setLink } from "../../host/netlink/link.ts";
 import { listRoutes } from "../../host/netlink/route.ts";
@@ -34,8 +35,9 @@ export async function refusalOf(link: Link): Promise<string | undefined> {
   if (master !== undefined && !(isLanPort(link) && ourNames.test(master)))
     return `it is a port of ${master}. Use another interface, or remove it from ${master}`;
   // For a veth, `parent` is the other end.
-  const upper = (await listLinks()).find(
-    (other) => other.parent?.index === link.index && !other.parent.isInOtherNamespace && other.kind !== "veth",
+  const others = [...(await linkSummaries()).values()].filter((other) => other.kind !== "veth");
+  const upper = (await Promise.all(others.map((other) => getLink(other.name)))).find(
+    (other) => other?.parent?.index === link.index && !other.parent.isInOtherNamespace,
   );
   if (upper !== undefined) return `it carries the interface ${upper.name}. Use an interface that the host does not use`;
   const address = (await listAddresses(name)).find((one) => !one.address.startsWith("fe80:"))?.address;

@@ -72,7 +72,7 @@ export class Reconciler implements Kernel {
     owner.hasRemovedAddress = false;
     // With an address the kernel removes others of its subnet, and with a device's last one all its routes.
     for (const [other, one] of this.#owners)
-      if (one.routing.doubt({ interfaces: false, routes: true }))
+      if (one.routing.doubt({ devices: false, routes: true }))
         await this.#reconcile(other, one).catch(() => ignoreError("kernel-state-is-retried"));
   }
 

@@ -50,8 +50,8 @@ export class Routing {
   }
 
   /** True if the state must be compared again. A link silently loses routes and neighbours with its MAC, its state or its last address. */
-  doubt({ interfaces, routes }: Pick<KernelChanges, "interfaces" | "routes">): boolean {
-    if (this.#text === "{}" || !(interfaces || routes)) return false;
+  doubt({ devices, routes }: Pick<KernelChanges, "devices" | "routes">): boolean {
+    if (this.#text === "{}" || !(devices || routes)) return false;
     this.#macEntries = new Set();
     this.#isDue = true;
     return true;

@@ -5,24 +5,28 @@
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
+import type { LinkSummary } from "../netlink/link-message.ts";
+import { messagesIn } from "../netlink/message.ts";
+import { sharedTurns } from "../turns.ts";
+import { anyInterfaceChange, dumpLinks, LinkCopy } from "./link-copy.ts";
 
 export interface KernelChanges {
+  /** Any interface, also a container's. */
   readonly interfaces: boolean;
+  /** Interfaces that can carry the host's routes. A container that comes or goes changes none, but for the carrier of its bridge. */
+  readonly devices: boolean;
   /** Routes, addresses and routing rules. */
   readonly routes: boolean;
   /** Any table of nftables, and iptables on top of it. */
   readonly rules: boolean;
-  /** As `rules`, but only if the kernel announced it. */
-  readonly nftables: boolean;
-  /** Our bridges, and containers' ports on them. */
   readonly ports: boolean;
-  /** All other interfaces, and all addresses and routes. */
+  /** Devices that are not ours, and all addresses and routes. */
   readonly host: boolean;
-  /** The sysctls for forwarding and the reverse-path filter, also those of a new interface. The kernel announces few others. */
+  /** The sysctls for forwarding and the reverse-path filter, also those of a new device. The kernel announces few others. */
   readonly settings: boolean;
   /** Messages were lost, so any table may have changed. */
   readonly allTables: boolean;
-  /** Whether another program changed a table of ours with this name. */
+  /** Whether another program changed an nftables table with this name. */
   table(name: string): boolean;
 }
 
@@ -32,9 +36,9 @@ export interface KernelWatch {
   close(): void;
 }
 
-/** As `native/kernel_watch.cc` sets them. */
-const bits = { interfaces: 1, routes: 2, rules: 4, allTables: 8, ports: 16, host: 32, settings: 64 } as const;
-const unannouncedRules = 128;
+/** The first three, and `lostMessages`, are as `native/kernel_watch.cc` sets them. */
+const bits = { routes: 1, rules: 2, allTables: 4, interfaces: 16, devices: 32, host: 64, settings: 128 } as const;
+const lostMessages = 8;
 /** A program's changes often come in a burst. */
 const burstMs: Millis = 50;
 
@@ -46,7 +50,10 @@ interface Pending {
 
 /** All watches share two sockets, because the kernel copies each message for each socket. */
 const watches = new Set<Pending>();
+const copy = new LinkCopy();
+const loadCopy = sharedTurns(async () => (copy.links === undefined ? copy.load() : undefined));
 let isOpen = false;
+let isInBurst = false;
 
 /**
  * Collects the changes from now on. `changed` is called when there are new ones.
@@ -69,9 +76,24 @@ export function watchKernel(changed?: () => void): KernelWatch {
   };
 }
 
+/**
+ * The links of a network namespace, by index. A process that watches its own namespace answers from its copy. That has every change
+ * that was made before the call, because the kernel sends a notification before it acknowledges the change.
+ * Use the map at once: later notifications change it.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export async function linkSummaries(netns?: string): Promise<ReadonlyMap<number, LinkSummary>> {
+  if (netns !== undefined || !isOpen) return dumpLinks(netns);
+  read();
+  if (copy.links !== undefined) return copy.links;
+  await loadCopy();
+  read();
+  return copy.links ?? dumpLinks();
+}
+
 /** Reports that interfaces, routes and rules changed, for what the kernel does not announce: iptables-legacy, for example. */
 export function announceUnknownChanges(): void {
-  announce(bits.interfaces | bits.routes | unannouncedRules, []);
+  announce(bits.interfaces | bits.devices | bits.routes | bits.rules, []);
 }
 
 /** For a retry, which must repeat all work. */
@@ -79,7 +101,7 @@ export const everythingChanged: KernelChanges = changesOf(~0, new Set());
 
 function open(): void {
   // The addon calls again only after a read.
-  const errno = loadAddon().openWatch(() => setTimeout(read, burstMs).unref());
+  const errno = loadAddon().openWatch(notifyAfterBurst);
   isOpen = errno === 0;
   if (isOpen) return;
   const text = `cannot listen to the kernel's changes by netlink (errno ${errno}). Check that the kernel has CONFIG_NF_TABLES`;
@@ -87,7 +109,13 @@ function open(): void {
 }
 
 function read(): void {
-  const [changed, ...tables] = loadAddon().takeChanges();
+  const [taken, messages, ...tables] = loadAddon().takeChanges();
+  let changed = taken & bits.routes ? taken | bits.host : taken;
+  for (const message of messagesIn(messages)) for (const kind of copy.apply(message)) changed |= bits[kind];
+  if (taken & lostMessages) {
+    copy.discard();
+    for (const kind of anyInterfaceChange) changed |= bits[kind];
+  }
   if (changed !== 0) announce(changed, tables);
 }
 
@@ -95,18 +123,28 @@ function announce(changed: number, tables: readonly string[]): void {
   for (const watch of watches) {
     watch.bits |= changed;
     for (const name of tables) watch.tables.add(name);
-    watch.changed?.();
   }
+  notifyAfterBurst();
+}
+
+function notifyAfterBurst(): void {
+  if (isInBurst) return;
+  isInBurst = true;
+  setTimeout(() => {
+    read();
+    isInBurst = false;
+    for (const watch of watches) if (watch.bits !== 0) watch.changed?.();
+  }, burstMs).unref();
 }
 
 function changesOf(changed: number, tables: ReadonlySet<string>): KernelChanges {
   const has = (kind: keyof typeof bits) => (changed & bits[kind]) !== 0;
   return {
     interfaces: has("interfaces"),
+    devices: has("devices"),
     routes: has("routes"),
-    rules: has("rules") || (changed & unannouncedRules) !== 0,
-    nftables: has("rules"),
-    ports: has("ports"),
+    rules: has("rules"),
+    ports: has("interfaces"),
     host: has("host"),
     settings: has("settings"),
     allTables: has("allTables"),

@@ -1,6 +1,6 @@
-// Notifications of changes in this network namespace (rtnetlink(7), groups of NETLINK_NETFILTER), for host/kernel/watch.ts. Only the
-// kind of each change is read, and the name of its nftables table. This process's own transactions (nftables.cc) are left out.
-// A thread waits for the sockets, because Node cannot poll a netlink socket. An overflow reports that everything changed.
+// Notifications of changes in this network namespace (rtnetlink(7), groups of NETLINK_NETFILTER), for host/kernel/watch.ts. Messages
+// about one interface are passed on. Of the others only the kind is read, and the name of the nftables table: there may be millions.
+// This process's own transactions (nftables.cc) are left out. A thread waits for the sockets, because Node cannot poll them.
 #include <arpa/inet.h>
 #include <linux/filter.h>
 #include <linux/netfilter/nf_tables.h>
@@ -19,7 +19,6 @@
 #include <mutex>
 #include <set>
 #include <string>
-#include <string_view>
 #include <thread>
 
 #include "addon.h"
@@ -32,19 +31,11 @@ namespace {
 constexpr int bufferBytes = 16 << 20;
 
 // The bits that `takeChanges` returns; watch.ts has the same.
-constexpr uint32_t interfaces = 1;
-constexpr uint32_t routes = 2;
-constexpr uint32_t rules = 4;
-constexpr uint32_t allTables = 8;
-constexpr uint32_t ports = 16;
-constexpr uint32_t host = 32;
-constexpr uint32_t settings = 64;
-constexpr uint32_t anyOfRouteSocket = interfaces | routes | ports | host | settings;
+constexpr uint32_t routes = 1;
+constexpr uint32_t rules = 2;
+constexpr uint32_t allTables = 4;
+constexpr uint32_t lostMessages = 8;
 
-// How the names of containers' ports (attachment.ts) and of our bridges (network-devices.ts) begin.
-constexpr std::string_view portPrefix = "vethwepl";
-constexpr std::string_view bridgePrefix = "weave";
-constexpr std::string_view tablePrefix = "weave";
 constexpr uint16_t tableName = 1;
 
 int listenTo(int protocol, std::initializer_list<int> groups) {
@@ -61,39 +52,31 @@ int listenTo(int protocol, std::initializer_list<int> groups) {
   return -1;
 }
 
-// The start of a message about an interface. The kernel writes the name first.
-struct LinkMessage {
-  nlmsghdr header;
-  ifinfomsg link;
-  rtattr attribute;
-  char name[portPrefix.size()];
+// A link, its settings, or a route that the kernel made for its IPv6 addresses.
+bool isAboutInterface(const nlmsghdr *message) {
+  const uint16_t type = message->nlmsg_type;
+  if (type != RTM_NEWROUTE && type != RTM_DELROUTE)
+    return type == RTM_NEWLINK || type == RTM_DELLINK || type == RTM_NEWNETCONF || type == RTM_DELNETCONF;
+  const auto *route = static_cast<const rtmsg *>(NLMSG_DATA(message));
+  return route->rtm_family == AF_INET6 && route->rtm_protocol == RTPROT_KERNEL;
+}
 
-  // The kernel reports the bridge too, whenever a port comes or goes.
-  bool isAboutPort() const {
-    const std::string_view start(name, sizeof name);
-    return attribute.rta_type == IFLA_IFNAME && (start == portPrefix || start.substr(0, bridgePrefix.size()) == bridgePrefix);
-  }
-};
-
-// Returns the kinds of all pending changes. Only the start of a datagram is read: the kernel does not mix kinds in one. After an
-// overflow the socket must be drained, or the next overflow would not be reported.
-uint32_t drainRoutes(int descriptor) {
+// Appends the pending messages about interfaces, and returns the kinds of the others. The kernel sends each in a datagram of its own.
+// After an overflow the socket must be drained, or the next overflow would not be reported.
+uint32_t drainRoutes(int descriptor, std::string &messages) {
   uint32_t changed = 0;
+  alignas(NLMSG_ALIGNTO) char bytes[16384];
   for (;;) {
-    LinkMessage message = {};
-    const ssize_t length = recv(descriptor, &message, sizeof message, 0);
+    const ssize_t length = recv(descriptor, bytes, sizeof bytes, 0);
     if (length < 0 && errno == EINTR) continue;
-    if (length < 0 && errno == ENOBUFS) {
-      changed = anyOfRouteSocket;
-      continue;
-    }
-    if (length < 0) return errno == EAGAIN ? changed : anyOfRouteSocket;
-    if (message.header.nlmsg_type == RTM_NEWNETCONF || message.header.nlmsg_type == RTM_DELNETCONF) {
-      changed |= settings;
-      continue;
-    }
-    const bool isLink = message.header.nlmsg_type == RTM_NEWLINK || message.header.nlmsg_type == RTM_DELLINK;
-    changed |= (isLink ? interfaces : routes) | (isLink && message.isAboutPort() ? ports : host);
+    if (length < 0 && errno != ENOBUFS) return errno == EAGAIN ? changed : lostMessages;
+    const auto *message = reinterpret_cast<const nlmsghdr *>(bytes);
+    if (length < 0 || !NLMSG_OK(message, length))
+      changed |= lostMessages;
+    else if (isAboutInterface(message))
+      messages.append(bytes, NLMSG_ALIGN(message->nlmsg_len));
+    else
+      changed |= routes;
   }
 }
 
@@ -109,7 +92,7 @@ void ignoreOwn(int descriptor) {
   setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 
-// The table that a message is about, if it may be ours. The first attribute of each object names its table.
+// The table that a message is about. The first attribute of each object names its table.
 void addTableOf(const nlmsghdr *message, std::set<std::string> &tables) {
   if (message->nlmsg_type == (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWGEN)) return;
   const auto *body = static_cast<const char *>(NLMSG_DATA(message));
@@ -118,8 +101,7 @@ void addTableOf(const nlmsghdr *message, std::set<std::string> &tables) {
   for (; RTA_OK(attribute, left); attribute = RTA_NEXT(attribute, left)) {
     if (attribute->rta_type != tableName) continue;
     const auto *text = static_cast<const char *>(RTA_DATA(attribute));
-    const std::string_view name(text, strnlen(text, RTA_PAYLOAD(attribute)));
-    if (name.substr(0, tablePrefix.size()) == tablePrefix) tables.emplace(name);
+    tables.emplace(text, strnlen(text, RTA_PAYLOAD(attribute)));
     return;
   }
 }
@@ -195,16 +177,19 @@ napi_value openWatch(napi_env env, napi_callback_info info) {
   return integer(env, 0);
 }
 
-// takeChanges(): [bits, names of our tables...] of the changes since the last call.
+// takeChanges(): [bits, messages about interfaces, names of tables...] of the changes since the last call.
 napi_value takeChanges(napi_env env, napi_callback_info) {
   std::set<std::string> tables;
-  const uint32_t changed = drainRoutes(routeSocket) | drainRules(ruleSocket, tables);
+  std::string messages;
+  const uint32_t changed = drainRoutes(routeSocket, messages) | drainRules(ruleSocket, tables);
   arm(EPOLL_CTL_MOD, routeSocket);
   arm(EPOLL_CTL_MOD, ruleSocket);
-  napi_value list = nullptr, name = nullptr;
+  napi_value list = nullptr, name = nullptr, buffer = nullptr;
   napi_create_array(env, &list);
   uint32_t length = 0;
   napi_set_element(env, list, length++, integer(env, static_cast<int32_t>(changed)));
+  napi_create_buffer_copy(env, messages.size(), messages.data(), nullptr, &buffer);
+  napi_set_element(env, list, length++, buffer);
   for (const std::string &table : tables) {
     napi_create_string_latin1(env, table.data(), table.size(), &name);
     napi_set_element(env, list, length++, name);

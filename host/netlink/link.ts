@@ -2,6 +2,17 @@
 import { ignoring } from "../../base/error.ts";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
+import { linkSummaries } from "../kernel/watch.ts";
+import {
+  IFF,
+  IFLA,
+  IFLA_INFO,
+  ifinfomsgBytes,
+  type LinkSummary,
+  linkQuestion,
+  RTM,
+  summaryOf,
+} from "./link-message.ts";
 import { type LinkOptions, type PortOptions, readOptions, writeOptions } from "./link-options.ts";
 import type { Message, MessageWriter } from "./message.ts";
 import {
@@ -20,42 +31,16 @@ import {
 } from "./rtnetlink.ts";
 import { describeErrno } from "./socket.ts";
 
-const RTM = { NEWLINK: 16, DELLINK: 17, GETLINK: 18 };
-const IFLA = {
-  ADDRESS: 1,
-  IFNAME: 3,
-  MTU: 4,
-  LINK: 5,
-  MASTER: 10,
-  TXQLEN: 13,
-  LINKINFO: 18,
-  IFALIAS: 20,
-  AF_SPEC: 26,
-  EXT_MASK: 29,
-  LINK_NETNSID: 37,
-  GSO_MAX_SIZE: 41,
-};
-const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
 const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
-const RTEXT_FILTER_SKIP_STATS = 8;
-const IFF = { UP: 1, NOARP: 0x80 };
 const ARPHRD_ETHER = 1;
-const ifinfomsgBytes = 16;
 const nameBytesMax = 15;
-/** For more links than this, one list of all is faster than a question for each. */
-const singleQuestionsMax = 16;
 
 /** Interface names as the kernel takes them and as our rules can quote them. */
 export const interfaceNamePattern: RegExp = /^[A-Za-z0-9_.:-]{1,15}$/;
 
-export interface Link {
-  readonly index: number;
-  readonly name: string;
-  /** For example `bridge`, `veth` or `tun`; empty for hardware and loopback. */
-  readonly kind: string;
+export interface Link extends Omit<LinkSummary, "masterIndex"> {
   readonly isEthernet: boolean;
-  readonly isUp: boolean;
   readonly hasArp: boolean;
   readonly mac: string;
   readonly mtu: number;
@@ -99,35 +84,29 @@ export async function getLink(name: string, netns?: string): Promise<Link | unde
 /** All links, or those of one kind. @throws HOST_NETLINK_REFUSED */
 export async function listLinks(kind?: string, netns?: string): Promise<readonly Link[]> {
   const ofKind = (to: MessageWriter) => kind && to.nest(IFLA.LINKINFO, () => to.text(IFLA_INFO.KIND, kind));
-  const links = await linksIn(await dump(question(0, ofKind), netns), netns);
+  const links = await linksIn(await dump(linkQuestion(ofKind), netns), netns);
   // The kernel ignores a kind whose module is not loaded.
   return links.filter((link) => link.kind === (kind ?? link.kind));
 }
 
 /** The names of those links that exist. */
-export async function namesOf(indexes: Iterable<number>, netns?: string): Promise<ReadonlyMap<number, string>> {
-  const distinct = [...new Set(indexes)].filter((index) => index > 0);
-  const messages =
-    distinct.length > singleQuestionsMax
-      ? await dump(question(0), netns)
-      : await Promise.all(distinct.map((index) => get(question(index), netns)));
-  return new Map(messages.flatMap((one) => (one === undefined ? [] : [[indexIn(one), nameIn(one)]])));
+export async function namesOf(indexes: readonly number[], netns?: string): Promise<ReadonlyMap<number, string>> {
+  const links = indexes.some((index) => index > 0) ? await linkSummaries(netns) : undefined;
+  return new Map(indexes.flatMap((index) => links?.get(index) ?? []).map(({ index, name }) => [index, name]));
 }
 
 /** Stands for a link that does not exist, so that the kernel refuses each request for it with ENODEV. */
 const missingIndex = 0x7fff_ffff;
 
-/** Looks each name up once. */
+/** Returns a function that gives the index for each of these names. */
 export async function indexesOf(
-  names: Iterable<string | undefined>,
+  names: readonly (string | undefined)[],
   netns?: string,
 ): Promise<(name: string) => number> {
-  const distinct = [...new Set(names)].filter((name) => name !== undefined);
-  const messages =
-    distinct.length > singleQuestionsMax
-      ? await dump(question(0), netns)
-      : await Promise.all(distinct.map((name) => findMessage(name, netns)));
-  const indexes = new Map(messages.flatMap((one) => (one === undefined ? [] : [[nameIn(one), indexIn(one)]])));
+  const wanted = new Set(names.filter((name) => name !== undefined));
+  const indexes = new Map<string, number>();
+  if (wanted.size > 0)
+    for (const { name, index } of (await linkSummaries(netns)).values()) if (wanted.has(name)) indexes.set(name, index);
   return (name) => indexes.get(name) ?? missingIndex;
 }
 
@@ -191,54 +170,37 @@ function change(name: string, settings: LinkSettings, masterIndex: number): Requ
   };
 }
 
-function question(index: number, selection?: (to: MessageWriter) => void): Request {
-  return {
-    what: "read the interfaces",
-    type: RTM.GETLINK,
-    header: struct(ifinfomsgBytes, [], { 4: index }),
-    attributes(to) {
-      to.hostU32(IFLA.EXT_MASK, RTEXT_FILTER_SKIP_STATS);
-      selection?.(to);
-    },
-    tolerated: ["ENODEV"],
-  };
-}
-
 async function findMessage(name: string, netns: string | undefined): Promise<Message | undefined> {
   if (Buffer.byteLength(name) > nameBytesMax) return undefined;
-  const named = question(0, (to) => to.text(IFLA.IFNAME, name));
+  const named = linkQuestion((to) => to.text(IFLA.IFNAME, name));
   return get(named, netns);
 }
 
-const indexIn = ({ body }: Message) => body.readUInt32LE(4);
-const nameIn = (message: Message) => attributesOf(message, ifinfomsgBytes).text(IFLA.IFNAME) ?? "";
-const masterIn = (message: Message) => attributesOf(message, ifinfomsgBytes).hostU32(IFLA.MASTER) ?? 0;
-
 async function linksIn(messages: readonly Message[], netns: string | undefined): Promise<readonly Link[]> {
-  const masters = await namesOf(messages.map(masterIn), netns);
-  return messages.map((message) => {
+  const links = messages.map((message) => ({ message, ...summaryOf(message) }));
+  const masters = await namesOf(
+    links.map(({ masterIndex }) => masterIndex),
+    netns,
+  );
+  return links.map(({ message, masterIndex, ...summary }) => {
     const attributes = attributesOf(message, ifinfomsgBytes);
     const info = attributes.nested(IFLA.LINKINFO);
-    const kind = info?.text(IFLA_INFO.KIND) ?? "";
     const isPort = info?.text(IFLA_INFO.SLAVE_KIND) === "bridge";
     const flags = message.body.readUInt32LE(8);
     const parent = attributes.hostU32(IFLA.LINK);
     const isInOtherNamespace = attributes.bytes(IFLA.LINK_NETNSID) !== undefined;
     return {
-      index: indexIn(message),
-      name: nameIn(message),
-      kind,
+      ...summary,
       isEthernet: message.body.readUInt16LE(2) === ARPHRD_ETHER,
-      isUp: (flags & IFF.UP) !== 0,
       hasArp: (flags & IFF.NOARP) === 0,
       mac: decodeMac(attributes.bytes(IFLA.ADDRESS)),
       mtu: attributes.hostU32(IFLA.MTU) ?? 0,
       gsoMaxSize: attributes.hostU32(IFLA.GSO_MAX_SIZE) ?? 0,
       txQueueLength: attributes.hostU32(IFLA.TXQLEN) ?? 0,
       alias: attributes.text(IFLA.IFALIAS),
-      master: masters.get(masterIn(message)),
+      master: masters.get(masterIndex),
       parent: parent ? { index: parent, isInOtherNamespace } : undefined,
-      options: readOptions(info?.nested(IFLA_INFO.DATA), kind),
+      options: readOptions(info?.nested(IFLA_INFO.DATA), summary.kind),
       port: isPort ? readOptions(info.nested(IFLA_INFO.SLAVE_DATA), "port") : {},
     };
   });

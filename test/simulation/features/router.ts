@@ -248,12 +248,12 @@ export class FeatureRouter {
       seen = this.#machine.announcements;
       const changed: KernelChanges = {
         interfaces: is,
+        devices: is,
         routes: is,
         ports: is,
         host: is,
         settings: false,
         rules: false,
-        nftables: false,
         allTables: false,
         table: () => false,
       };

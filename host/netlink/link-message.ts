@@ -1,0 +1,60 @@
+/** The message in which the kernel describes a link: its constants, the question for it, and the fields that the router keeps. */
+import type { Message, MessageWriter } from "./message.ts";
+import { attributesOf, type Request, struct } from "./rtnetlink.ts";
+
+export const RTM = { NEWLINK: 16, DELLINK: 17, GETLINK: 18 };
+export const IFLA = {
+  ADDRESS: 1,
+  IFNAME: 3,
+  MTU: 4,
+  LINK: 5,
+  MASTER: 10,
+  TXQLEN: 13,
+  LINKINFO: 18,
+  IFALIAS: 20,
+  AF_SPEC: 26,
+  EXT_MASK: 29,
+  LINK_NETNSID: 37,
+  GSO_MAX_SIZE: 41,
+  EVENT: 44,
+};
+export const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
+export const IFF = { UP: 1, NOARP: 0x80 };
+export const ifinfomsgBytes = 16;
+const RTEXT_FILTER_SKIP_STATS = 8;
+
+/** The kernel announces each change of these fields. That is not true of others, such as the alias or the other end of a veth. */
+export interface LinkSummary {
+  readonly index: number;
+  readonly name: string;
+  /** For example `bridge`, `veth` or `tun`; empty for hardware and loopback. */
+  readonly kind: string;
+  readonly isUp: boolean;
+  /** The index of its bridge or bond, or 0. */
+  readonly masterIndex: number;
+}
+
+export function summaryOf(message: Message): LinkSummary {
+  const attributes = attributesOf(message, ifinfomsgBytes);
+  return {
+    index: message.body.readUInt32LE(4),
+    name: attributes.text(IFLA.IFNAME) ?? "",
+    kind: attributes.nested(IFLA.LINKINFO)?.text(IFLA_INFO.KIND) ?? "",
+    isUp: (message.body.readUInt32LE(8) & IFF.UP) !== 0,
+    masterIndex: attributes.hostU32(IFLA.MASTER) ?? 0,
+  };
+}
+
+/** `selection` adds attributes that the links must have. */
+export function linkQuestion(selection?: (to: MessageWriter) => void): Request {
+  return {
+    what: "read the interfaces",
+    type: RTM.GETLINK,
+    header: struct(ifinfomsgBytes, []),
+    attributes(to) {
+      to.hostU32(IFLA.EXT_MASK, RTEXT_FILTER_SKIP_STATS);
+      selection?.(to);
+    },
+    tolerated: ["ENODEV"],
+  };
+}
