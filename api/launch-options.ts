@@ -60,6 +60,7 @@ const table = {
     unset: "the whole range",
     help: "default subnet for new addresses; must lie within the range",
   },
+  ipv6: { help: "give this host's containers on the network weave an IPv6 address too, from their next start" },
   mode: {
     value: "MODE",
     unset: "the mesh's mode; bridged in a new mesh",

@@ -15,7 +15,7 @@ export const namesRoutes = {
     errors: ["NAME_INVALID", "NAME_REFUSED", "CONTAINER_UNKNOWN"],
   },
   "POST /v1/names/lookup": {
-    summary: "Get the IPv4 addresses that the mesh's DNS gives a container for a name",
+    summary: "Get the addresses that the mesh's DNS gives a container for a name",
     request: v.object({ name: word, networks: about(listOf(word), "The container's networks, in its order.") }),
     answer: v.object({ addresses: v.array(v.string()) }),
   },

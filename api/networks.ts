@@ -7,6 +7,7 @@ const NetworkRequest = v.object({ name: word });
 const CreateNetworkRequest = v.object({
   name: about(word, "Up to 128 letters, digits and `_.-`."),
   subnet: v.optional(about(subnet, "A part of the mesh's range. Absent: a free one.")),
+  ipv6: v.optional(about(v.boolean(), "True: its containers get IPv6 addresses too, also if the network exists.")),
 });
 
 export type NetworkView = Json<typeof NetworkView>;
@@ -14,6 +15,7 @@ export const NetworkView = v.object({
   name: v.string(),
   number: about(integer, "Travels in each frame; 0 for the default network `weave`."),
   subnet: v.string(),
+  ipv6: about(v.boolean(), "Containers get IPv6 addresses even if their runtime does not ask for them."),
   hosts: about(v.nullable(v.array(v.string())), "Names of the reachable hosts that use it. Null: all hosts."),
   warnings: about(v.array(v.string()), "Conflicts with what other hosts declared."),
 });

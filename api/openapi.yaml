@@ -728,6 +728,9 @@ paths:
                   maxLength: 4096
                   description: Up to 128 letters, digits and `_.-`.
                 subnet: {type: string, minLength: 1, maxLength: 4096}
+                ipv6:
+                  type: boolean
+                  description: "True: its containers get IPv6 addresses too, also if the network exists."
               required: [name]
       responses:
         "200":
@@ -1144,7 +1147,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/names/lookup:
     post:
-      summary: Get the IPv4 addresses that the mesh's DNS gives a container for a name
+      summary: Get the addresses that the mesh's DNS gives a container for a name
       requestBody:
         required: true
         content:
@@ -2427,6 +2430,9 @@ components:
         name: {type: string}
         number: {type: integer, description: Travels in each frame; 0 for the default network `weave`.}
         subnet: {type: string}
+        ipv6:
+          type: boolean
+          description: Containers get IPv6 addresses even if their runtime does not ask for them.
         hosts:
           anyOf: [{type: array, items: {type: string}}, {type: "null"}]
           description: "Names of the reachable hosts that use it. Null: all hosts."
@@ -2434,7 +2440,7 @@ components:
           type: array
           items: {type: string}
           description: Conflicts with what other hosts declared.
-      required: [name, number, subnet, hosts, warnings]
+      required: [name, number, subnet, ipv6, hosts, warnings]
     OtherMeshView:
       type: object
       properties:

@@ -67,9 +67,10 @@ async function add(
     const gateway = await gatewayOf(invocation, network, given, overlay, signal);
     const via = gateway.ipv4 === undefined ? {} : { gateway: gateway.ipv4 };
     const via6 = gateway.ipv6 === undefined ? {} : { gateway: gateway.ipv6 };
+    const hasIpv6 = overlay.networks.hasIpv6();
     const ips = given.flatMap(({ ipv4, ipv6 }) => [
       { address: formatCidr(ipv4), ...via },
-      ...(ipv6 === undefined ? [] : [{ address: ipv6, ...via6 }]),
+      ...(ipv6 === undefined || !hasIpv6 ? [] : [{ address: ipv6, ...via6 }]),
     ]);
     return renderResult({ interfaces: [], ips, routes: network.routes, dns: network.dns }, invocation.version);
   } catch (error) {

@@ -92,8 +92,9 @@ async function add(
   const wantedSubnet = program === undefined ? configured.subnet : undefined;
   const name = meshNetworkOf(invocation);
   const subnet = name === undefined ? configured.subnet : await overlay.ensureNetwork(name, wantedSubnet, signal);
+  const ipFamily = configured.ipFamily ?? (overlay.networks.hasIpv6(name) ? undefined : "IPv4");
   // Another IPAM plugin chooses the families itself.
-  const network = { ...configured, name, subnet, ipFamily: program === undefined ? configured.ipFamily : undefined };
+  const network = { ...configured, name, subnet, ipFamily: program === undefined ? ipFamily : undefined };
   const done = async (source: Source): Promise<CniAnswer> => {
     const ours = await attach(invocation, { network, netns, source }, overlay, signal);
     return { kind: "done", result: renderResult(addedTo(previousResultOf(invocation), ours), invocation.version) };

@@ -27,7 +27,7 @@ export interface CniNetwork {
   /** The host is also the container's default gateway. */
   readonly isDefaultGateway: boolean;
   readonly ipMasq: boolean;
-  /** Containers get addresses of the mesh in this family only; undefined: in both. */
+  /** Containers get addresses of the mesh in this family only; undefined: in those of the mesh's network. */
   readonly ipFamily: IpFamily | undefined;
   /** Additional source addresses for containers. Only the administrator can set them, never a pod's author. */
   readonly allowed: readonly string[];

@@ -36,7 +36,7 @@ export type Features = ReturnType<typeof featuresOf>;
 /** Returns the list, and the features that the router's own handlers read. */
 export function featuresOf(context: FeatureContext, config: RouterConfig, paths: RunPaths, status: () => RouterStatus) {
   // Features that others use. Each gets only those above it.
-  const networks = networksFeature(context);
+  const networks = networksFeature(context, config);
   const policy = policyFeature(context, config, restAfterWork);
   const containers = containersOf({ ...context, networks }, context);
   const names = namesFeature(context, config.dns, { networks, containers });
@@ -45,7 +45,7 @@ export function featuresOf(context: FeatureContext, config: RouterConfig, paths:
     config.exposeFrom,
     names.servedDomain() !== undefined,
   );
-  const hostAddress = new HostAddress({ ...context, networks, entrances }, config.hasHostAddress);
+  const hostAddress = new HostAddress({ ...context, networks, entrances }, !config.isNode);
   const routes = routesFeature(context, { entrances, hostAddress });
   const exposure = exposureOf({ ...context, networks, entrances, hostAddress }, context);
   const ready = async () =>

@@ -138,17 +138,15 @@ function addLife(lab: Command): void {
     command(lab, {
       usage: "ping",
       summary: "Ping from every container to every other",
-      examples: [
-        ["lab ping", ""],
-        ["lab ping --ipv6", ""],
-      ],
+      examples: [["lab ping", ""]],
     }),
   )
-    .option("--ipv6", "over IPv6")
+    .option("--ipv6", "over IPv6, in a lab that was started with --flag=--ipv6")
     .action(async (options: NamedOptions & { ipv6?: boolean }) => {
       const results = await pingMatrix(await labShow(options.name), { ipv6: options.ipv6 ?? false });
       print(jsonOf(options), results, matrixText);
-      if (results.some(({ rttMs }) => rttMs === undefined)) process.exitCode = 1;
+      if ((options.ipv6 && results.length === 0) || results.some(({ rttMs }) => rttMs === undefined))
+        process.exitCode = 1;
     });
   named(
     command(lab, {

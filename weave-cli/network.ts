@@ -8,18 +8,22 @@ import { table } from "./render.ts";
 interface Options {
   readonly json?: boolean;
   readonly subnet?: string;
+  readonly ipv6?: boolean;
 }
 
 /** Prints the subnet. */
-export async function create(name: string, { json = false, subnet }: Options): Promise<void> {
-  const created = await explainingWait(new WeaveClient().call("POST /v1/networks", { name, subnet }), json);
+export async function create(name: string, { json = false, subnet, ipv6 }: Options): Promise<void> {
+  const created = await explainingWait(new WeaveClient().call("POST /v1/networks", { name, subnet, ipv6 }), json);
   print({ json }, created, (network) => network.subnet);
 }
 
 export async function list({ json = false }: Options): Promise<void> {
   const networks = await new WeaveClient().call("GET /v1/networks");
   print({ json }, networks, (all) =>
-    table([["NAME", "SUBNET", "HOSTS"], ...all.map((one) => [one.name, one.subnet, hostsText(one)])]),
+    table([
+      ["NAME", "SUBNET", "IPV6", "HOSTS"],
+      ...all.map((one) => [one.name, one.subnet, one.ipv6 ? "yes" : "no", hostsText(one)]),
+    ]),
   );
   if (!json) for (const warning of networks.flatMap(({ warnings }) => warnings)) note(`weave: warning: ${warning}`);
 }

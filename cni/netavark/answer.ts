@@ -75,9 +75,10 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   const subnet = await overlay.ensureNetwork(network.name, network.subnet, signal);
   const addressRequests = await addressRequestsFor(overlay, subnet, setup.ipv4);
   const gateways = network.isInternal ? {} : await gatewaysOf(overlay, network.name, subnet);
+  const hasIpv6 = network.hasIpv6 || overlay.networks.hasIpv6(network.name);
   const routes = [
     { destination: "0.0.0.0/0", gateway: gateways.ipv4 },
-    { destination: "::/0", gateway: gateways.ipv6 },
+    { destination: "::/0", gateway: hasIpv6 ? gateways.ipv6 : undefined },
   ].filter(({ gateway }) => gateway !== undefined);
   const extras = { mac, routes, masquerade: !network.isInternal, tag: podmanTag, isPending: true };
   const joining = {
@@ -86,11 +87,12 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
     netns,
     network: network.name,
     addressRequests,
+    ipv6: hasIpv6 ? undefined : [],
     extras,
   };
   const attachment = await overlay.join(joining, signal);
   try {
-    assertHasIpv6(attachment, setup.ipv6);
+    assertHasIpv6(attachment, setup);
     await speedUpArp(netns, owner.interface);
     // Unhealthy until its port is open.
     if (network.hasDns) await names.publish(attachment, setup.names, undefined, false);
@@ -142,7 +144,9 @@ async function addressRequestsFor(
 }
 
 /** `podman network reload` asks for the IPv6 address that the container had. */
-function assertHasIpv6({ ipv6 }: Attachment, wanted: readonly string[]): void {
+function assertHasIpv6({ ipv6 }: Attachment, { network, ipv6: wanted }: Setup): void {
+  if (network.hasIpv6 && ipv6.length === 0)
+    throw unsupported("IPv6 needs a bridged mesh and an MTU of at least 1280. Create the network without --ipv6");
   const other = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
   if (other !== undefined)
     throw unsupported(`cannot assign ${other}: the IPv6 address follows from the IPv4 address. Omit --ip6`);

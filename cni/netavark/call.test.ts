@@ -28,7 +28,13 @@ test("a stored network means what the user asked for, and podman assigns none of
       const asked = { ...network, internal: isInternal, dns_enabled: hasDns, subnets: given };
       const stored = storedNetwork(asked, { ...networkOf(asked), name: "db" });
       expect(stored).toMatchObject({ name: "mesh", driver: "weave", subnets: [] });
-      expect(networkOf(stored)).toEqual({ name: "db", subnet: subnet ?? undefined, isInternal, hasDns });
+      expect(networkOf(stored)).toEqual({
+        name: "db",
+        subnet: subnet ?? undefined,
+        isInternal,
+        hasIpv6: false,
+        hasDns,
+      });
     }),
   );
 });

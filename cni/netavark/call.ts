@@ -19,6 +19,8 @@ export interface PodmanNetwork {
   readonly isInternal: boolean;
   /** Containers use the mesh's DNS server and have names in it. */
   readonly hasDns: boolean;
+  /** From `--ipv6`. */
+  readonly hasIpv6: boolean;
 }
 
 /** A container that joins a network. */
@@ -79,6 +81,7 @@ export function networkOf(network: Fields): PodmanNetwork {
     subnet,
     isInternal: flagAt(network, "internal", false),
     hasDns: flagAt(network, "dns_enabled", true),
+    hasIpv6: flagAt(network, "ipv6_enabled", false),
   };
 }
 

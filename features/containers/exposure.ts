@@ -132,7 +132,10 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
     const here = wanted.filter(({ network }) => deps.networks.here().includes(network));
     for (const [network, own] of Map.groupBy(here, (one) => one.network)) {
       const ipv4 = own.filter((one) => !isOwn(one)).map(({ cidr }) => cidr);
-      const ipv6 = await ipv6For(own.map(({ cidr }) => cidr));
+      // A runtime may ask for IPv6 where the network does not, and needs a gateway then.
+      const name = deps.networks.find(network)?.name;
+      const dual = name !== undefined && deps.networks.hasIpv6(name) ? own : own.filter(isGateway);
+      const ipv6 = await ipv6For(dual.map(({ cidr }) => cidr));
       next.set(bridgeOf(network), [...ipv4.map(formatCidr), ...(ipv6.length === 0 ? [] : [linkLocal, ...ipv6])]);
     }
     const addresses = [...next].flatMap(([device, all]) => all.map((address) => ({ device, address })));
@@ -345,7 +348,7 @@ export function exposureOf(deps: ExposureDeps, options: ExposureOptions): Exposu
 
     async addresses() {
       const own = heldIn(defaultNetwork);
-      return [...own.map(formatCidr), ...(await ipv6For(own))];
+      return [...own.map(formatCidr), ...(await ipv6For(deps.networks.hasIpv6() ? own : []))];
     },
 
     async begin(attached) {

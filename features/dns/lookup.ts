@@ -5,7 +5,7 @@ import { defaultNetworkName } from "../networks/network.ts";
 import { answerTo } from "./answer.ts";
 import { Directory } from "./directory.ts";
 
-/** The IPv4 addresses of a name, for a container on these networks. */
+/** The addresses of a name, IPv4 first, for a container on these networks. */
 export function lookUp(view: NamesView, name: string, networks: readonly string[]): readonly string[] {
   // A network's place in the list serves as its number.
   const directory = new Directory(() => false);
@@ -22,8 +22,9 @@ export function lookUp(view: NamesView, name: string, networks: readonly string[
     directory.set(String(isAway), numbered, isAway);
   }
   const seen = directory.seenFrom([...networks.keys()]);
-  const ask = (whole: string) => answerTo({ name: whole, type: "A" }, seen, view, seededRandom(0))?.answers ?? [];
-  return ask(name.replace(/\.$/, ""))
-    .flatMap((answer) => (answer.type === "A" ? answer.data : []))
-    .toSorted();
+  return (["A", "AAAA"] as const).flatMap((type) =>
+    (answerTo({ name: name.replace(/\.$/, ""), type }, seen, view, seededRandom(0))?.answers ?? [])
+      .flatMap((answer) => (answer.type === type ? answer.data : []))
+      .toSorted(),
+  );
 }

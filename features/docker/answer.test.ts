@@ -13,6 +13,7 @@ function overlayWith(held: { owner: AddressOwner; addresses: readonly Cidr[] }[]
   return {
     range: () => range,
     subnet: () => range,
+    mtu: 1_400,
     ipv6Prefix: () => Uint8Array.of(0xfd, ...new Uint8Array(11)),
     latest: { ipv6: new Map() },
     networks: { separate: () => [{ name: "db", subnet: parseCidr("10.46.16.0/20") }] },
@@ -53,6 +54,10 @@ test.each([
   [networkWith({ [`${bridge}.enable_ip_masquerade`]: "false" }), /`internal: true`/],
   [networkWith({ [`${bridge}.host_binding_ipv4`]: "127.0.0.1" }), /`ports`/],
   [networkWith({ "com.docker.network.driver.mtu": "large" }), /at least 576/],
+  [
+    { ...networkWith({ "com.docker.network.driver.mtu": "1200" }), IPv6Data: [{ Pool: "fd00::a21:0/112" }] },
+    /at least 1280/,
+  ],
   [{ IPv4Data: [] }, /`enable_ipv4`/],
   [{ IPv4Data: [pool, pool] }, /second --subnet/],
   [{ IPv4Data: [{ ...pool, AuxAddresses: { a: "10.33.0.5/16" } }] }, /`ip_range`.*`aux_addresses`/],

@@ -46,7 +46,8 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
     const text = textAt(wanted, "Address");
     throw dockerError("DOCKER_ENDPOINT_UNKNOWN", `${text} was not asked for, or is given back`, { address: text });
   }
-  const { network, mtu } = await networkOf(request, address && subnetOf(address), overlay, signal);
+  const { network, mtu, asksIpv6 } = await networkOf(request, address && subnetOf(address), overlay, signal);
+  const hasIpv6 = textAt(wanted, "AddressIPv6") !== undefined;
   // Docker may have started after us, and drops traffic that no rule accepts.
   await overlay.assurePassage();
   const mac = textAt(wanted, "MacAddress");
@@ -58,6 +59,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
       network,
       mtu,
       addressRequests: [address === undefined ? { kind: "default" } : { kind: "exact", address }],
+      ipv6: hasIpv6 || asksIpv6 || overlay.networks.hasIpv6(network) ? undefined : [],
       extras: {
         tag: recordTag(endpointOf(request)),
         waitsAs: waitingName(owner),
@@ -73,8 +75,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
     Interface: {
       ...(mac === undefined && { MacAddress: attachment.mac }),
       ...(address === undefined && ipv4 !== undefined && { Address: formatCidr(ipv4) }),
-      ...(ipv6 !== undefined &&
-        textAt(wanted, "AddressIPv6") === undefined && { AddressIPv6: isSingle ? `${ipOf(ipv6)}/128` : ipv6 }),
+      ...(ipv6 !== undefined && !hasIpv6 && { AddressIPv6: isSingle ? `${ipOf(ipv6)}/128` : ipv6 }),
     },
   };
 }
@@ -87,18 +88,18 @@ function addressOf(wanted: Fields): Cidr | undefined {
   return address;
 }
 
-/** The name of the mesh's network, which is created if it is missing, and its MTU. Both are absent for the default network. */
+/** The name of the mesh's network, which is created if it is missing, and Docker's options. All are absent for the default network. */
 async function networkOf(
   request: Fields,
   subnet: Cidr | undefined,
   overlay: DockerOverlay,
   signal: AbortSignal,
-): Promise<{ readonly network?: string; readonly mtu?: number }> {
+): Promise<{ readonly network?: string; readonly mtu?: number; readonly asksIpv6?: boolean }> {
   if (subnet !== undefined && isDefault(subnet, overlay)) return {};
-  const { name, mtu = overlay.mtu } = await overlay.dockerNetworks.get(textAt(request, "NetworkID") ?? "");
+  const { name, ipv6, mtu = overlay.mtu } = await overlay.dockerNetworks.get(textAt(request, "NetworkID") ?? "");
   await overlay.ensureNetwork(name, subnet, signal);
   // Larger frames would not reach other hosts.
-  return { network: name, mtu: Math.min(mtu, overlay.mtu) };
+  return { network: name, mtu: Math.min(mtu, overlay.mtu), asksIpv6: ipv6 };
 }
 
 /** @throws DOCKER_ENDPOINT_UNKNOWN, DOCKER_TOO_MANY_NETWORKS */

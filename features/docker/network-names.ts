@@ -32,9 +32,11 @@ export interface DockerNetwork {
   /** The id of its pool, if it has our address plugin and no `--subnet`. */
   readonly pool: string | undefined;
   readonly mtu: number | undefined;
+  /** From `--ipv6`. */
+  readonly ipv6: boolean;
 }
 
-type StoredNetwork = Pick<DockerNetwork, "name" | "pool" | "mtu">;
+type StoredNetwork = Pick<DockerNetwork, "name" | "pool" | "mtu" | "ipv6">;
 
 export const mtuOption = "com.docker.network.driver.mtu";
 
@@ -86,9 +88,9 @@ export class DockerNetworkNames {
       const added = networks.filter(({ id }) => !stored.has(keyPrefix + id));
       for (const { id } of networks) stored.delete(keyPrefix + id);
       const writes = [
-        ...added.map(({ id, name, pool, mtu }) => ({
+        ...added.map(({ id, name, pool, mtu, ipv6 }) => ({
           key: keyPrefix + id,
-          value: Buffer.from(JSON.stringify({ name, pool, mtu })),
+          value: Buffer.from(JSON.stringify({ name, pool, mtu, ipv6 })),
         })),
         ...Array.from(stored, (key) => ({ key, value: undefined })),
       ];
@@ -105,5 +107,6 @@ function networkOf(listed: Fields): DockerNetwork {
   const [subnet] = open ? [] : pools.flatMap((one) => parseCidr(textAt(one, "Subnet") ?? "") ?? []);
   const pool = open && textAt(open, "Gateway");
   const mtu = Number(fieldsAt(listed, "Options")[mtuOption]) || undefined;
-  return { id: textAt(listed, "Id") ?? "", name: textAt(listed, "Name") ?? "", subnet, pool, mtu };
+  const ipv6 = listed["EnableIPv6"] === true;
+  return { id: textAt(listed, "Id") ?? "", name: textAt(listed, "Name") ?? "", subnet, pool, mtu, ipv6 };
 }

@@ -1,6 +1,8 @@
 /** Checks the options of `docker network create` and of Compose's `networks:`. An option takes effect, is harmless, or is refused. */
+
 import { parseCidr } from "../../base/address.ts";
 import { type Fields, fieldsAt, isFields, listAt, textAt } from "../../base/fields.ts";
+import { carriesIpv6 } from "../../host/sysctl.ts";
 import { addressSpace, ipv6PoolFor } from "./addresses.ts";
 import { dockerError, unsupported } from "./error.ts";
 import { type DockerOverlay, mtuOption } from "./network-names.ts";
@@ -55,6 +57,11 @@ export function createNetwork(request: Fields, overlay: DockerOverlay): object {
     const why = `weave does not support ${option}=${String(value)}${instead === undefined ? "" : `. ${instead}`}`;
     throw unsupported(why, `--opt ${option}`, `\`${option}\` from \`driver_opts\``);
   }
+  if (
+    listAt(request, "IPv6Data").length > 0 &&
+    !carriesIpv6(Math.min(overlay.mtu, Number(given[mtuOption] ?? overlay.mtu)))
+  )
+    throw unsupported("IPv6 needs an MTU of at least 1280", "--ipv6", "`enable_ipv6`");
   return {};
 }
 

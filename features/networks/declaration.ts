@@ -23,6 +23,7 @@ const Declaration = v.object({
   ),
   /** The host has containers or other ports on the network. */
   used: flag,
+  ipv6: flag,
 });
 
 export type HostDeclarations = Parsed<typeof HostDeclarations>;
@@ -43,7 +44,7 @@ export const declarations = new SharedValue({
     networks.length + removed.length === 0
       ? undefined
       : {
-          networks: networks.map(({ id, name, subnet, used }) => ({ id, name, subnet: formatCidr(subnet), used })),
+          networks: networks.map((one) => ({ ...one, subnet: formatCidr(one.subnet) })),
           removed,
         },
   // It may only repeat the networks that the admin signed. A removal names a declaration of any network.

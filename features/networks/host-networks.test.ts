@@ -10,7 +10,7 @@ import { HostNetworks } from "./host-networks.ts";
 
 test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also before it has the ring", async (text) => {
   const meshRange = parseCidr("10.32.0.0/12") as Cidr;
-  const declared = { id: "00000000", name: "db", subnet: parseCidr(text) as Cidr, used: true };
+  const declared = { id: "00000000", name: "db", subnet: parseCidr(text) as Cidr, used: true, ipv6: false };
   const value = declarations.write({ networks: [declared], removed: [] }) as Uint8Array;
   const values = new Map([[`${"b".repeat(64)}/networks`, value]]);
   let range: Cidr | undefined;

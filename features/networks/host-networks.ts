@@ -46,11 +46,19 @@ type NetworksDeps = Pick<DatapathContext, "devices"> &
     | "kernel"
   >;
 
+export interface NetworksOptions {
+  /** The default network has IPv6. */
+  readonly ipv6?: boolean;
+  /** On a Kubernetes node all networks have IPv6. */
+  readonly isNode?: boolean;
+}
+
 /** The interface for other modules. All methods also accept the default network. */
 export type Networks = Pick<
   HostNetworks,
   | "find"
   | "get"
+  | "hasIpv6"
   | "separate"
   | "usedHere"
   | "list"
@@ -72,6 +80,7 @@ export class HostNetworks {
   readonly name = "networks";
   readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
   readonly #deps: NetworksDeps;
+  readonly #options: NetworksOptions;
   readonly #declarations: ReturnType<typeof declarations.on>;
   /** By holder. A symbol represents an attach that is under way. */
   readonly #holds = new Map<string | symbol, Network>();
@@ -82,7 +91,8 @@ export class HostNetworks {
   /** Until then the devices do not show which networks this host uses. */
   #hasBegun = false;
 
-  constructor(deps: NetworksDeps) {
+  constructor(deps: NetworksDeps, options: NetworksOptions = {}) {
+    this.#options = options;
     this.#deps = deps;
     this.#declarations = declarations.on(deps);
   }
@@ -138,6 +148,12 @@ export class HostNetworks {
     throw apiError("NETWORK_UNKNOWN", text, { network: name });
   }
 
+  /** Whether containers get IPv6 addresses even if their runtime does not ask for them (decision 0114). */
+  hasIpv6(name = defaultNetworkName): boolean {
+    const { ipv6 = false, isNode = false } = this.#options;
+    return isNode || (name === defaultNetworkName ? ipv6 : this.#mesh().named(name)?.ipv6 === true);
+  }
+
   /** All networks of the mesh but the default one. */
   separate(): readonly Network[] {
     return this.#mesh().all;
@@ -154,7 +170,12 @@ export class HostNetworks {
   /** The default network first. */
   list(): readonly NetworkView[] {
     const mesh = this.#mesh();
-    const shown = ({ name, number, subnet }: Network) => ({ name, number, subnet: formatCidr(subnet) });
+    const shown = ({ name, number, subnet }: Network) => ({
+      name,
+      number,
+      subnet: formatCidr(subnet),
+      ipv6: this.hasIpv6(name),
+    });
     return [
       { ...shown(this.get(defaultNetworkName)), hosts: null, warnings: [] },
       ...mesh.all.map((network, at) => ({
@@ -167,28 +188,34 @@ export class HostNetworks {
   }
 
   /**
-   * Creates the network in the whole mesh, unless it exists. Waits for the ring.
+   * Creates the network in the whole mesh, unless it exists. `ipv6` also turns IPv6 on in one that exists. Waits for the ring.
    * @throws NETWORK_INVALID, NETWORK_REFUSED
    */
-  async create(name: string, subnet?: Cidr, signal?: AbortSignal): Promise<Network> {
+  async create(name: string, subnet?: Cidr, signal?: AbortSignal, ipv6 = false): Promise<Network> {
     if (!isNetworkName(name)) {
       const text = `${JSON.stringify(name)} is not a valid name for a network. Use up to 128 letters, digits and _.- and start with a letter or digit`;
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
+    if (name === defaultNetworkName && ipv6)
+      throw refused(name, "it exists. For IPv6 run weave set ipv6=true on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#inTurn(async () => {
       const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#deps.ipam());
       if (subnet !== undefined && !isSameSubnet(subnet, network.subnet))
         throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
-      if (this.find(name) !== undefined) return network;
+      if (this.find(name) !== undefined && !ipv6) return network;
       const { networks, removed } = this.#revised();
-      if (networks.length >= declarationsMax)
+      const own = networks.find((one) => one.name === name) ?? {
+        id: this.#newId(),
+        name,
+        subnet: network.subnet,
+        used: false,
+      };
+      const others = networks.filter((one) => one !== own);
+      if (others.length >= declarationsMax)
         throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
-      await this.#share({
-        networks: [...networks, { id: this.#newId(), name, subnet: network.subnet, used: false }],
-        removed,
-      });
+      await this.#share({ networks: [...others, { ...own, ipv6 }], removed });
       return network;
     });
   }

@@ -14,6 +14,8 @@ import { type Network, numberOf } from "./network.ts";
 export interface MeshNetwork extends Network {
   /** Reachable hosts that use it. */
   readonly users: readonly PeerKey[];
+  /** One of its declarations asks for IPv6. */
+  readonly ipv6: boolean;
   /** The ids of the valid declarations. */
   readonly ids: readonly string[];
   /** A subnet that other hosts declare for it. */
@@ -85,7 +87,7 @@ export class MeshNetworks {
   revised(used: readonly Network[], newId: () => string): HostDeclarations {
     const inUse = used.map(({ name, subnet }) => {
       const id = this.#own.networks.find((one) => one.name === name)?.id ?? newId();
-      return { id, name, subnet, used: true };
+      return { id, name, subnet, used: true, ipv6: this.named(name)?.ipv6 === true };
     });
     const idle = this.#own.networks
       .filter(({ id, name }) => !this.#removedIds.has(id) && !used.some((one) => one.name === name))
@@ -121,6 +123,7 @@ function merged(name: string, declarations: readonly Counted[], self: PeerKey): 
     number: numberOf(name),
     subnet: ranked[0]?.subnet as Cidr,
     users: declarations.flatMap(({ host, used }) => (used ? [host] : [])).toSorted(),
+    ipv6: declarations.some(({ ipv6 }) => ipv6),
     ids: declarations.map(({ id }) => id).toSorted(),
     otherSubnet: ranked[1]?.subnet,
   };

@@ -29,6 +29,7 @@ const declaration: fc.Arbitrary<Declaration> = fc.record({
   name: fc.constantFrom("db", "web", "cameras"),
   subnet: fc.constantFrom(...["10.33.0.0/20", "10.33.0.0/24", "10.34.0.0/20"].map(cidr)),
   used: fc.boolean(),
+  ipv6: fc.boolean(),
 });
 const declarations: fc.Arbitrary<HostDeclarations> = fc.record({
   networks: fc.uniqueArray(declaration, { selector: ({ name }) => name }),
@@ -60,7 +61,7 @@ describe("the reader", () => {
     fc.assert(
       fc.property(wrong, (entry) => {
         expect(readDeclarations(json({ networks: [good, entry], removed: [entry, good.id, {}] }))).toEqual({
-          networks: [{ id: good.id, name: "db", subnet: cidr(good.subnet), used: true }],
+          networks: [{ id: good.id, name: "db", subnet: cidr(good.subnet), used: true, ipv6: false }],
           removed: [good.id],
         });
       }),
@@ -73,6 +74,7 @@ describe("the reader", () => {
       name: String(at).padStart(128, "x"),
       subnet: cidr("100.100.100.100/30"),
       used: false,
+      ipv6: false,
     }));
     const read = readDeclarations(kind.write({ networks, removed: Array(removalsMax + 1).fill("00000001") }));
     expect([read.networks.length, read.removed.length]).toEqual([declarationsMax, removalsMax]);
@@ -164,7 +166,7 @@ describe("the view", () => {
   });
 
   test("a removed network that an unreachable host uses is back when the host is", () => {
-    const db = { id: "00000001", name: "db", subnet: cidr("10.33.0.0/20"), used: true };
+    const db = { id: "00000001", name: "db", subnet: cidr("10.33.0.0/20"), used: true, ipv6: false };
     const hosts = new Map([
       [self, { networks: [], removed: [db.id] }],
       [other, { networks: [db], removed: [] }],
@@ -177,7 +179,13 @@ describe("the view", () => {
     const twin = Array.from({ length: 500_000 }, (_, at) => `n${at}`).find(
       (name) => numberOf(name) === numberOf("db"),
     )!;
-    const one = (name: string, subnet: string) => ({ id: "00000001", name, subnet: cidr(subnet), used: true });
+    const one = (name: string, subnet: string) => ({
+      id: "00000001",
+      name,
+      subnet: cidr(subnet),
+      used: true,
+      ipv6: false,
+    });
     const hosts = new Map([
       [self, { networks: [one("db", "10.33.0.0/20")], removed: [] }],
       [other, { networks: [one("db", "10.34.0.0/20"), one(twin, "10.33.0.0/24")], removed: [] }],

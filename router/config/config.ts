@@ -19,6 +19,7 @@ import { isOrigin } from "../../features/containers/entrance-rules.ts";
 import type { NamesOptions } from "../../features/dns/host-names.ts";
 import { nameOf } from "../../features/dns/registration.ts";
 import { linkLocalAddress } from "../../host/bridge.ts";
+import { carriesIpv6 } from "../../host/sysctl.ts";
 import { type MeshMode, meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
 import { parseToken, type Token } from "../../mesh/members/invitation.ts";
@@ -85,8 +86,10 @@ export interface RouterConfig extends ServerOptions {
   readonly kubernetes: "primary" | "secondary" | undefined;
   /** Pods wait until the Kubernetes agent has sent their policies. */
   readonly expectPolicy: boolean;
-  /** The host takes an address on the mesh without a command. A Kubernetes node has its gateway address instead. */
-  readonly hasHostAddress: boolean;
+  /** A Kubernetes node takes only its gateway address, and the CNI configuration alone chooses the families of its pods. */
+  readonly isNode: boolean;
+  /** This host's containers on the default network get IPv6 addresses. */
+  readonly ipv6: boolean;
   /** Whether to ask the home router for a port mapping. */
   readonly mapsPort: boolean;
   /** Interfaces and networks whose machines may connect to the default network's containers through this host. */
@@ -158,6 +161,9 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const { proxy, warnings: proxyWarnings } = readProxy(settings, sources.environment);
   if (open && password !== undefined)
     throw invalidSetting("open", "a mesh is either open or has a password; remove one of the two settings");
+  const [ipv6, mtu] = [flag(settings.get("ipv6")), mtuOf(settings.get("mtu"))];
+  if (ipv6 && (mode?.value === "routed" || (mtu !== "auto" && !carriesIpv6(mtu))))
+    throw invalidSetting("ipv6", "IPv6 needs a bridged mesh, an MTU of at least 1280 and a kernel with IPv6");
   const rangeExplicit = settings.given("ipalloc-range") !== undefined;
   const learnsRange = !rangeExplicit && (settings.given("join") !== undefined || targets.length > 0);
   return {
@@ -177,7 +183,7 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     restartWindowMs,
     port: integer(settings.get("port"), 1, 65_535),
     tlsPort: tlsPort && integer(tlsPort, 1, 65_535),
-    mtu: mtuOf(settings.get("mtu")),
+    mtu,
     fastPath: checkFastPath(settings.get("fast-path")),
     relayKbits: checkRelay(settings.get("relay")),
     discovery: !flag(settings.get("no-discovery")),
@@ -190,7 +196,8 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     kubernetes: role && choice(role, ["primary", "secondary"]),
     expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
     mapsPort: flag(settings.get("port-mapping")),
-    hasHostAddress: !role && !flag(settings.get("expect-policy")),
+    isNode: role !== undefined || flag(settings.get("expect-policy")),
+    ipv6,
     exposeFrom: checkOrigins(settings.given("expose-from")),
     dns: checkDns(settings),
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),

@@ -41,7 +41,16 @@ export async function policyGround(say: (line: string) => void, signal: AbortSig
   const name = `bench-${process.pid}`;
   await using making = new AsyncDisposableStack();
   making.defer(() => labDownOrFail(name).then(undefined, (error: Error) => say(error.message)));
-  await labUp({ name, hosts: 2, containers: 0, topology: "full", encrypt: false, onProgress: say, signal });
+  await labUp({
+    name,
+    hosts: 2,
+    containers: 0,
+    topology: "full",
+    encrypt: false,
+    launchFlags: ["--ipv6"],
+    onProgress: say,
+    signal,
+  });
   const plugins = await mkdtemp(join(tmpdir(), "weave-bench-"));
   making.defer(() => rm(plugins, { recursive: true, force: true }));
   await labRun({

@@ -186,7 +186,11 @@ function underFaults(lab: Lab, hosts: readonly FaultyHost[], plan: Plan, ledger:
 
 function launchFlags(mode: MeshMode, hosts: number): readonly string[] {
   const half = Array.from({ length: Math.ceil(hosts / 2) }, (_, index) => `10.99.0.${index + 1}/32`);
-  return [`--ipalloc-range=${range}`, ...(mode === "trusted" ? [`--fast-path=trusted=${half.join(",")}`] : [])];
+  return [
+    "--ipv6",
+    `--ipalloc-range=${range}`,
+    ...(mode === "trusted" ? [`--fast-path=trusted=${half.join(",")}`] : []),
+  ];
 }
 
 async function inTurn<T>(items: readonly T[], atOnce: number, act: (item: T) => Promise<void>): Promise<void> {

@@ -18,7 +18,7 @@ import { denyAll, isSilent, namespaceOf, reaches } from "./traffic.ts";
 /** By the version, so that the tests do not depend on weave's own probes. */
 const isOld = release().startsWith("5.10.");
 const modulesAtBoot = existsSync("/proc/modules") ? readFileSync("/proc/modules", "utf8") : "";
-const lab = meshLab({ hosts: 2, containers: 2, words: ["--flag=--fast-path=trusted=10.99.0.0/16"] });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 2, words: ["--flag=--fast-path=trusted=10.99.0.0/16"] });
 const lans = lanLab(lab);
 const hosts = ["h1", "h2"];
 const everyMs = 500;

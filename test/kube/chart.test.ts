@@ -63,6 +63,7 @@ test("all options of a launch can be values, but for those that the pods decide"
     "join",
     "open",
     "expect-policy",
+    "ipv6",
     "kubernetes",
     "log-file",
     "name",

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage, podmanClear, podmanSetUp } from "./podman-host.ts";
 
-const lab = meshLab({ hosts: 3 });
+const lab = meshLab({ hosts: 3, ipv6: true });
 let folder = "";
 
 beforeAll(async () => {

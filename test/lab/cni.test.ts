@@ -14,7 +14,7 @@ import type { CniOutput, CniRequest } from "./cni-calls.ts";
 import { cniGround, network } from "./cni-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 2, containers: 1 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 1 });
 const { call, folder, ids, newPod } = cniGround(lab);
 
 describe("errors have the specification's numbers, and name what is wrong", () => {

@@ -16,7 +16,7 @@ import { meshLab } from "./mesh-lab.ts";
 const installMsMax = 600_000;
 
 describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("cnitool", () => {
-  const lab = meshLab({ hosts: 1, containers: 1 });
+  const lab = meshLab({ hosts: 1, ipv6: true, containers: 1 });
   let folder: string;
   let cnitool: string;
   let missing: string | undefined;

@@ -19,7 +19,7 @@ import { hostNamed, readLab } from "../../weave-cli/lab/state.ts";
 import { approveName } from "./admin.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 
-const lab = meshLab({ hosts: 3 });
+const lab = meshLab({ hosts: 3, ipv6: true });
 const folder = mkdtempSync(join(tmpdir(), "weave-dns-"));
 const server = linkLocalAddress;
 /** h1's address after `weave expose`. */

@@ -14,7 +14,7 @@ import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage } from "./podman-host.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
 const hosts = ["h1", "h2"] as const;
 let folder: string;
 let daemons: readonly LabProgram[];
@@ -222,6 +222,32 @@ test("a network's MTU, IPv6, gateway and range of addresses", async () => {
   );
   await docker("h2", "rm", "--force", "fixed");
   await Promise.all(hosts.map((host) => docker(host, "network", "rm", "tuned")));
+});
+
+test("a separate network has IPv6 only if Docker's network or the mesh's asks for it", async () => {
+  const on = (host: string, line: string) => docker(host, ...line.split(" "));
+  const server = `--network plain ${busyboxImage} httpd -f -p 0.0.0.0:80 -h /bin`;
+  const hasIpv6 = async (name: string) => (await on("h2", `exec ${name} ip address`)).includes("inet6 fd");
+  await Promise.all(hosts.map((host) => on(host, "network create -d weave --ipam-driver null plain")));
+  await on("h2", `run -d --name four ${server}`);
+  await until(() => known("h1", "four"), { what: "the name" });
+  const client = `run --rm --network plain --dns 169.254.67.83 ${busyboxImage}`;
+  await on("h1", `${client} wget -qO /dev/null four/busybox`);
+  expect(await hasIpv6("four")).toBe(false);
+
+  await lab.ok("h1", "weave", "network", "create", "plain", "--ipv6");
+  await until(async () => /^plain +\S+ +yes /m.test(await lab.ok("h2", "weave", "network", "ls")), { what: "IPv6" });
+  expect(await hasIpv6("four")).toBe(false);
+  await on("h2", "restart -t0 four");
+  expect(await hasIpv6("four")).toBe(true);
+  await on("h2", "rm --force four");
+  await Promise.all(hosts.map((host) => on(host, "network rm plain")));
+
+  // Docker 20.10 refuses --ipv6 with the driver null.
+  if ((await on("h1", "version -f {{.Server.Version}}")).startsWith("20.")) return;
+  await on("h1", "network create -d weave --ipam-driver null --ipv6 both");
+  expect(await on("h1", `run --rm --network both ${busyboxImage} ip address`)).toContain("inet6 fd");
+  await on("h1", "network rm both");
 });
 
 test("the network is back after docker system prune removed it", async () => {

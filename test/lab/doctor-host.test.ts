@@ -13,7 +13,12 @@ import { cure, expectHealth, problemsAt, runRemedy, troublesAt } from "./doctor-
 import { meshLab, until } from "./mesh-lab.ts";
 import { placeUfw } from "./ufw-host.ts";
 
-const lab = meshLab({ hosts: 4, containers: 2, words: ["--nat=h1=port-restricted,h2=symmetric-sequential"] });
+const lab = meshLab({
+  hosts: 4,
+  ipv6: true,
+  containers: 2,
+  words: ["--nat=h1=port-restricted,h2=symmetric-sequential"],
+});
 
 test("a mesh is healthy, NATs or not", async () => {
   // h3 is the first host without a NAT, and so the founder.

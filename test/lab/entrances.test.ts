@@ -41,7 +41,8 @@ interface Attack {
 
 async function identityOf(lab: MeshLab, container: string): Promise<Identity> {
   // A routed mesh gives no IPv6 addresses.
-  const ipv6 = lab.ipv6(container) || `fd00::${container[1]}:${container[3]}`;
+  const ipv6 =
+    lab.containers().find(({ name }) => name === container)?.ipv6[0] ?? `fd00::${container[1]}:${container[3]}`;
   return { mac: await macOf(lab, container, "ethwe"), ipv4: lab.address(container), ipv6 };
 }
 
@@ -136,7 +137,7 @@ async function pathBecomes(lab: MeshLab, host: string, wanted: string): Promise<
 describe("a mesh", () => {
   // To h1, h2 has the sleeve, h3 VXLAN, h4 a relay and h5 only TCP.
   const launchFlags = ["--fast-path", "trusted=10.99.0.1/32,10.99.0.3/32"];
-  const lab = meshLab({ hosts: 5, containers: 2, launchers: () => ({}), launchFlags });
+  const lab = meshLab({ hosts: 5, ipv6: true, containers: 2, launchers: () => ({}), launchFlags });
   const lans = lanLab(lab);
   const docker = dockersBridge(lab, "h3");
   let device: Device;

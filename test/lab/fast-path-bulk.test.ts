@@ -11,7 +11,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { macOf } from "./tap-capture.ts";
 import { hashTransferred } from "./transfer.ts";
 
-const lab = meshLab({ hosts: 2, open: true, words: ["--flag=--fast-path=auto"] });
+const lab = meshLab({ hosts: 2, ipv6: true, open: true, words: ["--flag=--fast-path=auto"] });
 const file = join(tmpdir(), `wt-fast-${process.pid}`);
 const bytes = randomBytes(2 << 20);
 const hash = createHash("sha256").update(bytes).digest("hex");

@@ -20,7 +20,7 @@ const name = `wt${process.pid}`;
 let view: LabView;
 
 beforeAll(async () => {
-  view = await labUp({ name, hosts: 3, containers: 1, topology: "full", encrypt: true });
+  view = await labUp({ name, hosts: 3, containers: 1, topology: "full", encrypt: true, launchFlags: ["--ipv6"] });
 });
 
 afterAll(async () => {

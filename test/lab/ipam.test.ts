@@ -37,7 +37,7 @@ function commandsOf(lab: MeshLab) {
 }
 
 describe.runIf(isFull)("addresses in a mesh of 3 hosts", () => {
-  const lab = meshLab({ hosts: 3 });
+  const lab = meshLab({ hosts: 3, ipv6: true });
   const { netnsOf, attach, reaches, explain } = commandsOf(lab);
 
   test("both families come with each one of several, also outside the range, and reach other hosts", async () => {
@@ -111,7 +111,7 @@ describe.runIf(isFull)("addresses in a mesh of 3 hosts", () => {
 
 // Hosts of two meshes with invitations refuse each other before they compare their rings.
 describe("hosts launched apart with --open", () => {
-  const lab = meshLab({ hosts: 4, open: true });
+  const lab = meshLab({ hosts: 4, ipv6: true, open: true });
   const { attach, reaches } = commandsOf(lab);
   const ipamOf = (host: string) => lab.json<IpamView>(host, "status", "ipam");
   const refused = (host: string, other: string, code: string) =>

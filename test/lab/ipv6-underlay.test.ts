@@ -11,7 +11,7 @@ import type { ConnectionView } from "../../api/status.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { hashTransferred } from "./transfer.ts";
 
-const lab = meshLab({ hosts: 3, topology: "line", words: ["--underlay=ipv6"] });
+const lab = meshLab({ hosts: 3, ipv6: true, topology: "line", words: ["--underlay=ipv6"] });
 const file = join(tmpdir(), `wt-ipv6-${process.pid}`);
 const bytes = randomBytes(1 << 20);
 const hash = createHash("sha256").update(bytes).digest("hex");

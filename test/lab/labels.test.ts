@@ -8,7 +8,7 @@ import { dockerClient, endContainers, startDocker } from "./docker-host.ts";
 import { type LabProgram, meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage } from "./podman-host.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
 const hosts = ["h1", "h2"] as const;
 let folder: string;
 let daemons: readonly LabProgram[];

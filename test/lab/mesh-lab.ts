@@ -10,6 +10,7 @@
  *
  * Programs are started as `weave lab exec` does it, but without the 250 ms of processor time that this command takes.
  */
+import assert from "node:assert";
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -32,6 +33,8 @@ export interface MeshLabOptions {
   readonly open?: boolean;
   /** Hosts launch with `--password-file`. Only for tests of passwords. */
   readonly password?: boolean;
+  /** Hosts launch with `--ipv6`, so containers on `weave` have both families. */
+  readonly ipv6?: boolean;
   /** Further words of `weave lab up`. */
   readonly words?: readonly string[];
   /** For options that the command lacks: by host, the `weave` that it runs; and flags of `weave launch`. */
@@ -121,8 +124,10 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
   };
 
   hooks.beforeAll(async () => {
+    const ipv6 = options.ipv6 === true ? ["--ipv6"] : [];
     if (options.launchers !== undefined || options.password === true) {
-      const { hosts = 3, containers = 1, topology = "full", launchFlags = [], password = false } = options;
+      const { hosts = 3, containers = 1, topology = "full", password = false } = options;
+      const launchFlags = [...ipv6, ...(options.launchFlags ?? [])];
       const encrypt = options.open !== true;
       const launchers = options.launchers?.() ?? {};
       up = await labUp({ name, hosts, containers, topology, encrypt, password, launchFlags, launchers });
@@ -130,6 +135,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     }
     const words = [`--hosts=${options.hosts ?? 3}`, `--containers=${options.containers ?? 1}`];
     words.push(`--topology=${options.topology ?? "full"}`, ...(options.open === true ? ["--open"] : []));
+    words.push(...ipv6.map((flag) => `--flag=${flag}`));
     up = JSON.parse(await lab("up", ...words, ...(options.words ?? []), "--json")) as LabView;
   }, commandMsMax);
 
@@ -145,7 +151,8 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     lab,
     ok,
     address: (which) => container(which).addresses[0] ?? "",
-    ipv6: (which) => container(which).ipv6[0] ?? "",
+    ipv6: (which) =>
+      container(which).ipv6[0] ?? assert.fail(`${which} has no IPv6 address: the lab needs the option ipv6`),
     hostAddress: (host) =>
       until(async () => /inet ([\d.]+).* weave:host/.exec(await ok(host, "ip", "-4", "address"))?.[1], {
         what: `the address of ${host}`,

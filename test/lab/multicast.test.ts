@@ -4,7 +4,7 @@ import { labKill, labStart } from "../../weave-cli/lab/power.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { awaitListeners, awaitUnheard, countUnderlay, joinMany, listen, startStream } from "./multicast-programs.ts";
 
-const lab = meshLab({ hosts: 3, containers: 2 });
+const lab = meshLab({ hosts: 3, ipv6: true, containers: 2 });
 
 test.each([
   { protocol: "IGMPv3", group: "239.1.0.3", setting: "net.ipv4.conf.ethwe.force_igmp_version=0" },

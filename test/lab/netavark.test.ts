@@ -32,7 +32,7 @@ test("setup gives addresses, a default route and names, and teardown takes them 
   const web = container("a", { static_ips: ["10.32.7.7"], static_mac: "02:00:00:00:07:07" });
   const status = await plugin(["setup", pod.path], web);
   expect(status).toMatchObject({
-    interfaces: { eth0: { mac_address: "02:00:00:00:07:07", subnets: [{ ipnet: "10.32.7.7/12" }, {}] } },
+    interfaces: { eth0: { mac_address: "02:00:00:00:07:07", subnets: [{ ipnet: "10.32.7.7/12" }] } },
     dns_search_domains: ["weave.internal"],
   });
   const gateway = status?.interfaces?.eth0.subnets[0]?.gateway;

@@ -4,7 +4,7 @@ import { lanLab } from "./lan-lab.ts";
 import { counting, meshLab, until } from "./mesh-lab.ts";
 import { machine, siteNetwork, siteOf } from "./site.ts";
 
-const lab = meshLab({ hosts: 3, topology: "star" });
+const lab = meshLab({ hosts: 3, ipv6: true, topology: "star" });
 const lan = lanLab(lab);
 const site = siteOf(lab);
 const patient = { timeout: 60_000, interval: 200 };

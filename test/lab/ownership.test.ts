@@ -11,7 +11,7 @@ import { cniGround, network } from "./cni-ground.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { capture, captured, macOf } from "./tap-capture.ts";
 
-const lab = meshLab({ hosts: 3 });
+const lab = meshLab({ hosts: 3, ipv6: true });
 const { call, newPod } = cniGround(lab);
 
 async function attach(host: string, request: Omit<AttachRequest, "container"> = {}) {

@@ -57,6 +57,13 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 });
 
+test("only a network with --ipv6 gives IPv6 addresses", async () => {
+  await shell("podman network create -d weave --ipv6 both");
+  const addresses = (network: string) => shell(`podman run --rm --network ${network} ${webImage} ip address`);
+  expect(await addresses("both")).toContain("inet6 fd");
+  expect(await addresses("mesh")).not.toContain("inet6 fd");
+});
+
 test("a container's first connection waits for its labels", async () => {
   await prints("web", get("db"), "hello");
   for (const target of ["db", await addressOf("db")]) {

@@ -7,7 +7,7 @@ import { lockTables } from "./locked-tables.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { policyGround } from "./policy-ground.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
 const ground = policyGround(lab, 1);
 
 /** No pod may connect to `web`, and only `web` to `db`, on port 80. */

@@ -9,7 +9,7 @@ import { startConversation } from "./policy-streams.ts";
 const denied = { podSelector: {}, policyTypes: ["Ingress", "Egress"] as const };
 
 describe("a new policy", () => {
-  const lab = meshLab({ hosts: 1, containers: 0, launchers: () => ({}) });
+  const lab = meshLab({ hosts: 1, ipv6: true, containers: 0, launchers: () => ({}) });
   const ground = policyGround(lab, 2, ["h1"]);
 
   test("does not end a connection that it forbids", async () => {

@@ -13,7 +13,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { follow } from "./remedy.ts";
 import { macOf } from "./tap-capture.ts";
 
-const lab = meshLab({ hosts: 3, containers: 0 });
+const lab = meshLab({ hosts: 3, ipv6: true, containers: 0 });
 const made = new Map<string, ScratchNamespace & { readonly address: string }>();
 let folder = "";
 

@@ -9,7 +9,7 @@ import { filterBridges } from "./bridged-filtering.ts";
 import { meshLab } from "./mesh-lab.ts";
 import { type PolicyProber, startProber } from "./policy-prober.ts";
 
-const lab = meshLab({ hosts: 2, containers: 5 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 5 });
 const ports = [1, 80, 81, 8_080, 65_535];
 const protocols: readonly Protocol[] = ["TCP", "UDP", "SCTP"];
 let prober: PolicyProber | undefined;

@@ -9,7 +9,7 @@ import { meshLab, until } from "./mesh-lab.ts";
 import { policyGround, uidOf } from "./policy-ground.ts";
 import { startConnections } from "./policy-streams.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
 const ground = policyGround(lab, 2);
 
 const pod = (name: string, uid: string, labels: PodObject["labels"]): PodObject => ({

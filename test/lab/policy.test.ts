@@ -14,7 +14,7 @@ import { policyGround } from "./policy-ground.ts";
 import { type PolicyProber, startProber } from "./policy-prober.ts";
 import { heardOfAll } from "./policy-streams.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
 const podsOnEach = 5;
 const ground = policyGround(lab, podsOnEach);
 const rounds = 20;

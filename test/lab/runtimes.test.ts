@@ -19,7 +19,7 @@ import { endContainers } from "./docker-host.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { busyboxImage, makeBusyboxImage, podmanClear, podmanSetUp } from "./podman-host.ts";
 
-const lab = meshLab({ hosts: 2, containers: 0 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 0 });
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 const sandboxes = isFull ? 500 : 20;
 const atOnce = 10;

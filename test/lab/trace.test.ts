@@ -7,7 +7,7 @@ import type { TraceResult } from "../../weave-cli/trace/trace.ts";
 import { meshLab, until } from "./mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "./site.ts";
 
-const lab = meshLab({ hosts: 2, containers: 2 });
+const lab = meshLab({ hosts: 2, ipv6: true, containers: 2 });
 const site = siteOf(lab);
 const netnsOf = (container: string) =>
   netnsOfName(lab.containers().find(({ name }) => name === container)?.netns ?? "");
@@ -119,6 +119,18 @@ test("without a port it pings, or tries a port that policies allow; it does not 
   expect(limited).toContain(": reachable where policies allow it\nweb answered on TCP port 80\n");
   expect(foreign).toMatchObject({ status: 1, stdout: expect.stringMatching(/: unknown\n.* is on h2/) });
   expect(unknown.status).toBe(4);
+});
+
+test("tries each family of a name, but none that the source lacks", async () => {
+  const server = `require("net").createServer().listen(83, "0.0.0.0", () => console.log("listening"))`;
+  await lab.start("h2c1", process.execPath, "-e", server).printed("listening");
+  const outcomes = async (from: string) => {
+    const { status, stdout } = await lab.exec("h1", "weave", "trace", "--json", from, "h2c1:83");
+    return [status, ...(JSON.parse(stdout) as TraceResult[]).map(({ address, cause }) => [address, cause])];
+  };
+  const byIpv4 = [lab.address("h2c1"), null];
+  expect(await outcomes("h1c2")).toEqual([1, byIpv4, [lab.ipv6("h2c1"), "port-closed"]]);
+  expect(await outcomes("h1")).toEqual([0, byIpv4]);
 });
 
 test("names another host's port that is closed until its labels are known", async () => {

@@ -17,7 +17,7 @@ beforeAll(async () => {
 }, 900_000);
 
 // In a line, so that each release relays packets and records of the other. h1 is the admin.
-const lab = meshLab({ hosts: 4, topology: "line", launchers: () => ({ h1: previous, h3: previous }) });
+const lab = meshLab({ hosts: 4, ipv6: true, topology: "line", launchers: () => ({ h1: previous, h3: previous }) });
 
 const allReachAll = (ipv6: boolean) =>
   until(async () => (await pingMatrix(lab.view(), { ipv6, waitMs: 5_000 })).every(({ rttMs }) => rttMs !== undefined), {

@@ -37,7 +37,7 @@ export function generatedMesh({
     events: [],
     flows: [],
   };
-  const networks = [{ name: "weave", number: 0, subnet: map.ring.range, hosts: null, warnings: [] }];
+  const networks = [{ name: "weave", number: 0, subnet: map.ring.range, ipv6: false, hosts: null, warnings: [] }];
   return { map, members: membersOf(hosts, time), networks, routes: [] };
 }
 

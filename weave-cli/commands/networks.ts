@@ -21,14 +21,15 @@ export function addCommands(program: Command): void {
   command(network, {
     usage: "create <name>",
     summary: "Create a network for the whole mesh",
-    details: "Run it on any host. Prints the network's subnet. If the network exists, nothing changes.",
+    details: "Run it on any host. Prints the network's subnet. If the network exists, only --ipv6 changes it.",
     examples: [
       ["network create db", ""],
       ["network create cameras --subnet 10.40.1.0/24", ""],
     ],
   })
     .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")
-    .action(async (name: string, options: Json & { subnet?: string }) =>
+    .option("--ipv6", "give its containers an IPv6 address too, from their next start")
+    .action(async (name: string, options: Json & { subnet?: string; ipv6?: boolean }) =>
       (await import("../network.ts")).create(name, options),
     );
 

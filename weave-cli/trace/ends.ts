@@ -8,6 +8,7 @@ import { ignoring } from "../../base/error.ts";
 import { familyOf, ipOf, type Prefix, parseIp, prefixContains } from "../../base/ip.ts";
 import { resolveContainer } from "../../host/container.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
+import { isOverlayDevice } from "../../host/network-devices.ts";
 import { cliError } from "../error.ts";
 import { attachedAs } from "../ps.ts";
 
@@ -61,7 +62,9 @@ export class Ends {
       Promise.all(addresses.slice(0, targetsMax).map((one) => this.at(text, one)));
     const literal = parseIp(text);
     const found = literal ? [literal] : await this.#lookUp(text, source.container?.networks ?? [defaultNetwork]);
-    if (found.length > 0) return all(found);
+    // Programs skip an address of a family that they cannot send in.
+    const usable = (await sendsIpv6(source)) ? found : found.filter((one) => !isIpv6(one));
+    if (found.length > 0) return all(usable.length > 0 ? usable : found);
     const hidden = (await this.host(text)) ?? (await this.#anywhere(text));
     if (hidden !== undefined) return [{ ...hidden, addresses: [] }];
     // The DNS server forwards other names to the servers of the host.
@@ -137,10 +140,18 @@ export class Ends {
   }
 }
 
+export const isIpv6 = (address: string) => familyOf(address) === "IPv6";
+
+/** The map has only a host's IPv4 address. */
+async function sendsIpv6({ isHost, host, addresses }: End): Promise<boolean> {
+  if (!isHost || host?.state !== "self") return addresses.some(isIpv6);
+  return (await listAddresses()).some((one) => isOverlayDevice(one.device) && !one.isLocal && isIpv6(one.address));
+}
+
 async function addressesInRuntime(text: string): Promise<readonly string[]> {
   const container = await resolveContainer(text).catch(ignoring("HOST_CONTAINER_UNKNOWN"));
   const listed = container ? await listAddresses(undefined, container.netns) : [];
-  return listed.flatMap(({ address, isLocal }) => (isLocal || familyOf(address) === "IPv6" ? [] : ipOf(address)));
+  return listed.flatMap(({ address, isLocal }) => (isLocal || isIpv6(address) ? [] : ipOf(address)));
 }
 
 function unknown(text: string): Error {

@@ -7,7 +7,7 @@ import type { PolicyOpeningsView, PolicyVerdictView } from "../../api/policy.ts"
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import type { Sender } from "./attempt.ts";
-import { defaultNetwork, type End } from "./ends.ts";
+import { defaultNetwork, type End, isIpv6 } from "./ends.ts";
 
 /** All that this host knows about one connection. */
 export interface Connection {
@@ -38,6 +38,7 @@ const obstacles = {
     to.addresses.length > 0
       ? undefined
       : `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`,
+  "no-ipv6": missingIpv6,
   "route-unusable": unusableRoute,
   "no-route": missingRoute,
   "no-path": ({ path }) => (path?.reachable === false ? path.sentence : undefined),
@@ -116,6 +117,12 @@ function notExposed({ from, to: { host, isHost, addresses } }: Connection): stri
   if (from.isHost && from.host?.id === host?.id && addresses.length > 0) return undefined;
   if (!isHost || host === undefined || host.exposed || host.describedMs === null) return undefined;
   return `${host.name} accepts no connections from the mesh. To allow them, run weave expose there`;
+}
+
+function missingIpv6({ from, to }: Connection): string | undefined {
+  if (to.networks.length === 0 || !isIpv6(to.addresses[0] ?? "")) return undefined;
+  const without = [from, to].find(({ container }) => container?.addresses.some(isIpv6) === false);
+  return without && `${without.container?.name} has no IPv6 address. Use IPv4, or turn IPv6 on for its network`;
 }
 
 function unusableRoute({ from, route, port, controlPort, members }: Connection): string | undefined {

@@ -34,7 +34,7 @@ describeNeighbour(
     });
 
     test("a separate network has both families", async () => {
-      await mesh.onEach(bothHosts, "docker network create -d weave --ipam-driver weave back");
+      await mesh.onEach(bothHosts, "docker network create -d weave --ipam-driver weave --ipv6 back");
       await mesh.on("vps", "docker run -d --network back --name db nginx");
       const visit =
         "docker run --rm --network back --dns 169.254.67.83 busybox sh -c 'ping -4 -c1 db && ping -6 -c1 db'";
