@@ -138,6 +138,9 @@ export class Allocator {
         this.#assigned.borrow(body.addresses);
         return { ok: true, done: true };
       }
+      case "lease":
+        this.#assigned.lease(body.lessee, body.addresses);
+        return { ok: true, done: true };
       case "prime":
         return this.#replica.ring ? { ok: true, done: true } : undefined;
       case "allocate":
@@ -157,7 +160,7 @@ export class Allocator {
     return { ok: true, addresses: held };
   }
 
-  #allocate(moment: Moment, { owner, subnet: asked, avoid = [] }: AllocateRequest): IpamReply | undefined {
+  #allocate(moment: Moment, { owner, subnet: asked, avoid = [], lessee }: AllocateRequest): IpamReply | undefined {
     const range = this.#replica.ring?.genesis.cidr;
     if (!range) return undefined;
     const subnet = asked ?? this.#options.defaultSubnet ?? range;
@@ -173,15 +176,25 @@ export class Allocator {
     const pickIn = (windows: readonly Range[] | undefined) =>
       windows && this.#pick(within(windows, givable(subnet)), moment.now);
     const preferred = preferredIn(subnet, avoid.flat());
-    let address = pickIn(preferred);
+    const ours = within(preferred ?? [rangeOf(subnet)], givable(subnet)).flatMap((one) => this.#ownedWithin(one));
+    let address = this.#assigned.leasedTo(lessee, ours) ?? pickIn(preferred);
     if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
+    if (preferred) address ??= this.#assigned.pickLeased(ours, moment.now);
     for (let from = 1; from < avoid.length; from++) address ??= pickIn(preferredIn(subnet, avoid.slice(from).flat()));
     address ??= pickIn([rangeOf(subnet)]);
-    if (address === undefined) return this.#failure(this.#search(moment, subnet), subnet);
+    if (address === undefined) {
+      const failure = this.#failure(this.#search(moment, subnet), subnet);
+      address = failure && this.#leasedIn(subnet, moment);
+      if (address === undefined) return failure;
+    }
     for (const searched of [subnet, ...largestBlocks(preferred ?? [])]) this.#spaceRequests.end(searched);
     const given = { address, prefixLength: subnet.prefixLength };
-    this.#assigned.allocate(owner, given);
+    this.#assigned.allocate(owner, given, lessee);
     return { ok: true, addresses: [given] };
+  }
+
+  #leasedIn(subnet: Cidr, { now }: Moment): Ipv4 | undefined {
+    return this.#assigned.pickLeased(this.#ownedWithin(givable(subnet)), now);
   }
 
   /** Confirmed addresses first: any member can send us a gift without a request, and take it back once a container uses it. */
@@ -283,12 +296,13 @@ export class Allocator {
     );
   }
 
-  #search({ now, present }: Moment, wanted: Cidr): SearchOutcome {
+  #search(moment: Moment, wanted: Cidr): SearchOutcome {
     const key = `${wanted.address}/${wanted.prefixLength}`;
     const known = this.#searched.get(key);
     if (known) return known;
     const meshId = this.#replica.meshId as Uint8Array;
-    const state = this.#spaceRequests.search(now, wanted, this.#donors(wanted, present), meshId);
+    const asked = { ...wanted, sparesLeases: this.#leasedIn(wanted, moment) !== undefined };
+    const state = this.#spaceRequests.search(moment.now, asked, this.#donors(wanted, moment.present), meshId);
     this.#searched.set(key, state);
     return state;
   }

@@ -5,11 +5,12 @@
  *   allocated   a container has it
  *   withheld    in use according to other hosts, while our store does not know the container; kept until claimed or released
  *   resting     released less than `restMs` ago
+ *   leased      a container, the lessee, had it last and may have it again, also while it rests (decision 0113)
  *
  * The next address is the lowest that was never given in a block already begun, then the least recently released, then the
  * lowest of a new block. So an address is not used again at once, while caches, names and policies still know its old
- * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/rest/` and `ipam/forgot`. Cost of a pick:
- * O(our ranges).
+ * container, and usage records stay short. Durable under `ipam/allocation/`, `ipam/rest/`, `ipam/lease/` and
+ * `ipam/forgot`. Cost of a pick: O(our ranges + leases).
  */
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
@@ -31,6 +32,7 @@ const cursorsMax = 4_096;
 
 const allocationPrefix = "ipam/allocation/";
 const restPrefix = "ipam/rest/";
+const leasePrefix = "ipam/lease/";
 /** Present from the discovery that the store is an old copy until it has caught up. */
 const forgotKey = "ipam/forgot";
 
@@ -54,6 +56,8 @@ export class AssignedAddresses {
   readonly #freed = new Map<Ipv4, Millis>();
   /** The part of `#freed` that we asked another host for. */
   readonly #claimed = new Set<Ipv4>();
+  /** The lessee of allocated and freed addresses. */
+  readonly #leases = new Map<Ipv4, string>();
   /** The number of given or freed addresses in each block that has any. */
   readonly #begun = new Map<Ipv4, number>();
   /** For the start of a range: all addresses from there up to this one were given once. Few ever become fresh again. */
@@ -84,6 +88,10 @@ export class AssignedAddresses {
     for (const key of durable.keys(restPrefix)) {
       const address = Number.parseInt(key.slice(restPrefix.length), 16);
       this.#rest(address, now, durable.get(key)?.[0] === restReason.claimed);
+    }
+    for (const key of durable.keys(leasePrefix)) {
+      const stored = decodeAllocation(durable.get(key) ?? new Uint8Array(0));
+      if (stored.ok) this.#leases.set(Number.parseInt(key.slice(leasePrefix.length), 16), stored.value.container);
     }
     this.#hasForgotten = durable.get(forgotKey) !== undefined;
   }
@@ -144,7 +152,28 @@ export class AssignedAddresses {
     return this.#allocated.keys();
   }
 
-  allocate(owner: AddressOwner, { address, prefixLength }: Cidr): void {
+  get leases(): ReadonlyMap<Ipv4, string> {
+    return this.#leases;
+  }
+
+  /** Ends the other leases of `lessee`. An address that is not allocated gets no new lessee. */
+  lease(lessee: string, addresses: readonly Ipv4[]): void {
+    for (const [address, present] of this.#leases)
+      if (present === lessee && !addresses.includes(address)) this.#endLease(address);
+    for (const address of addresses.filter((one) => this.#allocated.has(one))) {
+      this.#leases.set(address, lessee);
+      const stored = { container: lessee, interface: "", prefixLength: 32, withheld: false };
+      this.#outbox.persist(leasePrefix + hex8(address), encodeAllocation(stored));
+    }
+  }
+
+  #endLease(address: Ipv4): void {
+    if (this.#leases.delete(address)) this.#outbox.persist(leasePrefix + hex8(address), undefined);
+  }
+
+  /** Ends the address's lease, unless it is that of `lessee`. */
+  allocate(owner: AddressOwner, { address, prefixLength }: Cidr, lessee?: string): void {
+    if (this.#leases.get(address) !== lessee) this.#endLease(address);
     this.#endRest(address);
     if (!this.isUsed(address)) this.#begin(address, 1);
     this.#withheld.delete(address);
@@ -164,6 +193,7 @@ export class AssignedAddresses {
   withhold(address: Ipv4): boolean {
     if (this.#withheld.has(address) || this.#told.has(address)) return false;
     this.#endRest(address);
+    this.#endLease(address);
     if (this.#allocated.has(address)) this.#forgetHolder(address);
     else this.#begin(address, 1);
     this.#withheld.add(address);
@@ -190,17 +220,19 @@ export class AssignedAddresses {
     this.#withheld.delete(address);
     this.#begin(address, -1);
     this.#outbox.persist(allocationPrefix + hex8(address), undefined);
-    this.restUnused(address, now);
+    this.#storeRest(address, now, restReason.released);
     this.#isChanged = true;
   }
 
-  /** Lets an unused address rest, because a container may have had it until a moment ago. */
+  /** Lets an unused address rest, because an unknown container may have had it until a moment ago. */
   restUnused(address: Ipv4, now: Millis): void {
+    this.#endLease(address);
     this.#storeRest(address, now, restReason.released);
   }
 
   /** We asked its owner for this one address. The owner gives it even if it rests there, so it rests here too. */
   restClaimed(address: Ipv4, now: Millis): void {
+    if (!this.isUsed(address)) this.#endLease(address);
     this.#storeRest(address, now, restReason.claimed);
   }
 
@@ -242,12 +274,24 @@ export class AssignedAddresses {
     }
   }
 
-  /** Which address of `ours` (sorted) goes next; `undefined` when all are used, rest, or may not be chosen. */
+  /** Which address of `ours` (sorted) goes next; `undefined` when all are used, rest, are leased, or may not be chosen. */
   pick(ours: readonly Range[], now: Millis): Ipv4 | undefined {
     this.restUntold(ours, now);
     const fresh = this.#lowestNeverGiven(ours);
     if (fresh !== undefined && (this.#begun.get(blockOf(fresh)) ?? 0) > 0) return fresh;
-    return this.#leastRecentlyFreed(ours, now) ?? fresh;
+    return this.#leastRecentlyFreed(ours, now, false) ?? fresh;
+  }
+
+  /** The address of `ours` that loses its lease if there is no other. */
+  pickLeased(ours: readonly Range[], now: Millis): Ipv4 | undefined {
+    return this.#leastRecentlyFreed(ours, now, true);
+  }
+
+  /** An unused address of `ours` that is leased to `lessee`. */
+  leasedTo(lessee: string | undefined, ours: readonly Range[]): Ipv4 | undefined {
+    for (const [address, present] of this.#leases)
+      if (present === lessee && !this.isUsed(address) && isWithinAny(ours, address)) return address;
+    return undefined;
   }
 
   #lowestNeverGiven(ours: readonly Range[]): Ipv4 | undefined {
@@ -261,17 +305,18 @@ export class AssignedAddresses {
     return undefined;
   }
 
-  #leastRecentlyFreed(ours: readonly Range[], now: Millis): Ipv4 | undefined {
+  #leastRecentlyFreed(ours: readonly Range[], now: Millis, isLeased: boolean): Ipv4 | undefined {
     for (const [address, freedAt] of this.#freed) {
       if (now < freedAt + restMs) return undefined;
+      if (this.#leases.has(address) !== isLeased) continue;
       if (isChoosable(address) && ours.some((range) => contains(range, address))) return address;
     }
     return undefined;
   }
 
-  /** Used and resting addresses as sorted ranges. They cannot be donated. */
-  busyRanges(now: Millis): readonly Range[] {
-    const busy = [...this.#allocated.keys(), ...this.#withheld];
+  /** The addresses that cannot be donated, as sorted ranges: used and resting ones, and on request leased ones. */
+  busyRanges(now: Millis, keepsLeases: boolean): readonly Range[] {
+    const busy = [...this.#allocated.keys(), ...this.#withheld, ...(keepsLeases ? this.#leases.keys() : [])];
     for (const [address, freedAt] of this.#freed) if (now < freedAt + restMs) busy.push(address);
     return joined(busy.map((address) => ({ start: address, end: address + 1 })));
   }
@@ -339,6 +384,7 @@ export class AssignedAddresses {
   /** The address counts as never given. */
   #forgetFreed(address: Ipv4): void {
     this.#endRest(address);
+    this.#endLease(address);
     this.#givenUpTo.clear();
   }
 

@@ -84,6 +84,8 @@ export type IpamRequest =
       readonly subnet: Cidr | undefined;
       /** Parts of `subnet` whose addresses are given only if there are no others; those of the last list last. */
       readonly avoid?: readonly (readonly Cidr[])[];
+      /** An address that is leased to it comes first. The lease stays as it is. */
+      readonly lessee?: string | undefined;
     }
   | {
       readonly kind: "claim";
@@ -94,6 +96,8 @@ export type IpamRequest =
     }
   /** The floating addresses that this host's containers may use. Replaces the earlier list. */
   | { readonly kind: "borrow"; readonly addresses: readonly Ipv4[] }
+  /** Replaces the lessee's leases. After their release the addresses go to others only by `claim`, or if there are no others. */
+  | { readonly kind: "lease"; readonly lessee: string; readonly addresses: readonly Ipv4[] }
   | { readonly kind: "lookup"; readonly owner: AddressOwner }
   /** One address, or all of the owner's. */
   | { readonly kind: "release"; readonly owner: AddressOwner; readonly address: Ipv4 | undefined }
@@ -210,6 +214,8 @@ export interface IpamStatus {
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
   readonly allocations: readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
+  /** The lessee of each leased address, in use or not. */
+  readonly leases: ReadonlyMap<Ipv4, string>;
   /** Addresses that others know as given by us and our store does not know; kept until claimed or released. */
   readonly withheld: readonly Ipv4[];
   /** Peers that are present and belong to another mesh; they and we go on, each in its own. */

@@ -173,10 +173,13 @@ export class Messages {
       this.#tell(from, { ...answer, inUse: true, holder: holder ? holderText(holder) : "" });
       return;
     }
-    const busy = single ? [] : assigned.busyRanges(now);
     const isEphemeral = terms.ephemeralSeconds !== undefined;
     const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
-    const block = donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
+    const blockOf = (keepsLeases: boolean) => {
+      const busy = single ? [] : assigned.busyRanges(now, keepsLeases);
+      return donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
+    };
+    const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
     if (!block) {
       this.#tell(from, answer);
       return;

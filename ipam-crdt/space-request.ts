@@ -52,6 +52,8 @@ export interface SpaceAnswer {
   readonly holder: string;
 }
 
+type WantedSpace = Cidr & { readonly sparesLeases?: boolean };
+
 interface Search {
   readonly startedAt: Millis;
   readonly tried: Set<PeerKey>;
@@ -85,7 +87,7 @@ export class SpaceRequests {
   }
 
   /** Advances the search for space in `wanted`. Call it again while it returns "searching". */
-  search(now: Millis, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array): SearchOutcome {
+  search(now: Millis, wanted: WantedSpace, donors: readonly Donor[], meshId: Uint8Array): SearchOutcome {
     const key = formatCidr(wanted);
     const search = this.#searchFor(now, key);
     if (!search) return searching;
@@ -112,7 +114,7 @@ export class SpaceRequests {
     return { kind: "denied", absent, silent: [...search.hopeful] };
   }
 
-  #askMore(now: Millis, search: Search, wanted: Cidr, donors: readonly Donor[], meshId: Uint8Array): void {
+  #askMore(now: Millis, search: Search, wanted: WantedSpace, donors: readonly Donor[], meshId: Uint8Array): void {
     if (search.inUse) return;
     const answering = [...search.asked.values()].filter(({ hesitatesAt }) => now < hesitatesAt).length;
     const room = Math.min(askedMax - search.asked.size, Math.max(1, search.refused) - answering);
@@ -174,7 +176,7 @@ export class SpaceRequests {
     return search;
   }
 
-  #ask(now: Millis, search: Search, to: PeerKey, wanted: Cidr, meshId: Uint8Array): void {
+  #ask(now: Millis, search: Search, to: PeerKey, wanted: WantedSpace, meshId: Uint8Array): void {
     this.#number++;
     search.tried.add(to);
     search.asked.set(this.#number, {
@@ -182,8 +184,7 @@ export class SpaceRequests {
       hesitatesAt: now + hesitationMs,
       until: now + answerMs + this.#outbox.roundTripMs,
     });
-    const { address, prefixLength } = wanted;
-    this.#outbox.message(to, meshId, { kind: "space-request", number: this.#number, address, prefixLength });
+    this.#outbox.message(to, meshId, { kind: "space-request", number: this.#number, ...wanted });
   }
 }
 

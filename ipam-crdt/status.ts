@@ -63,6 +63,7 @@ export function statusOf({
     get allocations() {
       return assigned.allocations();
     },
+    leases: assigned.leases,
     withheld: assigned.withheld,
     pending,
     foreignPeers: foreignMeshes.seen(),

@@ -31,6 +31,7 @@ export type Message =
       readonly number: number;
       readonly address: number;
       readonly prefixLength: number;
+      readonly sparesLeases?: boolean;
     }
   | {
       readonly kind: "space-answer";
@@ -81,8 +82,8 @@ export function encodeMessage(meshId: Uint8Array | undefined, message: KnownMess
 function messageBody(message: KnownMessage): ipam.Message.$Properties {
   switch (message.kind) {
     case "space-request": {
-      const { number, address, prefixLength } = message;
-      return { spaceRequest: { number, address, prefixLength } };
+      const { number, address, prefixLength, sparesLeases } = message;
+      return { spaceRequest: { number, address, prefixLength, ...(sparesLeases && { sparesLeases }) } };
     }
     case "space-answer":
       return {
@@ -136,7 +137,8 @@ function messageOf(message: ipam.Message): Message | undefined {
     const address = message.spaceRequest.address ?? 0;
     const prefixLength = message.spaceRequest.prefixLength ?? 0;
     if (prefixLength > 32) return undefined;
-    return { kind: "space-request", number, address, prefixLength };
+    const { sparesLeases } = message.spaceRequest;
+    return { kind: "space-request", number, address, prefixLength, ...(sparesLeases && { sparesLeases }) };
   }
   if (message.spaceAnswer) {
     const number = message.spaceAnswer.number ?? 0;

@@ -236,6 +236,7 @@ export namespace ipam {
         number: number;
         address: number;
         prefixLength: number;
+        sparesLeases: boolean;
         static encode(message: ipam.SpaceRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.SpaceRequest & ipam.SpaceRequest.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -246,6 +247,7 @@ export namespace ipam {
             number?: (number|null);
             address?: (number|null);
             prefixLength?: (number|null);
+            sparesLeases?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = ipam.SpaceRequest.$Properties;

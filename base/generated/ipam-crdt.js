@@ -974,6 +974,7 @@ export const ipam = $root.ipam = (() => {
         SpaceRequest.prototype.number = 0;
         SpaceRequest.prototype.address = 0;
         SpaceRequest.prototype.prefixLength = 0;
+        SpaceRequest.prototype.sparesLeases = false;
 
         SpaceRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -988,6 +989,8 @@ export const ipam = $root.ipam = (() => {
                 writer.uint32(21).fixed32(message.address);
             if (message.prefixLength != null && $Object.hasOwnProperty.call(message, "prefixLength") && message.prefixLength !== 0)
                 writer.uint32(24).uint32(message.prefixLength);
+            if (message.sparesLeases != null && $Object.hasOwnProperty.call(message, "sparesLeases") && message.sparesLeases !== false)
+                writer.uint32(32).bool(message.sparesLeases);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1046,6 +1049,15 @@ export const ipam = $root.ipam = (() => {
                             message.prefixLength = value;
                         else
                             delete message.prefixLength;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.sparesLeases = value;
+                        else
+                            delete message.sparesLeases;
                         continue;
                     }
                 }

@@ -62,8 +62,8 @@ export const mutants: readonly Mutant[] = [
     name: "addresses in use are donated",
     seed: 8,
     file: "ipam-crdt/messages.ts",
-    find: "const busy = single ? [] : assigned.busyRanges(now);",
-    replace: "const busy = single ? [] : assigned.busyRanges(now).slice(0, 0);",
+    find: "const busy = single ? [] : assigned.busyRanges(now, keepsLeases);",
+    replace: "const busy = single ? [] : assigned.busyRanges(now, keepsLeases).slice(0, 0);",
   },
   {
     name: "one address is donated although a container holds it",

@@ -1,0 +1,72 @@
+/** A released address goes back to its lessee at once, and to others only on request or when there is no other. */
+import { expect, test } from "vitest";
+import { type Cidr, type Ipv4, parseCidr } from "../base/address.ts";
+import type { IpamReply, IpamRequest } from "./ipam-types.ts";
+import { divided } from "./testing/started-world.ts";
+import type { World } from "./testing/world.ts";
+
+const tiny = parseCidr("10.9.0.0/28") as Cidr;
+const ownerOf = (container: string) => ({ container, interface: "eth0" });
+
+function ask(world: World, node: number, body: IpamRequest): Ipv4 | undefined {
+  let reply: IpamReply | undefined;
+  world.request(world.node(node), body, (answer) => {
+    reply = answer;
+  });
+  world.runFor(1_000);
+  expect(reply).toBeDefined();
+  return reply?.ok && "addresses" in reply ? reply.addresses[0]?.address : undefined;
+}
+
+const allocate = (world: World, node: number, container: string, lessee?: string) =>
+  ask(world, node, { kind: "allocate", owner: ownerOf(container), subnet: undefined, lessee });
+
+/** Returns the address that the container had. */
+function startAndStop(world: World, node: number, lessee: string): Ipv4 {
+  const address = allocate(world, node, lessee) as Ipv4;
+  ask(world, node, { kind: "lease", lessee, addresses: [address] });
+  world.release(world.node(node), lessee);
+  return address;
+}
+
+function fill(world: World, node: number, count: number): readonly (Ipv4 | undefined)[] {
+  return Array.from({ length: count }, (_, at) => allocate(world, node, `other-${at}`));
+}
+
+/** Two hosts with 7 usable addresses each. */
+const pair = () => divided(2, tiny);
+
+test("the lessee gets its resting address, also after a crash of the host, until the lease ends", () => {
+  const world = pair();
+  const address = startAndStop(world, 0, "web");
+  world.crash(world.node(0));
+  world.start(world.node(0));
+  world.runFor(3_000);
+  expect(allocate(world, 0, "second", "web")).toBe(address);
+  expect(allocate(world, 0, "twin", "web")).not.toBe(address);
+  world.release(world.node(0), "second");
+  ask(world, 0, { kind: "lease", lessee: "web", addresses: [] });
+  expect(allocate(world, 0, "third", "web")).not.toBe(address);
+});
+
+test.each([0, 1])("host %i takes the leased address last", (node) => {
+  const world = pair();
+  const address = startAndStop(world, 0, "web");
+  world.runFor(61_000);
+  expect(fill(world, node, 15).slice(13)).toEqual([address, undefined]);
+});
+
+test("a host takes its own leased address before that of another host", () => {
+  const world = pair();
+  const leased = [startAndStop(world, 0, "web"), startAndStop(world, 1, "db")];
+  world.runFor(61_000);
+  expect(fill(world, 0, 14).slice(12)).toEqual(leased);
+});
+
+test.each([0, 1])("a claim on host %i ends the lease, so the address rests for the former lessee too", (node) => {
+  const world = pair();
+  const address = startAndStop(world, 0, "web");
+  expect(ask(world, node, { kind: "claim", owner: ownerOf("fixed"), address: { ...tiny, address } })).toBe(address);
+  world.release(world.node(node), "fixed");
+  expect([undefined, address]).not.toContain(allocate(world, 0, "second", "web"));
+});
