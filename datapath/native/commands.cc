@@ -179,6 +179,7 @@ Command peers(const Json &from) {
   return [set = list(from, "set", entriesMax, peer), remove = ids(from, "remove")](Datapath &self) {
     for (uint32_t shortId : remove) self.removePeer(shortId);
     for (const PeerEntry &entry : set) self.setPeer(entry);
+    self.forwarder.repeatSolicitations(true);
   };
 }
 

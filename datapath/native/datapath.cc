@@ -39,6 +39,7 @@ void Datapath::setOwnership(Ownership table) {
   ownership = std::move(table);
   macs.forgetMoved(ownership);
   delivery.deliverHeld();
+  forwarder.repeatSolicitations(true);
 }
 
 void Datapath::tick() {
@@ -58,6 +59,7 @@ void Datapath::tick() {
     sender.expirePending(peer);
   }
   delivery.expireHeld();
+  forwarder.repeatSolicitations(false);
   keepalive.tick();
   multicast.tick();
   sessions.tick();
@@ -80,7 +82,7 @@ void Datapath::beginSecond() {
 
 // Whether nothing is due before the next request on an idle path.
 bool Datapath::isAtRest() const {
-  if (peers.unfinishedBytes() > 0 || peers.pendingBytes() > 0) return false;
+  if (peers.unfinishedBytes() > 0 || peers.pendingBytes() > 0 || !solicitations.isEmpty()) return false;
   for (const auto &entry : peers.all()) {
     const Peer &peer = *entry.second;
     if (peer.fast.agreed || peer.candidates.isProbing()) return false;

@@ -40,6 +40,7 @@
 #include "reports.h"
 #include "sender.h"
 #include "sessions.h"
+#include "solicitations.h"
 #include "tap_writer.h"
 #include "taps.h"
 #include "tcp_fallback.h"
@@ -108,8 +109,9 @@ class Datapath {
   MacLearning macs{now, counters, events, peers};
   Multicast multicast{now, counters, events, peers, tapWriter, floodTime, hops, sender, flooder};
   Networks networks{events, taps, macs, multicast};
-  Forwarder forwarder{counters, peers, ownership, tapWriter, sender, flooder, macs, multicast};
-  Delivery delivery{now, counters, peers, ownership, taps, tapWriter, macs, multicast};
+  Solicitations solicitations{now};
+  Forwarder forwarder{counters, peers, ownership, tapWriter, sender, flooder, macs, multicast, solicitations};
+  Delivery delivery{now, counters, peers, ownership, taps, tapWriter, macs, multicast, solicitations};
   LossRecovery recovery{now, counters, peers, delivery};
   Assembler assembler{now, counters, taps, delivery, recovery};
   Relay relay{now, counters, peers, datagrams, hops};

@@ -8,6 +8,7 @@
 #include "ownership.h"
 #include "peers.h"
 #include "run.h"
+#include "solicitations.h"
 #include "tap_writer.h"
 #include "taps.h"
 
@@ -46,6 +47,9 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
   } else if (forged != 0) {
     if (length > heldBytesMax) return refuse(source, forged);
     return hold(source, {source.shortId, network, forged, now_, {body, body + length}});
+  }
+  if (addresses.kind == FrameKind::resolution) {
+    solicitations_.answered(network, addresses.advertised != 0 ? addresses.advertised : addresses.source, frame);
   }
   if (isGroupMac(loadMac(frame)) && !multicast_.admits(network, frame, bytes)) return;
   // A UDP frame that may be joined with others gets its offload header later.

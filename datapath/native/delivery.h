@@ -19,6 +19,7 @@ class MacLearning;
 class Multicast;
 class Peers;
 class Run;
+class Solicitations;
 class TapWriter;
 class Taps;
 struct Ownership;
@@ -27,9 +28,9 @@ struct Peer;
 class Delivery {
  public:
   Delivery(const Micros &now, Counters &counters, const Peers &peers, const Ownership &ownership, const Taps &taps,
-           TapWriter &tapWriter, MacLearning &macs, Multicast &multicast)
+           TapWriter &tapWriter, MacLearning &macs, Multicast &multicast, Solicitations &solicitations)
       : now_(now), counters_(counters), peers_(peers), ownership_(ownership), taps_(taps), tapWriter_(tapWriter), macs_(macs),
-        multicast_(multicast) {}
+        multicast_(multicast), solicitations_(solicitations) {}
 
   // `floodedBy`: the neighbour that a flood came from; 0 for unicast. `stays`: the memory is valid until `flush`.
   void deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8_t *body, size_t length, bool stays);
@@ -71,6 +72,7 @@ class Delivery {
   TapWriter &tapWriter_;
   MacLearning &macs_;
   Multicast &multicast_;
+  Solicitations &solicitations_;
   // Oldest first.
   std::deque<HeldFrame> held_;
   Coalescer coalescer_{tapWriter_};

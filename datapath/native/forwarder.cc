@@ -8,6 +8,7 @@
 #include "packet_socket.h"
 #include "peers.h"
 #include "sender.h"
+#include "solicitations.h"
 #include "tap_writer.h"
 #include "too_big.h"
 
@@ -74,6 +75,7 @@ Peer *Forwarder::receiverOf(uint16_t network, const uint8_t *frame, const FrameA
 
 void Forwarder::forwardGroupFrame(uint16_t network, const uint8_t *body, size_t length, const FrameAddresses &addresses) {
   if (addresses.kind == FrameKind::solicitation && addresses.destination != 0) {
+    solicitations_.add(network, addresses.destination, body, length);
     return sendToUsers(addresses.destination, network, body, length, addresses.kind);
   }
   if (addresses.kind == FrameKind::announcement) {
@@ -85,6 +87,19 @@ void Forwarder::forwardGroupFrame(uint16_t network, const uint8_t *body, size_t 
   }
   if (addresses.needsSender()) return flooder_.sendCopies(network, body, length, Flooder::Receivers::all);
   multicast_.send(network, body, length);
+}
+
+void Forwarder::repeatSolicitations(bool hasTableChanged) {
+  for (const Solicitation *one : solicitations_.due(hasTableChanged)) {
+    const std::vector<uint32_t> &users = ownership_.usersOf(one->target);
+    if (users.size() > 2 && !flooder_.admitsCopies(one->source, one->body.size(), users.size(), monotonicMicros())) continue;
+    for (uint32_t user : users) {
+      Peer *peer = peers_.find(ownership_.hosts[user]);
+      // Copies must not fill the queue of frames that wait for a session.
+      if (peer == nullptr || peer->pending.size() >= pendingFramesMax / 2 || !peer->mayJoin(one->network)) continue;
+      send(*peer, one->network, one->body.data(), one->body.size(), FrameKind::solicitation);
+    }
+  }
 }
 
 void Forwarder::sendToUsers(uint32_t address, uint16_t network, const uint8_t *body, size_t length, FrameKind kind) {

@@ -15,6 +15,7 @@ class MacLearning;
 class Multicast;
 class Peers;
 class Sender;
+class Solicitations;
 class TapWriter;
 struct Ownership;
 struct Peer;
@@ -22,14 +23,16 @@ struct Peer;
 class Forwarder {
  public:
   Forwarder(Counters &counters, const Peers &peers, const Ownership &ownership, TapWriter &tapWriter, Sender &sender,
-            Flooder &flooder, MacLearning &macs, Multicast &multicast)
+            Flooder &flooder, MacLearning &macs, Multicast &multicast, Solicitations &solicitations)
       : counters_(counters), peers_(peers), ownership_(ownership), tapWriter_(tapWriter), sender_(sender), flooder_(flooder),
-        macs_(macs), multicast_(multicast) {}
+        macs_(macs), multicast_(multicast), solicitations_(solicitations) {}
 
   // Forwards the frame of `length` bytes that was read into the sender's slots.
   void forwardSlots(uint16_t network, VnetHeader &vnet, size_t length);
   // `body`: the body header, then the frame (wire.h).
   void forward(uint16_t network, uint8_t *body, size_t length);
+  // Sends unanswered solicitations again, to the hosts that may use their targets now.
+  void repeatSolicitations(bool hasTableChanged);
   // Renews the rate limit for ICMP errors.
   void beginSecond() { tooBigAnswers_ = 0; }
 
@@ -49,6 +52,7 @@ class Forwarder {
   Flooder &flooder_;
   MacLearning &macs_;
   Multicast &multicast_;
+  Solicitations &solicitations_;
   unsigned tooBigAnswers_ = 0;  // In this second.
   // A frame that was copied out of the slots.
   std::unique_ptr<uint8_t[]> body_{new uint8_t[bodyBytesMax]};
