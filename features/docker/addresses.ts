@@ -23,8 +23,8 @@ import { separateSubnets } from "./network-routes.ts";
 
 /** The name of our address space in Docker. */
 export const addressSpace = "weave";
-/** Docker appends a number to get the interface's name in the container. The same as in Weave Net. */
-export const interfacePrefix = "ethwe";
+/** Docker appends a number. Images expect their neighbours on `eth0`, so the way out by docker_gwbridge is `eth1` (decision 0115). */
+export const interfacePrefix = "eth";
 const gatewayKey = "com.docker.network.gateway";
 const ipv6Pools = "ipv6:";
 

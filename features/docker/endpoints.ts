@@ -21,7 +21,8 @@ import { interfacePrefix, isDefault, ownerFor, ownerOf } from "./addresses.ts";
 import { dockerError, unsupported } from "./error.ts";
 import { containerOfEndpoint, type Joining } from "./labels.ts";
 import type { DockerOverlay } from "./network-names.ts";
-import { firstRoutes, multicastGroups, reconcileRoutes } from "./network-routes.ts";
+import { firstRoutes, groupDestinations, reconcileRoutes } from "./network-routes.ts";
+import { ensureWayOut } from "./way-out.ts";
 
 /** The shortest prefix of `onLinkRoutes`, /17, does not contain the metadata service of clouds at 169.254.169.254. */
 const ranks = Array.from({ length: 16 }, (_, rank) => rank);
@@ -50,6 +51,7 @@ export async function createEndpoint(request: Fields, overlay: DockerOverlay, si
   const hasIpv6 = textAt(wanted, "AddressIPv6") !== undefined;
   // Docker may have started after us, and drops traffic that no rule accepts.
   await overlay.assurePassage();
+  if (overlay.isDockerUp()) await ensureWayOut();
   const mac = textAt(wanted, "MacAddress");
   const attachment = await overlay.join(
     {
@@ -175,7 +177,7 @@ async function openIfKnown(
  */
 function onLinkRoutes(rank: number, isGuest = false): readonly string[] {
   const toServer = subnetOf({ address: parseIpv4(linkLocalAddress) as Ipv4, prefixLength: 32 - rank });
-  return [formatCidr(toServer), ...(rank === 0 && !isGuest ? [multicastGroups] : [])];
+  return [formatCidr(toServer), ...(rank === 0 && !isGuest ? groupDestinations : [])];
 }
 
 /** An address of the address plugin stays until Docker releases it. The interface may have ended with its container. */

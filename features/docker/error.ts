@@ -6,7 +6,7 @@ export type DockerErrorCode =
   | "DOCKER_OPTION_UNSUPPORTED"
   /** No interface was made for the endpoint, or it is gone. Facts: endpoint. */
   | "DOCKER_ENDPOINT_UNKNOWN"
-  /** Docker's API does not list the network, or does not answer. Facts: network. */
+  /** Docker's API does not list or create the network, or does not answer. Facts: network. */
   | "DOCKER_NETWORK_UNKNOWN"
   /** The container is on too many networks of the mesh. */
   | "DOCKER_TOO_MANY_NETWORKS"

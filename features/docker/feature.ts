@@ -44,7 +44,7 @@ export function dockerFeature(
           .then(async (running) => {
             const { isInternal, isGuest } = (await containerNamed(running.name)) ?? {};
             if (isPending && isInternal === undefined) throw new Error(`Docker did not list ${running.name}`);
-            if (isPending && isGuest) await removeMulticastRoute(running.netns, interfacePrefix);
+            if (isPending && isGuest) await removeMulticastRoute(running.netns);
             await overlay.describe({ container, interface: name }, { ...running, isInternal });
             await overlay.recordsChanged();
             if (sandbox !== undefined) await reconcileRoutes(sandbox, running.netns, served);

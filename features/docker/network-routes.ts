@@ -15,7 +15,8 @@ import { queuesByName } from "../../host/turns.ts";
 import { alignedBlocks, joined, rangeOf, without } from "../../ipam-crdt/range.ts";
 import type { DockerOverlay } from "./network-names.ts";
 
-export const multicastGroups = "224.0.0.0/4";
+/** Multicast, and the broadcast address of every link. Without these routes both would leave by the default route. */
+export const groupDestinations: readonly string[] = ["224.0.0.0/4", "255.255.255.255/32"];
 const bySandbox = queuesByName();
 
 /** The subnets of the separate networks that this host's Docker has. A container that starts may be on any of them. */
@@ -58,9 +59,9 @@ export async function reconcileRoutes(sandbox: string, netns: string, overlay: D
 }
 
 /** For a guest (`Joining.isGuest`) that Docker started before its API answered. */
-export async function removeMulticastRoute(netns: string, interfacePrefix: string): Promise<void> {
+export async function removeMulticastRoute(netns: string): Promise<void> {
   const routes = await listRoutes({ family: "IPv4", table: mainTable }, netns);
-  const ours = routes.filter((one) => one.destination === multicastGroups && one.device?.startsWith(interfacePrefix));
+  const ours = routes.filter((one) => groupDestinations.includes(one.destination));
   await deleteListed(ours, netns);
 }
 

@@ -96,5 +96,5 @@ test("Nextcloud: a service is on weave and on an internal network", async () => 
   await reaches("app", "db", "redis", "proxy");
   await reaches("db", "app");
   expect(await gets("proxy", "db")).toBe(false);
-  expect((await run("db", "ip -o link")).stdout.match(/eth\w+(?=@)|mtu 1300/g)).toEqual(["ethwe0", "mtu 1300"]);
+  expect((await run("db", "ip -o link")).stdout.match(/eth\w+(?=@)|mtu 1300/g)).toEqual(["eth0", "mtu 1300"]);
 });

@@ -122,7 +122,7 @@ test("two networks across two hosts are isolated as Docker's own", async () => {
   const lines = (text: string) => text.trim().split("\n");
 
   // Its address on Docker's gateway bridge, which the containers of all networks share.
-  const shown = await type("h2", "docker compose -p store exec -T db ip -4 address show eth0");
+  const shown = await type("h2", "docker compose -p store exec -T db ip -4 address show eth1");
   const wayOut = /inet ([\d.]+)/.exec(shown)?.[1] ?? expect.fail(shown);
   const client = `${lookUp("api")}; ${lookUp("db")}; ${get(`${db}`)}; ${get(wayOut)}`;
   expect(lines(await inService("h2", "store", "client", client))).toEqual([apiFront, "failed", "failed"]);
@@ -154,7 +154,7 @@ test("a service has a fixed address", async () => {
 test("a container of an internal network has no interface on Docker's gateway bridge", async () => {
   await lab.ok("h1", dockerClient, ..."network create -d weave --ipam-driver null --internal inner".split(" "));
   const interfaces = await lab.ok("h1", dockerClient, ..."run --rm --network inner busybox ip -o -4 addr".split(" "));
-  expect(interfaces.match(/eth\w+(?= +inet)/g)).toEqual(["ethwe0"]);
+  expect(interfaces.match(/eth\w+(?= +inet)/g)).toEqual(["eth0"]);
 });
 
 test("a container that is also on another Docker network finds the names of both", async () => {

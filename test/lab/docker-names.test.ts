@@ -107,7 +107,7 @@ test("other names go where Docker sends them: to the container's --dns, and nowh
 });
 
 test.each(hosts)("a container on %s gets the setting for neighbours behind slow links", async (host) => {
-  const setting = () => docker(host, `exec client-${host} cat /proc/sys/net/ipv4/neigh/ethwe0/mcast_resolicit`);
+  const setting = () => docker(host, `exec client-${host} cat /proc/sys/net/ipv4/neigh/eth0/mcast_resolicit`);
   await expect.poll(setting, { timeout: 30_000 }).toBe("3");
 });
 

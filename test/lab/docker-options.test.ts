@@ -28,7 +28,7 @@ const shell = async (host: string, line: string) =>
   (await lab.ok(host, "sh", "-ec", `docker() { ${dockerClient} "$@"; }; ${line}`)).trim();
 /** Prints the page, or "failed". A test that expects that waits for the shorter time. */
 const get = (address: string, seconds = 20) => `timeout ${seconds} wget -qO- ${address} || echo failed`;
-const multicast = 'ip route get 239.1.1.1 | grep -o "eth[a-z]*"';
+const multicast = 'ip route get 239.1.1.1 | grep -o "eth[0-9]"';
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "weave-options-"));
@@ -69,9 +69,9 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
       const [mac, linkLocal] = [`02:00:00:00:08:0${number}`, `169.254.9.${number}`];
       const flags = `--mac-address ${mac} --link-local-ip ${linkLocal} --label weave.allow-address=${linkLocal}`;
       await type(`docker run -d --name all --network weave --link web-${host}:near ${flags} ${webImage}`);
-      const script = [get("near"), get(`web-h${next}`), "cat /sys/class/net/ethwe0/address", multicast];
-      expect(await run("--network container:all", ...script)).toEqual(["hello", "hello", mac, "ethwe"]);
-      const route = `ip route add ${linkLocal} dev ethwe0`;
+      const script = [get("near"), get(`web-h${next}`), "cat /sys/class/net/eth0/address", multicast];
+      expect(await run("--network container:all", ...script)).toEqual(["hello", "hello", mac, "eth0"]);
+      const route = `ip route add ${linkLocal} dev eth0`;
       expect(await run("--network weave --cap-add NET_ADMIN", route, get(linkLocal))).toEqual(["hello"]);
     });
 
@@ -79,7 +79,7 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
       await type(`docker run -d --name guest --stop-timeout 0 -p 8081:80 ${webImage}`);
       for (const step of ["network connect weave", "restart -t 0"]) {
         await type(`docker ${step} guest`);
-        expect(await inside("guest", get(web(next)), multicast, get(far))).toEqual(["hello", "eth", "hello"]);
+        expect(await inside("guest", get(web(next)), multicast, get(far))).toEqual(["hello", "eth0", "hello"]);
       }
       await type("docker network disconnect weave guest");
       expect(await inside("guest", "ls /sys/class/net")).toEqual(["eth0", "lo"]);
@@ -89,7 +89,7 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
     test.runIf(release >= 28)("--driver-opt and --gw-priority", async () => {
       const option = "driver-opt=com.docker.network.endpoint";
       const flags = `--network name=weave,gw-priority=1,${option}.sysctls=net.ipv4.conf.IFNAME.log_martians=1`;
-      expect(await run(flags, "cat /proc/sys/net/ipv4/conf/ethwe0/log_martians", get(far))).toEqual(["1", "hello"]);
+      expect(await run(flags, "cat /proc/sys/net/ipv4/conf/eth0/log_martians", get(far))).toEqual(["1", "hello"]);
       await expect(run(`--network name=weave,${option}.ifname=mesh`, "true")).rejects.toThrow("`interface_name`");
     });
 
@@ -107,7 +107,7 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
       for (const name of [`web-${host}`, "apart", "guest"])
         expect(await inside(name, ...both), name).toEqual(["hello", "hello"]);
       // Only by the published port.
-      const [wayOut = ""] = await inside("apart", 'ip -4 address show eth0 | grep -o "172[0-9.]*"');
+      const [wayOut = ""] = await inside("apart", 'ip -4 address show eth1 | grep -o "172[0-9.]*"');
       for (const name of [`web-${host}`, "attached"]) expect(await inside(name, get(wayOut, 1))).toEqual(["failed"]);
     });
 
@@ -122,7 +122,7 @@ describe.concurrent.each(hosts)("Docker $release on $host", ({ host, release, nu
       const script = networks.map((_, at) => get(`172.29.${at}.2`, 1));
       expect(await type(get("172.29.0.2"), get("172.29.1.2"))).toEqual(["hello", "hello"]);
       expect(await inside("attached", ...script)).toEqual(["failed", "failed", "failed"]);
-      expect(await inside("own0", get(web(number), 1), get(far), multicast)).toEqual(["failed", "hello", "eth"]);
+      expect(await inside("own0", get(web(number), 1), get(far), multicast)).toEqual(["failed", "hello", "eth0"]);
     });
 
     test("--internal has no way out, also for a container that adds a route", async () => {
@@ -157,5 +157,5 @@ test.runIf(process.env["WEAVE_TEST_FULL"] === "1")("multicast stays on its netwo
   await daemons.at(-1)?.ended;
   await startDocker(lab, host, folder, { release });
   const script = `docker exec guest sh -c '${get(web(1), 2)}; ${multicast}' || true`;
-  await until(async () => (await shell(host, script)) === "hello\neth", { what: "the container to be back" });
+  await until(async () => (await shell(host, script)) === "hello\neth0", { what: "the container to be back" });
 });

@@ -62,9 +62,9 @@ test("containers on two hosts reach each other by IPv4 and IPv6, and weave ps ha
     const address = await addressOf("h2", "two", key);
     expect(await docker("h1", "exec", "one", "ping", "-c2", "-W5", address)).toContain("2 packets received");
   }
-  expect(await docker("h1", "exec", "one", "ip", "route")).toMatch(/default via .* eth0.*224\.0\.0\.0\/4 dev ethwe0/s);
-  expect(await attached()).toEqual([expect.objectContaining({ id: one, name: "one", interface: "ethwe0" })]);
-  expect(await lab.ok("h1", "weave", "ps", "one")).toMatch(/^one +weave +ethwe0 /m);
+  expect(await docker("h1", "exec", "one", "ip", "route")).toMatch(/default via .* eth1.*224\.0\.0\.0\/4 dev eth0/s);
+  expect(await attached()).toEqual([expect.objectContaining({ id: one, name: "one", interface: "eth0" })]);
+  expect(await lab.ok("h1", "weave", "ps", "one")).toMatch(/^one +weave +eth0 /m);
   expect((await lab.exec("h1", "weave", "detach", one)).stderr).toContain("docker network disconnect");
 });
 
@@ -114,7 +114,7 @@ test("aliases and added names are known on other hosts, a new name replaces the 
 
 test("an address and a MAC that a user chose; refuses those of other containers and those that do not exist here", async () => {
   await runDetached("h1", "three", "--ip", "10.32.7.7", "--mac-address", "02:00:00:00:07:07");
-  expect(await docker("h1", "exec", "three", "ip", "addr", "show", "ethwe0")).toMatch(
+  expect(await docker("h1", "exec", "three", "ip", "addr", "show", "eth0")).toMatch(
     /02:00:00:00:07:07.*10\.32\.7\.7\/12/s,
   );
   const refused = async (...words: string[]) => (await lab.exec("h1", dockerClient, ...words)).stderr;
@@ -216,7 +216,7 @@ test("a network's MTU, IPv6, gateway and range of addresses", async () => {
   await Promise.all(hosts.map((host) => docker(host, ...create)));
   await docker("h2", ..."run -d --name fixed --network tuned --ip 10.37.1.9".split(" "), busyboxImage);
   const ipv6 = await docker("h2", "inspect", "-f", "{{.NetworkSettings.Networks.tuned.GlobalIPv6Address}}", "fixed");
-  const script = `ping -c1 -w30 10.37.1.9 && ping -c1 -w30 ${ipv6} && ip address show ethwe0`;
+  const script = `ping -c1 -w30 10.37.1.9 && ping -c1 -w30 ${ipv6} && ip address show eth0`;
   expect(await docker("h1", "run", "--rm", "--network", "tuned", busyboxImage, "sh", "-c", script)).toMatch(
     /mtu 1300 .*inet 10\.37\.1\.(6[4-9]|[7-9]\d|1[0-2]\d)\/24/s,
   );

@@ -125,7 +125,7 @@ test("weave attach changes a container that is on the network, also for after it
     if (isRestarted) await docker("h1", "restart", "--time", "0", "pg");
     await untilReached("front", "postgres");
     expect(await reaches("other", "pg")).toBe(false);
-    expect(await docker("h1", "exec", "pg", "ip", "route")).toMatch(/^192\.168\.5\.0\/24 via \S+ dev ethwe0/m);
+    expect(await docker("h1", "exec", "pg", "ip", "route")).toMatch(/^192\.168\.5\.0\/24 via \S+ dev eth0/m);
   }
   const traced = await lab.exec("h2", "weave", "trace", "other", "pg:5432");
   expect(traced.stdout).toMatch(/^other -> pg:5432 .*: not reachable\na policy forbids/);
@@ -151,7 +151,7 @@ test("a policy covers a container's addresses on all networks", async () => {
   await onBoth("h2", "friend", "--label", "app=web", busyboxImage);
   await onBoth("h2", "foe", busyboxImage);
   const interfaces = await interfacesOf("both");
-  expect(interfaces.map((one) => one.interface).toSorted()).toEqual(["ethwe0", "ethwe1"]);
+  expect(interfaces.map((one) => one.interface).toSorted()).toEqual(["eth0", "eth2"]);
   const addresses = interfaces.flatMap((one) => [one.addresses[0]?.split("/")[0], `[${one.ipv6[0]?.split("/")[0]}]`]);
   await Promise.all(
     (addresses as string[]).map(async (address) => {
@@ -171,7 +171,7 @@ test("the labels of an image grant nothing, and a container with a wrong label d
   await docker("h2", "commit", "--change", `LABEL ${labels}`, "other", "impostor");
   await start("h2", "impostor", "impostor");
   expect(await Promise.all([reaches("impostor", "pg"), reaches("impostor", dbAddress)])).toEqual([false, false]);
-  expect(await docker("h2", "exec", "impostor", "ip", "route", "get", "192.0.2.1")).toContain("dev eth0");
+  expect(await docker("h2", "exec", "impostor", "ip", "route", "get", "192.0.2.1")).toContain("dev eth1");
   const warns = async () => (await lab.ok("h2", "weave", "status")).includes("impostor: its label weave.route has no");
   await until(warns, { what: "the warning about the image's label" });
   await docker("h2", "commit", "--change", "LABEL app=db", "other", "labelled");
@@ -186,7 +186,7 @@ test("the labels of an image grant nothing, and a container with a wrong label d
   expect((await lab.exec("h2", dockerClient, "start", "leaky")).stderr).toContain("could leave by Docker's network");
   // As its first instruction, so nothing has left by Docker's own bridge.
   expect(await run("weave.route=default", "ip", "route", "get", "192.0.2.1")).toMatchObject({
-    stdout: expect.stringContaining("dev ethwe0"),
+    stdout: expect.stringContaining("dev eth0"),
     stderr: "",
   });
 });
@@ -198,7 +198,7 @@ test("a running container with the route default cannot leave by a network that 
   const isPinned = async () => (await docker("h2", "exec", "late", "ip", "rule")).includes("32701");
   await until(isPinned, { what: "the router to see the start" });
   await docker("h2", "network", "connect", "bridge", "late");
-  expect([await leaves(), await leaves("-I", "eth0")]).toEqual([false, false]);
+  expect([await leaves(), await leaves("-I", "eth1")]).toEqual([false, false]);
   await docker("h2", "network", "disconnect", "weave", "late");
   expect(await leaves()).toBe(false);
 

@@ -21,7 +21,7 @@ describeNeighbour(
     test("the host stays closed to IPv6 from the mesh, and its programs fall back to IPv4", async () => {
       const echoes = () => mesh.on("home", "grep Icmp6InEchos /proc/net/snmp6");
       const before = await echoes();
-      await mesh.on("home", "docker exec friend ping -6 -c2 -I ethwe0 ff02::1");
+      await mesh.on("home", "docker exec friend ping -6 -c2 -I eth0 ff02::1");
       expect(await echoes()).toBe(before);
       await mesh.on("vps", "docker run -d --network weave --name open nginx");
       await mesh.eventually("home", "curl -sS -m 3 open").toContain("nginx");

@@ -100,7 +100,7 @@ for (const vpn of vpns)
       await mesh.eventually("home", "docker exec friend ping -4 -c1 -W2 -s 3000 web-vps").toContain(" 0% packet loss");
       // Only a host that forwards IPv6 gets such an address.
       await mesh.on("home", "sysctl -w net.ipv6.conf.all.forwarding=1; weave expose");
-      const addresses = await mesh.on("vps", "docker exec friend ip -o address show ethwe0 scope global");
+      const addresses = await mesh.on("vps", "docker exec friend ip -o address show eth0 scope global");
       const found = addresses.match(/[\da-f.:]+(?=\/)/g) ?? [];
       expect(found).toHaveLength(2);
       for (const address of found) await mesh.eventually("home", `busybox ping -c1 -W2 ${address}`).toBeDefined();
