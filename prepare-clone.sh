@@ -43,7 +43,6 @@ util-linux nsenter
 iputils-ping ping
 ethtool ethtool
 procps sysctl
-conntrack conntrack
 g++ g++
 make make
 libc6-dev /usr/include/stdio.h
@@ -57,6 +56,7 @@ nginx-light nginx
 curl curl
 tcpdump tcpdump
 nftables nft
+conntrack conntrack
 bind9-dnsutils dig
 dnsmasq-base dnsmasq
 dbus-daemon dbus-daemon

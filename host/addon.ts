@@ -19,7 +19,12 @@ interface Addon {
   /** A descriptor, or a negative errno. With `peerPort` 0 it does not connect, and a TCP socket listens. */
   openSocketIn(netns: string, isStream: boolean, address: number, port: number, peer: number, peerPort: number): number;
   /** The kernel's messages in answer, or an errno. One at a time for each descriptor. */
-  askNetlink(descriptor: number, messages: Buffer, isLast: boolean): Promise<Buffer | number>;
+  askNetlink(
+    descriptor: number,
+    messages: Buffer,
+    isLast: boolean,
+    wanted?: readonly Buffer[],
+  ): Promise<Buffer | number>;
   /** Creates a persistent TAP device with several queues. Returns a negative errno if it fails. */
   createTap(netns: string, name: string): number;
   /** 0, or an errno. */

@@ -5,7 +5,6 @@ const packages: readonly { readonly programs: readonly string[]; readonly apt: s
   { programs: ["ip", "bridge", "ss"], apt: "iproute2", dnf: "iproute" },
   { programs: ["nsenter", "unshare"], apt: "util-linux", dnf: "util-linux" },
   { programs: ["iptables", "ip6tables"], apt: "iptables", dnf: "iptables-nft" },
-  { programs: ["conntrack"], apt: "conntrack", dnf: "conntrack-tools" },
   { programs: ["nft"], apt: "nftables", dnf: "nftables" },
   { programs: ["ping"], apt: "iputils-ping", dnf: "iputils" },
   { programs: ["sysctl"], apt: "procps", dnf: "procps-ng" },

@@ -17,7 +17,7 @@ Summary: Container network without a central server
 License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= %{glibc}, libstdc++ >= 11
-Requires: conntrack-tools, gzip, iproute, iputils, procps-ng, tar, util-linux
+Requires: gzip, iproute, iputils, procps-ng, tar, util-linux
 Recommends: libbpf
 Suggests: nftables, tcpdump
 

@@ -12,6 +12,7 @@ import { parseIpv4 } from "../../base/address.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/bridge.ts";
 import { kernelOf } from "../../host/kernel/reconciler.ts";
 import { chainsFrom } from "../../host/kernel/state.ts";
+import { linkSummaries } from "../../host/kernel/watch.ts";
 import { fromCgroup, goto, match, type Rule, translateTo, transportHas } from "../../host/nftables/rules.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
 import { resolvConf, serversIn } from "../../host/resolv-conf.ts";
@@ -34,8 +35,9 @@ const labelLengths = Array.from({ length: 63 }, (_, at) => at + 1);
 const cgroupLevels = [1, 2, 3, 4, 5, 6, 7, 8];
 
 /** Reads a few small files. `pid`: of dockerd. */
-export function readDockerDns(domain: string, pid: number): DockerDns {
-  const created = readFileSync("/proc/self/net/dev", "utf8").match(/\bbr-[0-9a-f]{12}(?=:)/g) ?? [];
+export async function readDockerDns(domain: string, pid: number): Promise<DockerDns> {
+  const names = Array.from((await linkSummaries()).values(), ({ name }) => name);
+  const created = names.filter((name) => /^br-[0-9a-f]{12}$/.test(name)).toSorted();
   const servers = [resolvConf, resolvedConf]
     .flatMap(serversIn)
     .filter((server) => parseIpv4(server) !== undefined && !server.startsWith("127."));

@@ -255,7 +255,7 @@ export class HostDocker {
     return this.#inTurn(async () => {
       const [{ domain }, pid] = [this.#options, dockerPid()];
       if (this.#isClosed || this.#usedAt === undefined || domain === undefined || pid === undefined) return;
-      const wanted = readDockerDns(domain, pid);
+      const wanted = await readDockerDns(domain, pid);
       if (JSON.stringify(wanted) === this.#redirected) return;
       await redirectDockerDns(wanted).catch((error: Error) => {
         report(error);

@@ -2,16 +2,64 @@
  * Ends connections that the kernel tracks when an address gets a new owner. Otherwise a sender that was allowed to
  * reach the old owner could continue to send to the new one.
  */
-import { familyOf } from "../../base/ip.ts";
-import { run } from "../../host/run.ts";
-import { atMost } from "../../host/turns.ts";
+import { hostError } from "../../host/error.ts";
+import { type Message, MessageWriter } from "../../host/netlink/message.ts";
+import { decodeIp, encodeIp, requestsPerWrite } from "../../host/netlink/rtnetlink.ts";
+import {
+  type Answer,
+  describeErrno,
+  NETLINK_NETFILTER,
+  NetlinkSocket,
+  NLM_F_ACK,
+  NLM_F_DUMP,
+  NLM_F_REQUEST,
+} from "../../host/netlink/socket.ts";
+import { sharedTurns } from "../../host/turns.ts";
 
-/** Hundreds of containers can vanish together. */
-const inTurn = atMost(8);
+/** IPCTNL_MSG_CT_* of linux/netfilter/nfnetlink_conntrack.h, with their subsystem. */
+const [CT_GET, CT_DELETE] = [0x101, 0x102];
+const CTA = { TUPLE_ORIG: 1, TUPLE_REPLY: 2, TUPLE_IP: 1, IP_V4_SRC: 1, IP_V6_SRC: 3 };
 
-/** Deletes the tracked connections that an address began or answered. Finding none is not an error. */
-export async function forgetConnections(address: string): Promise<void> {
-  const family = familyOf(address).toLowerCase();
-  for (const end of ["--orig-src", "--reply-src"])
-    await inTurn(() => run("conntrack", ["--delete", "--family", family, end, address], { acceptStatus: [0, 1] }));
+const socket = new NetlinkSocket(NETLINK_NETFILTER);
+const waiting = new Set<string>();
+
+/**
+ * Deletes the tracked connections that an address began or answered.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export function forgetConnections(address: string): Promise<void> {
+  waiting.add(address);
+  return forgetWaiting();
+}
+
+/** For a list the kernel visits each bucket of its table, however empty. So all addresses share one list. */
+const forgetWaiting = sharedTurns(async () => {
+  const wanted = Array.from(waiting, (address) => encodeIp(address).bytes);
+  const addresses = new Set(wanted.map(decodeIp));
+  waiting.clear();
+  const question = new MessageWriter();
+  question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
+  const listed = accepted(await socket.exchange(question.end(), undefined, wanted));
+  const found = listed.filter((connection) => sendersOf(connection).some((sender) => addresses.has(sender)));
+  for (let at = 0; at < found.length; at += requestsPerWrite) {
+    const deletions = new MessageWriter();
+    for (const { body } of found.slice(at, at + requestsPerWrite))
+      deletions.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body);
+    accepted(await socket.exchange(deletions.end()));
+  }
+});
+
+function sendersOf({ attributes }: Message): readonly string[] {
+  return [CTA.TUPLE_ORIG, CTA.TUPLE_REPLY].flatMap((direction) => {
+    const ends = attributes.nested(direction)?.nested(CTA.TUPLE_IP);
+    return decodeIp(ends?.bytes(CTA.IP_V4_SRC) ?? ends?.bytes(CTA.IP_V6_SRC)) ?? [];
+  });
+}
+
+/** A connection may end by itself before its deletion. */
+function accepted({ messages, refusals }: Answer): readonly Message[] {
+  const failure = refusals.map(({ errno }) => describeErrno(errno)).find(({ name }) => name !== "ENOENT");
+  if (failure === undefined) return messages;
+  const text = `cannot delete tracked connections: ${failure.text}. Check that the kernel has CONFIG_NF_CT_NETLINK`;
+  throw hostError("HOST_NETLINK_REFUSED", text, { errno: failure.name });
 }

@@ -77,10 +77,17 @@ function applyLink(links: Map<number, LinkSummary>, message: Message): readonly 
     else links.set(link.index, link);
   }
   if (!isDevice(before) && !isDevice(links.get(link.index))) return ["interfaces"];
+  if (before !== undefined && followsContainers(links, before, link)) return ["interfaces"];
   return ["interfaces", "devices", "settings", ...(link.name.startsWith(ownPrefix) ? [] : (["host"] as const))];
 }
 
 /** A veth that is down or a port of a bridge carries no route of the host. All runtimes make containers' interfaces in this way. */
 function isDevice(link: LinkSummary | undefined): boolean {
   return link !== undefined && (link.kind !== "veth" || (link.isUp && link.masterIndex === 0));
+}
+
+/** Whether a bridge without devices got its carrier from its first container, or lost it with the last one. */
+function followsContainers(links: ReadonlyMap<number, LinkSummary>, before: LinkSummary, now: LinkSummary): boolean {
+  if (now.kind !== "bridge" || before.isUp !== now.isUp || before.hasCarrier === now.hasCarrier) return false;
+  return ![...links.values()].some((port) => port.masterIndex === now.index && isDevice(port));
 }

@@ -13,7 +13,7 @@ import { anyInterfaceChange, dumpLinks, LinkCopy } from "./link-copy.ts";
 export interface KernelChanges {
   /** Any interface, also a container's. */
   readonly interfaces: boolean;
-  /** Interfaces that can carry the host's routes. A container that comes or goes changes none, but for the carrier of its bridge. */
+  /** Interfaces that can carry the host's routes. A container that comes or goes changes none. */
   readonly devices: boolean;
   /** Routes, addresses and routing rules. */
   readonly routes: boolean;

@@ -12,11 +12,14 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <cstring>
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "addon.h"
 
@@ -164,8 +167,18 @@ bool isEnd(const char *bytes, ssize_t length) {
   return false;
 }
 
+// Appends the messages that contain one of `wanted`, and those that end an answer. A busy host tracks a million connections.
+void appendWanted(const char *bytes, ssize_t length, const std::vector<std::string> &wanted, std::string &answer) {
+  int left = static_cast<int>(length);
+  for (auto *one = reinterpret_cast<const nlmsghdr *>(bytes); NLMSG_OK(one, left); one = NLMSG_NEXT(one, left)) {
+    const auto isIn = [one](const std::string &part) { return memmem(one, one->nlmsg_len, part.data(), part.size()) != nullptr; };
+    if (wanted.empty() || one->nlmsg_type < NLMSG_MIN_TYPE || std::any_of(wanted.begin(), wanted.end(), isIn))
+      answer.append(reinterpret_cast<const char *>(one), NLMSG_ALIGN(one->nlmsg_len));
+  }
+}
+
 // 0 with an answer, or an errno.
-int ask(int descriptor, const std::string &messages, std::string &answer) {
+int ask(int descriptor, const std::string &messages, const std::vector<std::string> &wanted, std::string &answer) {
   alignas(NLMSG_ALIGNTO) char bytes[32768];
   // Discard the rest of an earlier answer: a transaction may get several errors, and a dump may have overflowed.
   while (recv(descriptor, bytes, sizeof bytes, MSG_DONTWAIT) >= 0 || errno == ENOBUFS) continue;
@@ -183,29 +196,38 @@ int ask(int descriptor, const std::string &messages, std::string &answer) {
       answer.clear();
       return error;
     }
-    answer.append(bytes, static_cast<size_t>(length));
+    appendWanted(bytes, length, wanted, answer);
     hasEnded = hasEnded || isEnd(bytes, length);
   }
 }
 
-// askNetlink(descriptor of `openNetlink`, messages, whether to close it afterwards): a promise of the kernel's messages in answer, or
-// of an errno. One at a time.
+std::string bytesOf(napi_env env, napi_value buffer) {
+  void *data = nullptr;
+  size_t length = 0;
+  napi_get_buffer_info(env, buffer, &data, &length);
+  return {static_cast<const char *>(data), length};
+}
+
+// askNetlink(descriptor of `openNetlink`, messages, whether to close it afterwards, optional list for `appendWanted`): a promise of
+// the kernel's messages in answer, or of an errno. One at a time.
 napi_value askNetlink(napi_env env, napi_callback_info info) {
-  size_t count = 3, length = 0;
-  napi_value values[3] = {};
-  void *messages = nullptr;
+  size_t count = 4;
+  napi_value values[4] = {}, part = nullptr;
   int32_t descriptor = -1;
+  uint32_t parts = 0;
   bool isLast = false;
   napi_get_cb_info(env, info, &count, values, nullptr, nullptr);
   napi_get_value_int32(env, values[0], &descriptor);
-  napi_get_buffer_info(env, values[1], &messages, &length);
   napi_get_value_bool(env, values[2], &isLast);
-  return promiseOf(env,
-                   [descriptor, isLast, all = std::string(static_cast<const char *>(messages), length)](std::string &answer) {
-                     const int error = ask(descriptor, all, answer);
-                     if (isLast) close(descriptor);
-                     return error;
-                   });
+  napi_get_array_length(env, values[3], &parts);
+  std::vector<std::string> wanted;
+  for (uint32_t at = 0; at < parts && napi_get_element(env, values[3], at, &part) == napi_ok; at++)
+    wanted.push_back(bytesOf(env, part));
+  return promiseOf(env, [descriptor, isLast, wanted, all = bytesOf(env, values[1])](std::string &answer) {
+    const int error = ask(descriptor, all, wanted, answer);
+    if (isLast) close(descriptor);
+    return error;
+  });
 }
 
 // packetsGone(): a promise that every packet that was among rules when this was called has left them (membarrier(2) waits for all

@@ -19,7 +19,7 @@ export const IFLA = {
   EVENT: 44,
 };
 export const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
-export const IFF = { UP: 1, NOARP: 0x80 };
+export const IFF = { UP: 1, RUNNING: 0x40, NOARP: 0x80 };
 export const ifinfomsgBytes = 16;
 const RTEXT_FILTER_SKIP_STATS = 8;
 
@@ -30,6 +30,8 @@ export interface LinkSummary {
   /** For example `bridge`, `veth` or `tun`; empty for hardware and loopback. */
   readonly kind: string;
   readonly isUp: boolean;
+  /** The kernel announces it up to a second late. */
+  readonly hasCarrier: boolean;
   /** The index of its bridge or bond, or 0. */
   readonly masterIndex: number;
 }
@@ -41,6 +43,7 @@ export function summaryOf(message: Message): LinkSummary {
     name: attributes.text(IFLA.IFNAME) ?? "",
     kind: attributes.nested(IFLA.LINKINFO)?.text(IFLA_INFO.KIND) ?? "",
     isUp: (message.body.readUInt32LE(8) & IFF.UP) !== 0,
+    hasCarrier: (message.body.readUInt32LE(8) & IFF.RUNNING) !== 0,
     masterIndex: attributes.hostU32(IFLA.MASTER) ?? 0,
   };
 }

@@ -26,7 +26,7 @@ const NLMSGERR_ATTR_MSG = 1;
 /** The errno and the header of the refused message. */
 const nlmsgerrBytes = 20;
 /** The acknowledgements of so many requests fit into a socket's default buffer. */
-const requestsPerWrite = 64;
+export const requestsPerWrite = 64;
 
 export interface Request {
   /** Completes "cannot ...". */

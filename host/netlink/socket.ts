@@ -48,11 +48,15 @@ export class NetlinkSocket {
     this.#isUnwatched = isUnwatched;
   }
 
-  /** `netns`: the path of a network namespace; by default our own. @throws HOST_NAMESPACE_INVALID */
-  async exchange(messages: Buffer, netns = ""): Promise<Answer> {
+  /**
+   * @param netns the path of a network namespace; by default our own
+   * @param wanted if given, the answer has only the messages that contain one of these byte strings
+   * @throws HOST_NAMESPACE_INVALID
+   */
+  async exchange(messages: Buffer, netns = "", wanted?: readonly Buffer[]): Promise<Answer> {
     const addon = loadAddon();
     const ask = async (descriptor: number) =>
-      answerOf(descriptor < 0 ? -descriptor : await addon.askNetlink(descriptor, messages, netns !== ""));
+      answerOf(descriptor < 0 ? -descriptor : await addon.askNetlink(descriptor, messages, netns !== "", wanted));
     if (netns !== "") {
       const descriptor = addon.openNetlink(netns, this.#protocol, false);
       if (descriptor < 0) await netnsIdentity(netns);

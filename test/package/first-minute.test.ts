@@ -88,7 +88,6 @@ async function bootHosts(tree: string): Promise<readonly [Machine, Machine]> {
     onTestFinished(() => host.end(), 5 * minute);
     await host.ok("docker", "import", "--change=ENV PATH=/bin", "/packages/busybox.tar", "busybox");
     await host.ok("docker", "import", '--change=CMD ["/usr/sbin/nginx"]', "/packages/nginx.tar", "nginx");
-    expect((await host.exec("dpkg", "--status", "conntrack")).status).toBe(1);
     return host;
   };
   const hosts = [await boot("host1"), await boot("host2")] as const;
